@@ -59,7 +59,6 @@ def servers_die_one_by_one(seed: int) -> None:
 @mutant(
     "B65",
     "more servers removed than the quorum can bear",
-    source="Raft section 6; consul#4017 and #8118, raft-autopilot#55",
     needs=("crash",),
     judge="convergence",
     trap=one_of_two_dead_comes_back,
@@ -68,6 +67,8 @@ def dead_majority_removed() -> None:
     """The autopilot removes a dead server although most of the other servers are dead, too. The new configuration
     applies at once, but it cannot be committed. If the leader restarts, too, the change is never taken back. When the
     removed server comes back, it has no vote, and the live servers are still no majority of the remaining members.
+
+    Source: Raft section 6; consul#4017 and #8118, raft-autopilot#55
     """
     replace(autopilot, "_quorum_at_risk", lambda _: "")
 
@@ -75,7 +76,6 @@ def dead_majority_removed() -> None:
 @mutant(
     "B65",
     "servers removed below the least number",
-    source="Nomad's MinQuorum; consul#5922",
     needs=("crash",),
     judge="quorum margin",
     trap=servers_die_one_by_one,
@@ -84,5 +84,7 @@ def min_quorum_ignored() -> None:
     """Servers die one after the other, and the autopilot removes each while the remaining ones are still a majority.
     The cluster shrinks below the size that its operator set as the minimum. When the dead servers come back, they have
     no vote.
+
+    Source: Nomad's MinQuorum; consul#5922
     """
     edit(autopilot, "_still_needed", ("rest < config.min_quorum", "False"))

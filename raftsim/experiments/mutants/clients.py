@@ -21,30 +21,23 @@ from raftsim.sim.clients import Mix, Script
 from raftsim.sim.world import World
 
 
-@mutant(
-    "B70",
-    "a client answered by index alone",
-    source="Raft section 8; openraft 43dd8b6f, libraft#5",
-    needs=("partition",),
-    judge="durability",
-)
+@mutant("B70", "a client answered by index alone", needs=("partition",), judge="durability")
 def answer_by_index() -> None:
     """A server answers ok to a client as soon as it applies any entry at the index of the client's command. But another
     leader may have replaced that entry, so the client takes the write of another client for its own.
+
+    Source: Raft section 8; openraft 43dd8b6f, libraft#5
     """
     edit(RequestRouter, "applied", ("job.term == entry.term", "True"))
     replace(RequestRouter, "role_changed", lambda _: None)
 
 
-@mutant(
-    "B71",
-    "no limit for uncommitted entries",
-    source="etcd Config.MaxUncommittedEntriesSize, raft-rs max_uncommitted_size",
-    needs=("partition",),
-    judge="bounded queues",
-)
+@mutant("B71", "no limit for uncommitted entries", needs=("partition",), judge="bounded queues")
 def log_without_limit() -> None:
-    """A leader accepts commands without limit while it cannot commit any. Its log grows until its memory is full."""
+    """A leader accepts commands without limit while it cannot commit any. Its log grows until its memory is full.
+
+    Source: etcd Config.MaxUncommittedEntriesSize, raft-rs max_uncommitted_size
+    """
     edit(
         Raft,
         "propose",
@@ -52,15 +45,12 @@ def log_without_limit() -> None:
     )
 
 
-@mutant(
-    "B71",
-    "a command that fits into no message",
-    source="etcd --max-request-bytes, Consul kv_max_value_size (both limit requests)",
-    judge="bounded queues",
-)
+@mutant("B71", "a command that fits into no message", judge="bounded queues")
 def command_too_large() -> None:
     """A leader accepts a command of any size. No Append can carry a very large one to the followers, so neither this
     command nor any after it is ever committed.
+
+    Source: etcd --max-request-bytes, Consul kv_max_value_size (both limit requests)
     """
     edit(RequestRouter, "_refusal", ("if size > most:", "if False:"))
 

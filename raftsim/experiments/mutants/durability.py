@@ -162,13 +162,14 @@ def store_of(world: World, name: str) -> ByteStore:
 @mutant(
     "B01",
     "votes and acknowledgements sent before they are durable",
-    source="Raft Figure 2 (persistent state); PySyncObj#84, robustmq#2039",
     needs=("crash", "disk stall"),
     judge="durable before send",
 )
 def promise_before_sync() -> None:
     """A server sends its vote while its disk is still writing it. If the server crashes now, it forgets the vote, and
     votes for another candidate in the same term.
+
+    Source: Raft Figure 2 (persistent state); PySyncObj#84, robustmq#2039
     """
     promise = RaftState.send_after_sync
 
@@ -179,15 +180,13 @@ def promise_before_sync() -> None:
 
 
 @mutant(
-    "B02",
-    "term and vote written one after the other",
-    source="Raft Figure 2; hashicorp/raft#661",
-    needs=("power cut within a write",),
-    judge="restored as written",
+    "B02", "term and vote written one after the other", needs=("power cut within a write",), judge="restored as written"
 )
 def term_and_vote_apart() -> None:
     """A server writes a new term first and its vote afterwards. After a crash between the two writes, the vote of the
     old term is stored with the new term. The server never gave that vote, and it cannot vote for another candidate.
+
+    Source: Raft Figure 2; hashicorp/raft#661
     """
     append: Any = Wal._append_frame
 
@@ -204,13 +203,14 @@ def term_and_vote_apart() -> None:
 @mutant(
     "B38",
     "a leader counts its own copy before it is on its disk",
-    source="Raft section 5.3, dissertation 10.2.1; d-engine#447, goraft#150",
     needs=("disk stall", "partition"),
     judge="commit quorum",
 )
 def count_own_unsynced() -> None:
     """A leader counts its own copy of an entry as soon as the entry is in memory. So one disk of the majority lacks the
     entry, and a single power cut can lose a committed entry.
+
+    Source: Raft section 5.3, dissertation 10.2.1; d-engine#447, goraft#150
     """
     edit(RaftState, "append_own", ("return index", "self.durable.index = index\n    return index"))
 
@@ -218,7 +218,6 @@ def count_own_unsynced() -> None:
 @mutant(
     "B38",
     "the log written without a sync",
-    source="Raft Figure 2; PySyncObj#84, dragonboat#201",
     needs=("power cut",),
     judge="restored as written",
     trap=power_cut_at_its_worst,
@@ -226,20 +225,18 @@ def count_own_unsynced() -> None:
 def append_without_sync() -> None:
     """A server treats entries as durable after a write without a sync. They may be only in the page cache. A killed
     process loses nothing, so the bug stays unnoticed until a power cut loses them.
+
+    Source: Raft Figure 2; PySyncObj#84, dragonboat#201
     """
     edit(Segment, "append", ("self._file.sync()", ""))
 
 
-@mutant(
-    "B39",
-    "a single voter applies entries before they are durable",
-    source="etcd#14370, etcd#10508",
-    needs=("disk stall",),
-    judge="commit quorum",
-)
+@mutant("B39", "a single voter applies entries before they are durable", needs=("disk stall",), judge="commit quorum")
 def apply_before_durable() -> None:
     """A single voter needs no acknowledgement from other servers. It commits and applies an entry, and answers the
     client, while its disk is still writing. A crash then loses an acknowledged write.
+
+    Source: etcd#14370, etcd#10508
     """
     propose = Raft.propose
 
@@ -254,16 +251,13 @@ def apply_before_durable() -> None:
 
 
 @mutant(
-    "B40",
-    "a failed sync ignored",
-    source="rostam#94; Rebello et al., USENIX ATC 2020",
-    needs=("disk failure", "power cut"),
-    judge="restored as written",
-    trap=a_sync_fails,
+    "B40", "a failed sync ignored", needs=("disk failure", "power cut"), judge="restored as written", trap=a_sync_fails
 )
 def sync_error_swallowed() -> None:
     """A write or sync fails, and the server continues as if it had succeeded. It acknowledges entries that are not on
     its disk.
+
+    Source: rostam#94; Rebello et al., USENIX ATC 2020
     """
     append = Segment.append
 
@@ -277,7 +271,6 @@ def sync_error_swallowed() -> None:
 @mutant(
     "B40",
     "a failed sync tried again",
-    source="PostgreSQL's fsyncgate, 2018; Rebello et al., USENIX ATC 2020",
     needs=("disk failure", "power cut"),
     judge="restored as written",
     trap=a_sync_fails,
@@ -285,6 +278,8 @@ def sync_error_swallowed() -> None:
 def sync_tried_again() -> None:
     """A server repeats a failed sync, and the second sync succeeds without writing anything: after the first one, the
     kernel had marked the pages as clean.
+
+    Source: PostgreSQL's fsyncgate, 2018; Rebello et al., USENIX ATC 2020
     """
     append = Segment.append
 
@@ -298,16 +293,12 @@ def sync_tried_again() -> None:
     replace(Segment, "append", stubborn)
 
 
-@mutant(
-    "B41",
-    "entries written before their term",
-    source="Raft Figure 2; openraft, docs/protocol/io_ordering.md",
-    needs=("power cut within a write",),
-    judge="restored as written",
-)
+@mutant("B41", "entries written before their term", needs=("power cut within a write",), judge="restored as written")
 def entries_before_term() -> None:
     """A server writes the entries of a new term before the term itself. After a crash between the two writes, it has
     entries of a term that it does not know. It may then follow or elect a leader of an older term.
+
+    Source: Raft Figure 2; openraft, docs/protocol/io_ordering.md
     """
     append: Any = Wal._append_frame
 
@@ -325,13 +316,14 @@ def entries_before_term() -> None:
 @mutant(
     "B45",
     "cutting and appending are two writes",
-    source="Raft section 5.3; hashicorp/raft#113 and raft.go:1564",
     needs=("duplicate", "power cut within a write"),
     judge="restored as written",
 )
 def rewrite_in_parts() -> None:
     """A follower rewrites every entry of an Append, also entries that it already has: it cuts its log and appends the
     entries one by one. A power cut between these writes loses entries that it acknowledged long ago.
+
+    Source: Raft section 5.3; hashicorp/raft#113 and raft.go:1564
     """
     take: Any = replication._append_entries
     append: Any = Wal._append_frame
@@ -355,7 +347,6 @@ def rewrite_in_parts() -> None:
 @mutant(
     "B38",
     "the name of a new file not synced",
-    source="Pillai et al., OSDI 2014",
     needs=("power cut",),
     judge="convergence",
     trap=power_cut_after_a_new_file,
@@ -363,5 +354,7 @@ def rewrite_in_parts() -> None:
 def new_name_not_synced() -> None:
     """When a log file is full, the server begins a new one and syncs its content, but not its directory. After a power
     cut the new file is missing, with all entries in it, and the server refuses to start.
+
+    Source: Pillai et al., OSDI 2014
     """
     edit(files, "publish", ("directory.sync()", 'if not name.endswith(".wal"): directory.sync()'))

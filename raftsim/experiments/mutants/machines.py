@@ -15,7 +15,6 @@ from raftsim.machine.variables import Variables
 @mutant(
     "B48",
     "the state of a snapshot merged into the old one",
-    source="Raft section 7; jgroups-raft#301, cubefs#1521",
     needs=("partition",),
     judge="equal snapshots",
     trap=clients.a_variable_is_deleted,
@@ -23,6 +22,8 @@ from raftsim.machine.variables import Variables
 def state_merged() -> None:
     """A follower adds the content of a received snapshot to its own state instead of replacing it. Deleted variables
     exist again.
+
+    Source: Raft section 7; jgroups-raft#301, cubefs#1521
     """
 
     def restore(self: Variables, state: Iterable[bytes]) -> Slices[None]:
@@ -33,29 +34,22 @@ def state_merged() -> None:
     replace(Variables, "restore", restore)
 
 
-@mutant(
-    "B48",
-    "a snapshot contains later changes",
-    source="Raft section 7 (copy-on-write), dissertation 5.1.1",
-    judge="equal snapshots",
-)
+@mutant("B48", "a snapshot contains later changes", judge="equal snapshots")
 def snapshot_not_frozen() -> None:
     """A server reads its state while it writes the snapshot, not at the moment of the snapshot. The file then contains
     entries after its index. A server that restores it applies these entries a second time.
+
+    Source: Raft section 7 (copy-on-write), dissertation 5.1.1
     """
     edit(Variables, "snapshot", ("return ", "yield from "))
 
 
-@mutant(
-    "B48",
-    "a part of the state not restored",
-    source="Raft section 7",
-    needs=("partition",),
-    judge="equal snapshots",
-)
+@mutant("B48", "a part of the state not restored", needs=("partition",), judge="equal snapshots")
 def state_restored_in_part() -> None:
     """A machine restores all variables of a snapshot except the last one. The server continues with a state that
     differs from the log.
+
+    Source: Raft section 7
     """
     restore = Variables.restore
 
@@ -68,16 +62,13 @@ def state_restored_in_part() -> None:
 
 
 @mutant(
-    "B69",
-    "responses not remembered",
-    source="dissertation 6.3, figure 6.2; summitdb#5, fluree/db#1839",
-    needs=("lost answer",),
-    judge="exactly once",
-    trap=clients.a_command_comes_again,
+    "B69", "responses not remembered", needs=("lost answer",), judge="exactly once", trap=clients.a_command_comes_again
 )
 def retry_applied_twice() -> None:
     """A machine does not remember its responses. A client without a response sends its command again, and the machine
     applies it a second time, over later writes of other clients.
+
+    Source: dissertation 6.3, figure 6.2; summitdb#5, fluree/db#1839
     """
     replace(Session, "remember", lambda *_: None)
 
@@ -85,7 +76,6 @@ def retry_applied_twice() -> None:
 @mutant(
     "B69",
     "the sessions left out of the snapshot",
-    source="dissertation 6.3; rabbitmq/ra#145",
     needs=("partition",),
     judge="equal snapshots",
     trap=clients.a_session_outlives_a_snapshot,
@@ -93,5 +83,7 @@ def retry_applied_twice() -> None:
 def sessions_not_in_snapshot() -> None:
     """A snapshot contains the state but not the client sessions. A server that restores it knows no session, and
     ignores commands that the other servers apply.
+
+    Source: dissertation 6.3; rabbitmq/ra#145
     """
     edit(Sessions, "snapshot", ("pack_table(table)", "pack_table([])"))

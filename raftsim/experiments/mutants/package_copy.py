@@ -21,13 +21,12 @@ PACKAGE: Final = "raftsim"
 _numbers = count(1)
 
 
-class Copy:
+class Copy(MetaPathFinder):
     """A new copy. Call `close` when it is no longer needed."""
 
     def __init__(self) -> None:
         self.name = f"{PACKAGE}_{next(_numbers)}"
-        self._finder = _Finder(self.name)
-        sys.meta_path.insert(0, self._finder)
+        sys.meta_path.insert(0, self)
 
     def module(self, name: str) -> Any:
         """The copy of a module, named as in "raft.raft"."""
@@ -35,20 +34,15 @@ class Copy:
 
     def close(self) -> None:
         """Unload the modules of the copy. Objects in use stay usable, but can import nothing more."""
-        sys.meta_path.remove(self._finder)
+        sys.meta_path.remove(self)
         for name in [name for name in sys.modules if name.partition(".")[0] == self.name]:
             del sys.modules[name]
-
-
-class _Finder(MetaPathFinder):
-    def __init__(self, name: str) -> None:
-        self._name = name
 
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, _target: ModuleType | None = None
     ) -> ModuleSpec | None:
         root, _, rest = fullname.partition(".")
-        if root != self._name:
+        if root != self.name:
             return None
         where = [str(Path(__file__).parents[3])] if path is None else path
         real = PathFinder.find_spec(f"{PACKAGE}.{rest}" if rest else PACKAGE, where)

@@ -13,15 +13,13 @@ from raftsim.server.storage.segment import Image
 
 
 @mutant(
-    "B42",
-    "damage in the middle of the log treated as a torn write",
-    source="pebble#453, samyama#1335; Alagappan et al., FAST 2018",
-    needs=("bit rot",),
-    judge="restored as written",
+    "B42", "damage in the middle of the log treated as a torn write", needs=("bit rot",), judge="restored as written"
 )
 def damage_taken_for_torn() -> None:
     """A server treats every wrong checksum as a write that a crash interrupted, and cuts the log there. With one
     damaged bit it loses all later entries, which it had acknowledged.
+
+    Source: pebble#453, samyama#1335; Alagappan et al., FAST 2018
     """
     replace(Image, "frame_begun_later", lambda _: False)
     replace(log_recovery, "_check_end", lambda *_: None)
@@ -30,7 +28,6 @@ def damage_taken_for_torn() -> None:
 @mutant(
     "B42",
     "a torn write treated as damage",
-    source="etcd#5230, etcd#14093, rabbitmq/ra#283",
     needs=("power cut within a write",),
     judge="convergence",
     trap=a_write_is_torn,
@@ -38,6 +35,8 @@ def damage_taken_for_torn() -> None:
 def torn_taken_for_damage() -> None:
     """A server treats every wrong checksum as damage. After a power cut during a write it refuses to start, although it
     had not acknowledged that write.
+
+    Source: etcd#5230, etcd#14093, rabbitmq/ra#283
     """
     replace(Image, "frame_begun_later", lambda _: True)
 
@@ -45,7 +44,6 @@ def torn_taken_for_damage() -> None:
 @mutant(
     "B40",
     "entries read at the start treated as durable",
-    source="Rebello et al., USENIX ATC 2020",
     needs=("disk failure", "power cut"),
     judge="restored as written",
     trap=a_sync_fails,
@@ -53,6 +51,8 @@ def torn_taken_for_damage() -> None:
 def page_cache_trusted() -> None:
     """After a failed sync the server stops, and after its next start it treats the entries that it reads as durable.
     But they may come from the page cache, and another sync does not write them to the disk.
+
+    Source: Rebello et al., USENIX ATC 2020
     """
     edit(log_recovery, "settle", ("file.pwrite(image.data[image.last : image.offset], image.last)", ""))
 
@@ -97,7 +97,6 @@ def wiped_server_counts() -> None:
 @mutant(
     "B44",
     "a leader insists on a change that needs a lost disk",
-    source="Raft dissertation chapter 4 (a server uses the latest configuration in its log, committed or not)",
     needs=("wipe", "membership"),
     judge="convergence",
     trap=disk_lost,
@@ -105,20 +104,17 @@ def wiped_server_counts() -> None:
 def change_never_taken_back() -> None:
     """A leader keeps a new configuration that finds no majority, because a disk was lost just then. It resigns, and no
     server can be elected that has this configuration, although a majority of the old one has all data.
+
+    Source: Raft dissertation chapter 4 (a server uses the latest configuration in its log, committed or not)
     """
     edit(membership, "take_back_change", ("    if (\n", "    if False and (\n"))
 
 
-@mutant(
-    "B44",
-    "a refused demotion stops the leader",
-    source="Raft dissertation section 6.2 (check-quorum): without it a leader stays in office when most disks are lost",
-    needs=("wipe",),
-    judge="no exception",
-    trap=majority_lost,
-)
+@mutant("B44", "a refused demotion stops the leader", needs=("wipe",), judge="no exception", trap=majority_lost)
 def refused_demotion_raises() -> None:
     """A leader takes the vote of a server away that lost its disk. If a majority did, this change is refused, and the
     leader does not handle that: the last server with data stops.
+
+    Source: Raft dissertation section 6.2 (check-quorum): without it a leader stays in office when most disks are lost
     """
     edit(membership, "replace_wiped_voters", ("continue  # too many", "raise  # too many"))

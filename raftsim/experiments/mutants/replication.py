@@ -20,30 +20,24 @@ from raftsim.server.node import Node
 FEW: Final = 4  # the number of entries that the bounded search checks
 
 
-@mutant(
-    "B25",
-    "a delayed Append cuts newer entries",
-    source="Raft section 5.3, Figure 2; hashicorp/raft#113, akka-raft#66, old-raft-rs#113, openraft 9540c904",
-    needs=("hold", "duplicate"),
-    judge="committed is immutable",
-)
+@mutant("B25", "a delayed Append cuts newer entries", needs=("hold", "duplicate"), judge="committed is immutable")
 def any_append_cuts() -> None:
     """A follower cuts its log at the beginning of every Append, not at the first different entry. A delayed Append
     deletes entries that it acknowledged since, perhaps ones that a majority needs.
+
+    Source: Raft section 5.3, Figure 2; hashicorp/raft#113, akka-raft#66, old-raft-rs#113, openraft 9540c904
     """
     edit(Log, "first_conflict", ("self.term_at(first_index + place) != entry.term", "True"))
 
 
 @mutant(
-    "B26",
-    "a follower commits beyond the verified entries",
-    source="Raft Figure 2, AppendEntries rule 5; etcd#1203, copycat#265, scylladb#9965, rabbitmq/ra#508, CCF#8172",
-    needs=("partition", "hold"),
-    judge="state machine safety",
+    "B26", "a follower commits beyond the verified entries", needs=("partition", "hold"), judge="state machine safety"
 )
 def commit_beyond_verified() -> None:
     """A follower commits up to the leader's commit index or the end of its own log. Entries after the last one that the
     Append verified may come from an earlier leader, and the follower applies them.
+
+    Source: Raft Figure 2, AppendEntries rule 5; etcd#1203, copycat#265, scylladb#9965, rabbitmq/ra#508, CCF#8172
     """
     edit(
         replication,
@@ -54,29 +48,23 @@ def commit_beyond_verified() -> None:
 
 
 @mutant(
-    "B27",
-    "an acknowledgement names the last index of the log",
-    source="Raft Figure 2, matchIndex; RavenDB#9330, CCF#6016, raftos",
-    needs=("partition", "hold"),
-    judge="message sanity",
+    "B27", "an acknowledgement names the last index of the log", needs=("partition", "hold"), judge="message sanity"
 )
 def ack_last_index() -> None:
     """A follower acknowledges its whole log instead of the entries that the Append verified. The leader counts entries
     of an earlier leader as copies of its own, and commits entries that hardly any server has.
+
+    Source: Raft Figure 2, matchIndex; RavenDB#9330, CCF#6016, raftos
     """
     edit(replication, "_append_entries", ("index=verified", "index=raft.log.last_index"))
 
 
-@mutant(
-    "B28",
-    "the commit index of a heartbeat applied to any log",
-    source="etcd#1737, and the comment of its bcastHeartbeat; etcd#16220, #13509, #10166",
-    needs=("partition",),
-    judge="state machine safety",
-)
+@mutant("B28", "the commit index of a heartbeat applied to any log", needs=("partition",), judge="state machine safety")
 def heartbeat_commits() -> None:
     """A follower adopts the commit index of a heartbeat without comparing logs. If it has entries that no other server
     has, it applies them before the leader finds the difference.
+
+    Source: etcd#1737, and the comment of its bcastHeartbeat; etcd#16220, #13509, #10166
     """
     on_append = replication.on_append
 
@@ -88,16 +76,12 @@ def heartbeat_commits() -> None:
     replace(replication, "on_append", believing)
 
 
-@mutant(
-    "B32",
-    "the search for the last common entry stops too early",
-    source="Raft section 5.3 (nextIndex is lowered until the logs agree); openraft 6d53aa12, etcd-io/raft#149",
-    needs=("partition", "crash"),
-    judge="liveness",
-)
+@mutant("B32", "the search for the last common entry stops too early", needs=("partition", "crash"), judge="liveness")
 def probe_stops() -> None:
     """A leader searches only a few entries back for the last common one. If the follower has more different entries,
     the search starts again at the same place, for ever.
+
+    Source: Raft section 5.3 (nextIndex is lowered until the logs agree); openraft 6d53aa12, etcd-io/raft#149
     """
     hint = Log.agreement_hint
 
@@ -110,16 +94,12 @@ def probe_stops() -> None:
     edit(Progress, "refused", ("min(prev_index, hint + 1)", "hint + 1"))
 
 
-@mutant(
-    "B33",
-    "a full window is never given up",
-    source="Dissertation section 10.2.1 (pipelining); etcd#14633",
-    needs=("drop",),
-    judge="liveness",
-)
+@mutant("B33", "a full window is never given up", needs=("drop",), judge="liveness")
 def full_window_stays_full() -> None:
     """While a follower's window is full, the leader sends it heartbeats without the index of the entries in flight. If
     all these entries were lost, neither side notices, and the follower gets no more entries.
+
+    Source: Dissertation section 10.2.1 (pipelining); etcd#14633
     """
     send = replication._send_append
 
@@ -134,16 +114,12 @@ def full_window_stays_full() -> None:
     replace(replication, "_send_append", silent)
 
 
-@mutant(
-    "B34",
-    "an entry of a deposed leader gets the new term",
-    source="Raft section 5.4 (one leader makes the entries of a term); camunda#5360",
-    needs=("disk", "partition"),
-    judge="log matching",
-)
+@mutant("B34", "an entry of a deposed leader gets the new term", needs=("disk", "partition"), judge="log matching")
 def late_stamp() -> None:
     """A leader with a busy disk appends a request later, and reads the term only then. If another server leads by now,
     two servers create different entries with the same term and index.
+
+    Source: Raft section 5.4 (one leader makes the entries of a term); camunda#5360
     """
     late: WeakKeyDictionary[Raft, list[tuple[bytes, int]]] = WeakKeyDictionary()
     propose, persisted = Raft.propose, Raft.persisted
@@ -166,15 +142,13 @@ def late_stamp() -> None:
 
 
 @mutant(
-    "B35",
-    "the end of an old write confirms a new entry",
-    source="etcd, async storage writes (ABA); openraft#1964, canonical/raft#352",
-    needs=("disk", "crash", "hold"),
-    judge="durable before send",
+    "B35", "the end of an old write confirms a new entry", needs=("disk", "crash", "hold"), judge="durable before send"
 )
 def stale_write_completion() -> None:
     """A follower treats its log as durable up to an index when a write up to that index ends. But the entry was
     replaced during the write, so the follower acknowledges a new entry that is not on its disk yet.
+
+    Source: etcd, async storage writes (ABA); openraft#1964, canonical/raft#352
     """
     synced = Node.synced
 
@@ -196,7 +170,6 @@ def stale_write_completion() -> None:
 @mutant(
     "B74",
     "a follower told of its loss after every refusal",
-    source="Raft section 5.3 (a retry must change something); a follower of release 0.1.0 under a leader of 0.2.0",
     needs=("disk", "power cut"),
     judge="liveness",
     trap=a_follower_of_release_0_1_0_loses_entries,
@@ -204,6 +177,8 @@ def stale_write_completion() -> None:
 def loss_told_without_end() -> None:
     """A follower has lost entries that it acknowledged, and the leader tells it so after each refusal. A follower of an
     earlier release does not understand this and refuses again at once. Every heartbeat adds another endless exchange.
+
+    Source: Raft section 5.3 (a retry must change something); a follower of release 0.1.0 under a leader of 0.2.0
     """
     edit(Progress, "has_lost_entries", ("= self.match, next_round", "= self.match, round if proven else next_round"))
 
@@ -211,16 +186,12 @@ def loss_told_without_end() -> None:
 # Planted bugs of commitment: a leader counts copies of entries wrongly.
 
 
-@mutant(
-    "B24",
-    "an entry of an older term committed by counting",
-    source="Raft section 5.4.2, Figure 8; nebula#685",
-    needs=("crash", "hold"),
-    judge="commit quorum",
-)
+@mutant("B24", "an entry of an older term committed by counting", needs=("crash", "hold"), judge="commit quorum")
 def commit_prior_term() -> None:
     """A leader treats an entry of an earlier term as committed because it is on a majority of the servers. A server
     without the entry can still be elected and overwrite it.
+
+    Source: Raft section 5.4.2, Figure 8; nebula#685
     """
     edit(commitment, "advance_commit", (" and raft.log.term_at(index) == raft.term", ""))
 
@@ -228,13 +199,14 @@ def commit_prior_term() -> None:
 @mutant(
     "B29",
     "the last acknowledgement counts, not the highest",
-    source="Raft section 5.3 (matchIndex increases monotonically); CCF#5326, #5991, etcd#1207, raft.tla#18",
     needs=("partition", "duplicate", "hold"),
     judge="ordering",
 )
 def match_goes_back() -> None:
     """A leader stores the index of the latest acknowledgement, even if it is lower than an earlier one. A delayed
     acknowledgement lowers the match index of its sender, and with it the leader's commit index.
+
+    Source: Raft section 5.3 (matchIndex increases monotonically); CCF#5326, #5991, etcd#1207, raft.tla#18
     """
     matched = Progress.matched
 
@@ -255,74 +227,54 @@ def match_goes_back() -> None:
     replace(commitment, "advance_commit", advance)
 
 
-@mutant(
-    "B30",
-    "followers assumed to have the log of a new leader",
-    source="Raft Figure 2 (matchIndex is 0 at first); Truxify#10682",
-    needs=("hold",),
-    judge="commit quorum",
-)
+@mutant("B30", "followers assumed to have the log of a new leader", needs=("hold",), judge="commit quorum")
 def match_seeded() -> None:
     """A new leader assumes that every follower has its whole log until a follower reports otherwise. It commits the
     first entry of its term as soon as that entry is on its own disk.
+
+    Source: Raft Figure 2 (matchIndex is 0 at first); Truxify#10682
     """
     edit(RaftState, "lead", ("Progress(next_index, now)", "Progress(next_index, now, match=next_index)"))
 
 
-@mutant(
-    "B31",
-    "half of the voters count as a majority",
-    source="Raft section 5.2; akka-raft, found by fuzzing as raft-42",
-    needs=("partition",),
-    judge="commit quorum",
-)
+@mutant("B31", "half of the voters count as a majority", needs=("partition",), judge="commit quorum")
 def half_is_enough() -> None:
     """A leader commits an entry when half of the voters have it. With an odd number of voters the half is rounded up
     and the bug has no effect. With an even number, the two halves of a partition can commit different entries.
+
+    Source: Raft section 5.2; akka-raft, found by fuzzing as raft-42
     """
     edit(config, "_majority_ack", ("(len(acknowledged) - 1) // 2", "len(acknowledged) // 2"))
     replace(config, "can_be_majority", lambda *_: True)
 
 
-@mutant(
-    "B31",
-    "the middle acknowledgement without sorting them",
-    source="openraft#1802, found by simulation",
-    needs=("partition",),
-    judge="commit quorum",
-)
+@mutant("B31", "the middle acknowledgement without sorting them", needs=("partition",), judge="commit quorum")
 def unsorted_quorum() -> None:
     """The index that a majority has is the middle one of the sorted match indexes. Without sorting, it is the index of
     an arbitrary voter, so a leader commits entries that a single server has.
+
+    Source: openraft#1802, found by simulation
     """
     edit(config, "_majority_ack", ("acknowledged.sort()", "pass"))
     replace(config, "can_be_majority", lambda *_: True)
 
 
-@mutant(
-    "B36",
-    "a write of an earlier term counts as the own vote",
-    source="Raft Figure 2 (votedFor is durable before the answer); etcd TestCandidateSelfVoteAfterLostElection",
-    needs=("disk",),
-    judge="voters only",
-)
+@mutant("B36", "a write of an earlier term counts as the own vote", needs=("disk",), judge="voters only")
 def stale_self_vote() -> None:
     """A candidate counts its own vote when its disk finishes any write, even one of an earlier term. A single voter
     then leads before its vote is durable. After a crash it could vote again in the same term.
+
+    Source: Raft Figure 2 (votedFor is durable before the answer); etcd TestCandidateSelfVoteAfterLostElection
     """
     edit(Raft, "persisted", (" and self.durable.hard == self.hard", ""))
 
 
-@mutant(
-    "B37",
-    "no entry opens a leader's term",
-    source="Raft section 8; redisraft#22, adjoint-io/raft#41",
-    needs=("crash", "hold"),
-    judge="liveness",
-)
+@mutant("B37", "no entry opens a leader's term", needs=("crash", "hold"), judge="liveness")
 def no_opening_entry() -> None:
     """A new leader appends no entry of its own. Entries of earlier leaders stay uncommitted until a client writes
     again, and reads wait for that.
+
+    Source: Raft section 8; redisraft#22, adjoint-io/raft#41
     """
     edit(RaftState, "lead", ("self.append_own(Entry(self.term, NOOP))", "self.log.last_index"))
 
@@ -330,15 +282,11 @@ def no_opening_entry() -> None:
 # Planted bugs of clusters in which servers of two versions work together.
 
 
-@mutant(
-    "B73",
-    "a new kind of entry before all servers know it",
-    source="etcd's cluster version; Nomad's ServersMeetMinimumVersion; Raft section 5.3",
-    needs=("crash",),
-    judge="expectation",
-)
+@mutant("B73", "a new kind of entry before all servers know it", needs=("crash",), judge="expectation")
 def newest_is_enough() -> None:
     """An upgraded server writes entries to the log that older servers do not know. These replicate the entry, cannot
     apply it, and stop. So one client request during an upgrade stops the cluster.
+
+    Source: etcd's cluster version; Nomad's ServersMeetMinimumVersion; Raft section 5.3
     """
     replace(UpgradeGate, "refusal", lambda *_: None)

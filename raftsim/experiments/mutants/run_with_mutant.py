@@ -8,7 +8,7 @@ from contextlib import closing
 from dataclasses import fields, is_dataclass
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, ClassVar, Final, Protocol
+from typing import Any, ClassVar, Final
 
 from raftsim.check.violation import InvariantViolated
 from raftsim.experiments.mutants.catalogue import CATALOGUE
@@ -22,26 +22,8 @@ from raftsim.scenario.steps.run_report import PASS, Report
 NOTHING: Final = ("", "")
 
 
-class Package(Protocol):
-    def module(self, name: str) -> Any:
-        """The module with this name, such as "raft.raft"."""
-
-    def close(self) -> None:
-        """Release the package when it is no longer needed."""
-
-
-class Real:
-    """The real package."""
-
-    def module(self, name: str) -> Any:
-        return importlib.import_module(f"{PACKAGE}.{name}")
-
-    def close(self) -> None:
-        """Does nothing: others use the real package."""
-
-
 class Planted:
-    """A copy of the package with a mutant.
+    """A copy of the package with this mutant; for an empty id, the real package.
 
     Loading a copy takes longer than most runs in it. So `close` removes the mutant, and the next one uses the copy
     again.
@@ -50,21 +32,25 @@ class Planted:
     _healthy: ClassVar[list[Copy]] = []
 
     def __init__(self, id: str) -> None:
-        self._copy = self._healthy.pop() if self._healthy else Copy()
-        self._copy.module("experiments.mutants.catalogue").CATALOGUE[id].plant()
+        self._copy = None
+        if id:
+            self._copy = self._healthy.pop() if self._healthy else Copy()
+            self.module("experiments.mutants.catalogue").CATALOGUE[id].plant()
 
     def module(self, name: str) -> Any:
-        return self._copy.module(name)
+        """The module with this name, such as "raft.raft"."""
+        return self._copy.module(name) if self._copy else importlib.import_module(f"{PACKAGE}.{name}")
 
     def close(self) -> None:
-        self._copy.module("experiments.mutants.mutant").restore()
-        self._healthy.append(self._copy)
+        if self._copy:
+            self.module("experiments.mutants.mutant").restore()
+            self._healthy.append(self._copy)
 
 
 @lru_cache(maxsize=4)
-def package(mutant: str) -> Package:
+def package(mutant: str) -> Planted:
     """The package with this mutant, or the real one for an empty id. The latest ones are cached."""
-    return Planted(mutant) if mutant else Real()
+    return Planted(mutant)
 
 
 @lru_cache(maxsize=4)
@@ -73,7 +59,7 @@ def player(mutant: str) -> Play:
     return player_in(package(mutant)) if mutant else play_simulated
 
 
-def player_in(copy: Package) -> Play:
+def player_in(copy: Planted) -> Play:
     """A function that plays scenarios in `copy`. Its arguments and its report are objects of the real package."""
     parse = lru_cache(maxsize=4)(copy.module("scenario.language.load").parse)
 

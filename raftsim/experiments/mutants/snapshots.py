@@ -89,16 +89,12 @@ def _wait(world: World, condition: Callable[[], bool]) -> None:
     assert world.run_until(condition, 10)
 
 
-@mutant(
-    "B46",
-    "an old snapshot installed over a newer state",
-    source="Raft section 7; openraft#543, etcd#1763, camunda#6092",
-    needs=("duplicate", "hold"),
-    judge="ordering",
-)
+@mutant("B46", "an old snapshot installed over a newer state", needs=("duplicate", "hold"), judge="ordering")
 def old_snapshot_installed() -> None:
     """A follower installs every snapshot that it receives. A delayed or duplicate one resets it to a state before
     entries that it has committed and acknowledged since.
+
+    Source: Raft section 7; openraft#543, etcd#1763, camunda#6092
     """
     on_install, install = replication.on_install, replication.install_snapshot
 
@@ -115,16 +111,12 @@ def old_snapshot_installed() -> None:
     replace(replication, "install_snapshot", overwrite)
 
 
-@mutant(
-    "B47",
-    "entries that contradict a snapshot survive its installation",
-    source="Raft section 7 (Figure 13, step 6); hashicorp/raft#697, openraft#753",
-    needs=("partition",),
-    judge="liveness",
-)
+@mutant("B47", "entries that contradict a snapshot survive its installation", needs=("partition",), judge="liveness")
 def conflict_survives_install() -> None:
     """A follower that installs a snapshot keeps its own log if it is long enough, without comparing the term at the
     index of the snapshot. If the terms differ, the follower refuses every later Append.
+
+    Source: Raft section 7 (Figure 13, step 6); hashicorp/raft#697, openraft#753
     """
     edit(replication, "install_snapshot", ("term_at(meta.index) == meta.term", "term_at(meta.index) is not None"))
 
@@ -132,27 +124,24 @@ def conflict_survives_install() -> None:
 @mutant(
     "B47",
     "a restart keeps entries that contradict the snapshot",
-    source="Raft section 7 (Figure 13, steps 6 and 7); openraft#323",
     needs=("partition", "power cut"),
     judge="restored as written",
 )
 def conflict_survives_restart() -> None:
     """A server that starts loads its newest snapshot and all log entries after it. Entries from before the snapshot was
     received come back, although they were never committed.
+
+    Source: Raft section 7 (Figure 13, steps 6 and 7); openraft#323
     """
     edit(log_recovery, "_stand_on_snapshot", ("snapshot.index) != snapshot.term", "snapshot.index) is None"))
 
 
-@mutant(
-    "B49",
-    "the log cut beyond the snapshot",
-    source="Raft section 7; openraft#437, redisraft#43",
-    needs=("partition", "slow disk"),
-    judge="liveness",
-)
+@mutant("B49", "the log cut beyond the snapshot", needs=("partition", "slow disk"), judge="liveness")
 def log_cut_beyond_snapshot() -> None:
     """When a server has saved a snapshot, it cuts the log up to its last applied entry, not up to the index of the
     snapshot. The entries between the two are missing, so a follower that receives the snapshot cannot continue.
+
+    Source: Raft section 7; openraft#437, redisraft#43
     """
     compact = replication.compact
 
@@ -172,7 +161,6 @@ def log_cut_beyond_snapshot() -> None:
 @mutant(
     "B49",
     "the log cut without regard to the older snapshot",
-    source="Raft section 7",
     needs=("bit rot",),
     judge="convergence",
     trap=a_snapshot_rots,
@@ -180,24 +168,20 @@ def log_cut_beyond_snapshot() -> None:
 def log_cut_for_one_snapshot() -> None:
     """A server keeps two snapshots in case one is damaged, but cuts the log up to the newer one. If the newer one is
     damaged, the entries after the older one are missing.
+
+    Source: Raft section 7
     """
-
-    def newest(self: Snapshots) -> int:
-        return self._kept[-1][1] if self._kept else 0
-
-    replace(Snapshots, "covered", property(newest))
+    replace(Snapshots, "covered", property(lambda self: self._kept[-1][1] if self._kept else 0))
 
 
 @mutant(
-    "B50",
-    "an Append from before the cut log treated as a conflict",
-    source="Raft section 7; openraft 71a290cd, neo4j#6871, RedisLabs/raft#49",
-    needs=("hold",),
-    judge="committed is immutable",
+    "B50", "an Append from before the cut log treated as a conflict", needs=("hold",), judge="committed is immutable"
 )
 def compacted_taken_for_conflict() -> None:
     """A delayed Append begins before the first entry that the follower still has. The follower cannot compare that
     entry and treats this as a conflict: it replaces its whole log by the few entries of the Append.
+
+    Source: Raft section 7; openraft 71a290cd, neo4j#6871, RedisLabs/raft#49
     """
     take, reply = replication._append_entries, replication._append_reply
 
@@ -215,16 +199,13 @@ def compacted_taken_for_conflict() -> None:
 
 
 @mutant(
-    "B51",
-    "chunks of two snapshots mixed",
-    source="Raft Figure 13; camunda#4346, camunda#10180, RedisLabs/raft#162",
-    needs=("crash", "hold"),
-    judge="equal snapshots",
-    trap=chunks_of_two_leaders,
+    "B51", "chunks of two snapshots mixed", needs=("crash", "hold"), judge="equal snapshots", trap=chunks_of_two_leaders
 )
 def chunks_mixed() -> None:
     """A follower checks only the offset of a chunk. When the leader changes, it appends the end of the new leader's
     snapshot to the beginning of the old leader's, and restores a state that never existed.
+
+    Source: Raft Figure 13; camunda#4346, camunda#10180, RedisLabs/raft#162
     """
     received: dict[str, bytearray] = {}
 
@@ -239,31 +220,23 @@ def chunks_mixed() -> None:
     replace(Snapshots, "receive", receive)
 
 
-@mutant(
-    "B52",
-    "a transfer restarts with every new snapshot",
-    source="Raft section 7; hashicorp/raft#212, camunda#4451",
-    needs=("slow link",),
-    judge="liveness",
-)
+@mutant("B52", "a transfer restarts with every new snapshot", needs=("slow link",), judge="liveness")
 def transfer_never_finished() -> None:
     """When a leader has saved a newer snapshot, it stops sending the old one and starts with the first byte of the new
     one. If sending takes longer than the time between two snapshots, the follower never gets a complete one.
+
+    Source: Raft section 7; hashicorp/raft#212, camunda#4451
     """
     edit(replication, "send_chunk", ("if data is None:", "if data is None or progress.snapshot != raft.snapshot:"))
     replace(Compaction, "_sending", lambda *_: False)
 
 
-@mutant(
-    "B53",
-    "a lost chunk never sent again",
-    source="etcd, testdata/snapshot_succeed_via_app_resp.txt and slow_follower_after_compaction.txt",
-    needs=("partition",),
-    judge="liveness",
-)
+@mutant("B53", "a lost chunk never sent again", needs=("partition",), judge="liveness")
 def chunk_never_sent_again() -> None:
     """A leader that has sent a chunk of a snapshot waits for the response for ever. If the chunk was lost, the follower
     gets heartbeats but no more entries.
+
+    Source: etcd, testdata/snapshot_succeed_via_app_resp.txt and slow_follower_after_compaction.txt
     """
     edit(replication, "send_snapshot", ("lost = now", "lost = False and now"))
 
@@ -271,7 +244,6 @@ def chunk_never_sent_again() -> None:
 @mutant(
     "B38",
     "a received snapshot acknowledged before it is synced",
-    source="Raft section 7; Pillai et al., OSDI 2014",
     needs=("power cut",),
     judge="convergence",
     trap=a_received_snapshot_at_a_power_cut,
@@ -279,6 +251,8 @@ def chunk_never_sent_again() -> None:
 def snapshot_without_sync() -> None:
     """A follower renames a received snapshot to its final name without a sync. After a power cut the file is empty, and
     the log entries that it replaced were never there.
+
+    Source: Raft section 7; Pillai et al., OSDI 2014
     """
     edit(Writer, "finish", ("self._file.sync()", ""))
 
@@ -286,13 +260,14 @@ def snapshot_without_sync() -> None:
 @mutant(
     "B62",
     "a snapshot with a later configuration than its index",
-    source="Raft section 7 (the latest configuration as of the last included index)",
     needs=("membership", "partition"),
     judge="snapshots are committed",
 )
 def later_configuration_saved() -> None:
     """A server that has not applied everything yet takes a snapshot, and saves the last committed configuration with
     it. A server that starts from this snapshot asks members for votes that have no vote yet.
+
+    Source: Raft section 7 (the latest configuration as of the last included index)
     """
     edit(Compaction, "consider", ("if applied < self._raft.configs[0][0]:", "if False:"))
     edit(Compaction, "begin", ("assert config_index <= applied, (config_index, applied)", ""))
@@ -301,7 +276,6 @@ def later_configuration_saved() -> None:
 @mutant(
     "B40",
     "a server stopped by a snapshot without space",
-    source="hashicorp/raft (runSnapshots logs the error and goes on)",
     needs=("disk failure",),
     judge="no exception",
     trap=no_space_for_a_snapshot,
@@ -309,6 +283,8 @@ def later_configuration_saved() -> None:
 def snapshot_without_space_stops() -> None:
     """A server stops if there is no space for a snapshot, although its log has room. Servers with equal disks take a
     snapshot at the same entry, so the whole cluster stops.
+
+    Source: hashicorp/raft (runSnapshots logs the error and goes on)
     """
     save = Snapshots.save
 

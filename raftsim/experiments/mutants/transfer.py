@@ -85,7 +85,6 @@ def _three(seed: int, settings: Settings | None = None) -> tuple[World, str, str
 @mutant(
     "B18",
     "leadership transferred to a server without a vote",
-    source="Raft dissertation sections 3.10 and 4.2.1; hashicorp/raft#398",
     needs=("membership",),
     judge="leadership transfer",
     trap=to_a_learner,
@@ -93,6 +92,8 @@ def _three(seed: int, settings: Settings | None = None) -> tuple[World, str, str
 def transfer_to_non_voter() -> None:
     """A leader transfers the leadership to any member that an operator names. It tells a non-voter to start an
     election.
+
+    Source: Raft dissertation sections 3.10 and 4.2.1; hashicorp/raft#398
     """
     edit(membership, "begin_transfer", ("target not in voters", "target not in raft.progress"))
 
@@ -100,7 +101,6 @@ def transfer_to_non_voter() -> None:
 @mutant(
     "B20",
     "writes accepted during a leadership transfer",
-    source="Raft dissertation section 3.10 (no requests are accepted meanwhile); hashicorp/raft#487, #570 and #581",
     needs=("transfer", "hold"),
     judge="leadership transfer",
     trap=writes_meanwhile,
@@ -108,6 +108,8 @@ def transfer_to_non_voter() -> None:
 def writes_during_transfer() -> None:
     """A leader accepts commands during a transfer, after it told the target that its log is complete. The target then
     lacks entries, so either it loses the election or the clients lose these writes.
+
+    Source: Raft dissertation section 3.10 (no requests are accepted meanwhile); hashicorp/raft#487, #570 and #581
     """
     edit(Raft, "propose", ("if self.transfer_target is not None:", "if False:"))
 
@@ -115,7 +117,6 @@ def writes_during_transfer() -> None:
 @mutant(
     "B20",
     "a transfer without a look at the target's log",
-    source="Raft dissertation section 3.10 (the target's log is brought up to date first); hashicorp/raft#487",
     needs=("transfer", "hold"),
     judge="leadership transfer",
     trap=to_one_that_lags,
@@ -123,6 +124,8 @@ def writes_during_transfer() -> None:
 def told_to_stand_too_early() -> None:
     """A leader tells the target of a transfer to start an election at once. A target whose log is behind cannot win,
     but its higher term deposes the leader, and the cluster waits for an election timeout.
+
+    Source: Raft dissertation section 3.10 (the target's log is brought up to date first); hashicorp/raft#487
     """
     edit(
         membership,
@@ -131,31 +134,22 @@ def told_to_stand_too_early() -> None:
     )
 
 
-@mutant(
-    "B15",
-    "every candidate claims a leadership transfer",
-    source="Raft dissertation sections 4.2.3 and 3.10 (only who was told to stand may disrupt a leader)",
-    needs=("clock",),
-    judge="leadership transfer",
-)
+@mutant("B15", "every candidate claims a leadership transfer", needs=("clock",), judge="leadership transfer")
 def force_without_a_word() -> None:
     """Every vote request says that the leader asked for it. Voters grant such requests even while they hear a leader.
     So a server whose election timer fires too early deposes the leader, and leases give no guarantee.
+
+    Source: Raft dissertation sections 4.2.3 and 3.10 (only who was told to stand may disrupt a leader)
     """
     edit(election, "_ask", ("pre, force))", "pre, force or not pre))"))
 
 
-@mutant(
-    "B21",
-    "a transfer is never given up",
-    source="Raft dissertation section 3.10 (ends in an election timeout); etcd#4916; raft-rs#144; hashicorp/raft#413",
-    needs=("transfer", "crash"),
-    judge="liveness",
-    trap=to_one_that_died,
-)
+@mutant("B21", "a transfer is never given up", needs=("transfer", "crash"), judge="liveness", trap=to_one_that_died)
 def transfer_never_given_up() -> None:
     """A leader waits for ever for the target of a transfer to take over, and accepts no commands meanwhile. If the
     target is dead, the cluster has a leader but serves no client.
+
+    Source: Raft dissertation section 3.10 (ends in an election timeout); etcd#4916; raft-rs#144; hashicorp/raft#413
     """
     replace(membership, "expire_transfer", lambda *_: None)
 
@@ -163,7 +157,6 @@ def transfer_never_given_up() -> None:
 @mutant(
     "B21",
     "a transfer reported as refused that still happens",
-    source="Raft dissertation section 3.10 (the leader gives up, but the TimeoutNow may still arrive)",
     needs=("transfer", "hold"),
     judge="leadership transfer",
     trap=to_one_that_died,
@@ -171,6 +164,8 @@ def transfer_never_given_up() -> None:
 def refused_transfer_happens() -> None:
     """A leader gives up a transfer after an election timeout and reports that nothing was done. The target may get its
     TimeoutNow later, win the election, and depose the leader on which the operator relies.
+
+    Source: Raft dissertation section 3.10 (the leader gives up, but the TimeoutNow may still arrive)
     """
     edit(MembershipRequests, "settle", ("UNKNOWN if told else REFUSED", "REFUSED"))
 
@@ -178,7 +173,6 @@ def refused_transfer_happens() -> None:
 @mutant(
     "B54",
     "a failed transfer ends the joint configuration too early",
-    source="Ongaro, raft-dev 2015 (a leader first commits an entry of its own term)",
     needs=("membership", "transfer", "partition"),
     judge="configuration safety",
     trap=handed_over_twice,
@@ -186,5 +180,7 @@ def refused_transfer_happens() -> None:
 def joint_left_after_failed_transfer() -> None:
     """A new leader leaves a joint configuration as soon as its transfer of leadership has failed, although it has
     committed no entry of its own term. A later configuration may be committed that it does not know.
+
+    Source: Ongaro, raft-dev 2015 (a leader first commits an entry of its own term)
     """
     edit(membership, "expire_transfer", ("if raft.ready:", "if True:"))
