@@ -37,17 +37,14 @@ def check_region(query: Query, facts: ServerInfo) -> None:
         raise HttpError(500, NO_PATH_TO_REGION)
 
 
-def check_and_set(query: Query) -> int | None:
-    """The `cas` parameter: a configuration is changed only if it has this index. None without one.
-
-    Raises HttpError 400.
-    """
+def check_and_set(query: Query, problem: str = "Error parsing cas value") -> int | None:
+    """The `cas` parameter: a change needs this present index. None without one. Raises HttpError 400."""
     if "cas" not in query:
         return None
     text = query.first("cas")
     cas = parse_uint(text)
     if isinstance(cas, str):
-        raise HttpError(400, f"Error parsing cas value: strconv.ParseUint: parsing {quote(text)}: {cas}")
+        raise HttpError(400, f"{problem}: strconv.ParseUint: parsing {quote(text)}: {cas}")
     return cas
 
 

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import AsyncGenerator
 from html import escape
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 from urllib.parse import quote
 
-from raftsim.http.authorization import Handler, guarded
+from raftsim.http import authorization as needs
+from raftsim.http.authorization import Handler, Requirement, guarded
 from raftsim.http.endpoints import (
     acl_policies,
     acl_tokens,
@@ -20,6 +21,7 @@ from raftsim.http.endpoints import (
     streams,
     variables,
 )
+from raftsim.http.params import require_method
 from raftsim.http.query import unescape
 from raftsim.http.request_response import (
     Answer,
@@ -180,68 +182,86 @@ def _segments(path: str) -> Segments:
     return tuple(unescape(segment) for segment in path.split("/"))
 
 
-ROUTES: Final[dict[str, Handler]] = {  # a path that ends in a slash is a subtree
-    "/.well-known/jwks.json": nomad_objects.signing_keys,
-    "/v1/acl/bootstrap": acl_tokens.bootstrap,
-    "/v1/acl/policies": acl_policies.list_policies,
-    "/v1/acl/role": acl_policies.create_role,
-    "/v1/acl/roles": acl_policies.list_roles,
-    "/v1/acl/token": acl_tokens.create,
-    "/v1/acl/token/onetime": acl_tokens.create_one_time,
-    "/v1/acl/token/onetime/exchange": acl_tokens.exchange,
-    "/v1/acl/token/self": acl_tokens.own,
-    "/v1/acl/tokens": acl_tokens.list_tokens,
-    "/v1/agent/force-leave": agent.force_leave,
-    "/v1/agent/health": agent.health,
-    "/v1/agent/join": agent.join,
-    "/v1/agent/members": agent.members,
-    "/v1/agent/monitor": streams.monitor,
-    "/v1/agent/self": agent.about_self,
-    "/v1/agent/servers": agent.servers,
-    "/v1/event/stream": streams.event_stream,
-    "/v1/metrics": agent.metrics,
-    "/v1/namespace": nomad_objects.one_namespace,
-    "/v1/namespaces": nomad_objects.list_namespaces,
-    "/v1/operator/autopilot/configuration": operator_configuration.autopilot_configuration,
-    "/v1/operator/autopilot/health": operator_configuration.health,
-    "/v1/operator/license": nomad_objects.license,
-    "/v1/operator/scheduler/configuration": operator_configuration.scheduler_configuration,
-    snapshot.PATH: snapshot.snapshot,
-    "/v1/raftsim/compaction": status.compaction,
-    "/v1/raftsim/fault": status.fault,
-    "/v1/raftsim/events": streams.trace_stream,
-    "/v1/raftsim/fault/link": status.link_fault,
-    "/v1/raftsim/members": operator_raft.members,
-    "/v1/raftsim/openapi.json": status.openapi,
-    "/v1/raftsim/status": status.status,
-    "/v1/regions": status.regions,
-    "/v1/status/leader": status.leader,
-    "/v1/status/peers": status.peers,
-    "/v1/system/gc": nomad_objects.nothing_to_do,
-    "/v1/system/reconcile/summaries": nomad_objects.nothing_to_do,
-    "/v1/vars": variables.list_variables,
-    variables.PREFIX: variables.one_variable,
-    status.PAGE: status.page,
-    operator_raft.PREFIX: operator_raft.dispatch,
-    acl_tokens.PREFIX: acl_tokens.one_token,
-    acl_policies.PREFIX: acl_policies.one_policy,
-    acl_policies.ROLE_PREFIX: acl_policies.one_role,
-    nomad_objects.NAMESPACE: nomad_objects.one_namespace,
-    nomad_objects.KEYRING: nomad_objects.keyring,
-    **dict(nomad_objects.absent_routes()),
+class Route(NamedTuple):
+    """Another method than the `methods` gets status 405. Without any, the handler decides: Nomad's errors differ."""
+
+    methods: str
+    requirement: Requirement
+    handler: Handler
+
+
+ROUTES: Final[dict[str, Route]] = {  # a path that ends in a slash is a subtree
+    variables.PREFIX: Route("", needs.VARIABLE, variables.one_variable),  # the first subtree is found soonest
+    "/v1/vars": Route("GET", needs.ANY_TOKEN, variables.list_variables),
+    "/ui/": Route("GET HEAD", needs.NO_TOKEN, status.page),  # the requests of the page have a token
+    "/.well-known/jwks.json": Route("GET", needs.NO_TOKEN, nomad_objects.signing_keys),
+    "/v1/acl/bootstrap": Route("PUT POST", needs.NO_TOKEN, acl_tokens.bootstrap),
+    "/v1/acl/policies": Route("GET", needs.ANY_TOKEN, acl_policies.list_policies),
+    acl_policies.PREFIX: Route("", needs.OWN_POLICY, acl_policies.one_policy),
+    "/v1/acl/role": Route("PUT POST", needs.MANAGEMENT_ONLY, acl_policies.create_role),
+    acl_policies.ROLE_PREFIX: Route("", needs.OWN_ROLE, acl_policies.one_role),
+    "/v1/acl/roles": Route("GET", needs.ANY_TOKEN, acl_policies.list_roles),
+    "/v1/acl/token": Route("PUT POST", needs.MANAGEMENT_ONLY, acl_tokens.create),
+    acl_tokens.PREFIX: Route("", needs.OWN_TOKEN, acl_tokens.one_token),
+    "/v1/acl/token/onetime": Route("PUT POST", needs.ANY_TOKEN, acl_tokens.create_one_time),
+    "/v1/acl/token/onetime/exchange": Route("PUT POST", needs.NO_TOKEN, acl_tokens.exchange),
+    "/v1/acl/token/self": Route("GET", needs.TOKEN_SELF, acl_tokens.own),
+    "/v1/acl/tokens": Route("GET", needs.MANAGEMENT_ONLY, acl_tokens.list_tokens),
+    "/v1/agent/force-leave": Route("PUT POST", needs.FORCE_LEAVE, agent.force_leave),
+    "/v1/agent/health": Route("GET", needs.NO_TOKEN, agent.health),
+    "/v1/agent/join": Route("PUT POST", needs.JOIN, agent.join),
+    "/v1/agent/members": Route("GET", needs.NODE_READ, agent.members),
+    "/v1/agent/monitor": Route("", needs.AGENT_READ, streams.monitor),
+    "/v1/agent/self": Route("GET", needs.AGENT_SELF, agent.about_self),
+    "/v1/agent/servers": Route("GET PUT POST", needs.AGENT, agent.servers),
+    "/v1/event/stream": Route("GET", needs.EVENTS, streams.event_stream),
+    "/v1/metrics": Route("GET", needs.NO_TOKEN, agent.metrics),
+    "/v1/namespace": Route("PUT POST", needs.MANAGEMENT_ONLY, nomad_objects.one_namespace),
+    nomad_objects.NAMESPACE: Route("GET PUT POST DELETE", needs.NAMESPACE, nomad_objects.one_namespace),
+    "/v1/namespaces": Route("GET", needs.ANY_TOKEN, nomad_objects.list_namespaces),
+    "/v1/operator/autopilot/configuration": Route("", needs.OPERATOR, operator_configuration.autopilot),
+    "/v1/operator/autopilot/health": Route("", needs.OPERATOR, operator_configuration.health),
+    nomad_objects.KEYRING: Route("", needs.OPERATOR, nomad_objects.keyring),
+    "/v1/operator/license": Route("GET PUT", needs.OPERATOR, nomad_objects.license),
+    operator_raft.PREFIX: Route("", needs.MANAGEMENT_ONLY, operator_raft.dispatch),
+    "/v1/operator/scheduler/configuration": Route("GET PUT POST", needs.OPERATOR, operator_configuration.scheduler),
+    snapshot.PATH: Route("GET PUT POST", needs.SNAPSHOT, snapshot.snapshot),
+    "/v1/raftsim/compaction": Route("GET PUT", needs.OPERATOR, status.compaction),
+    "/v1/raftsim/events": Route("GET", needs.MANAGEMENT_ONLY, streams.trace_stream),
+    "/v1/raftsim/fault": Route("GET PUT", needs.FAULTS, status.fault),
+    "/v1/raftsim/fault/link": Route("GET PUT", needs.FAULTS, status.link_fault),
+    "/v1/raftsim/members": Route("GET PUT", needs.MANAGEMENT_ONLY, operator_raft.members),
+    # These two are needed before the first token exists. They contain no secrets and no variables.
+    "/v1/raftsim/openapi.json": Route("GET", needs.NO_TOKEN, status.openapi),
+    "/v1/raftsim/status": Route("GET", needs.NO_TOKEN, status.status),
+    "/v1/regions": Route("GET", needs.NO_TOKEN, status.regions),
+    "/v1/status/leader": Route("GET", needs.NO_TOKEN, status.leader),
+    "/v1/status/peers": Route("GET", needs.NO_TOKEN, status.peers),
+    "/v1/system/gc": Route("PUT", needs.MANAGEMENT_ONLY, nomad_objects.nothing_to_do),
+    "/v1/system/reconcile/summaries": Route("PUT", needs.MANAGEMENT_ONLY, nomad_objects.nothing_to_do),
+    **{
+        path: Route("", needs.NODE_READ if path == "/v1/nodes" else needs.MANAGEMENT_ONLY, handler)
+        for path, handler in nomad_objects.absent_routes()
+    },
 }
 # Methods that pages of other sites may use (CORS).
 _SHARED: Final = {"/v1/vars": ("HEAD", "GET"), variables.PREFIX: ("HEAD", "GET", "PUT", "DELETE")}
 
 
-def _whole(path: str, handler: Handler) -> Handler:
-    """`handler` with authorization and CORS headers."""
-    handler = guarded(path, handler)
+def _whole(path: str, route: Route) -> Handler:
+    """The handler of `route` with the check of the method, authorization and CORS headers."""
+    methods = route.methods.split()
+
+    def checked(request: HttpRequest, facts: ServerInfo) -> Answer:
+        require_method(request, *methods)
+        return route.handler(request, facts)
+
+    handler = guarded(route.requirement, checked if methods else route.handler)
     return with_cors(handler, *_SHARED[path]) if path in _SHARED else handler
 
 
-_GUARDED_EXACT: Final = {path: _whole(path, handler) for path, handler in ROUTES.items() if not path.endswith("/")}
-_GUARDED_SUBTREES: Final = [(path, _whole(path, handler)) for path, handler in ROUTES.items() if path.endswith("/")]
+_GUARDED_EXACT: Final = {path: _whole(path, route) for path, route in ROUTES.items() if not path.endswith("/")}
+_GUARDED_SUBTREES: Final = [(path, _whole(path, route)) for path, route in ROUTES.items() if path.endswith("/")]
 _EXACT: Final = {_segments(path): handler for path, handler in _GUARDED_EXACT.items()}
 _SUBTREES: Final = {_segments(prefix.removesuffix("/")): handler for prefix, handler in _GUARDED_SUBTREES}
 

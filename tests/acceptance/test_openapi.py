@@ -42,7 +42,7 @@ def test_no_path_is_forgotten(document: Document) -> None:
     assert len(actions) == 5
     routed = set(routes.ROUTES)
     undescribed = {path for path, _ in absent_routes()} - {"/v1/nodes"}
-    undescribed |= {"/v1/operator/raft/", "/v1/operator/keyring/", status.PAGE}
+    undescribed |= {"/v1/operator/raft/", "/v1/operator/keyring/", "/ui/"}
     assert paths - actions == routed - undescribed
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import raftsim.http
 from raftsim.http import routes
-from raftsim.http.authorization import MANAGEMENT_ONLY, REQUIREMENTS, requirement
+from raftsim.http.authorization import MANAGEMENT_ONLY
 from raftsim.http.endpoints.nomad_objects import absent_routes
 from raftsim.http.request_response import failure
 from raftsim.network.faults import Faults
@@ -54,8 +54,8 @@ def test_every_endpoint_is_there_and_no_other() -> None:
 
 def test_what_each_endpoint_needs_is_there() -> None:
     for path, right in table(PAGE, "Endpoints").column("Right").items():
-        trees = [key for key in REQUIREMENTS if key.endswith("/") and path.startswith(key)]
-        need = requirement(path if path in REQUIREMENTS else max(trees, key=len))
+        trees = [key for key in routes.ROUTES if key.endswith("/") and path.startswith(key)]
+        need = routes.ROUTES[path if path in routes.ROUTES else max(trees, key=len)].requirement
         assert right, path
         if need.allows is None or need == MANAGEMENT_ONLY:
             assert right.partition(",")[0] == ("none" if need.allows is None else "management"), path

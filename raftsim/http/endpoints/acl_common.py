@@ -8,7 +8,7 @@ from collections.abc import Callable, Generator, Iterable, Mapping
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from raftsim.http.go_json import encode, is_pretty, list_in_slices
+from raftsim.http.go_json import is_pretty, list_in_slices, ordered_response
 from raftsim.http.params import ReadParams, check_region
 from raftsim.http.query import duration, parse_uint
 from raftsim.http.request_response import JSON, HttpError, HttpRequest, HttpResponse, Newer, SlicedResponse, multierror
@@ -109,9 +109,8 @@ def _position(token: str) -> tuple[int, str]:
 def token_response(
     request: HttpRequest, token: Mapping[str, Any], roles: Mapping[str, str] | None, headers: Mapping[str, str]
 ) -> HttpResponse:
-    """A whole token with its secret, in the key order of Nomad's own encoder; never indented."""
-    end = b"\n" if is_pretty(request) else b""
-    return HttpResponse(200, {"Content-Type": JSON, **headers}, encode(whole(token, roles), sort_keys=False) + end)
+    """A whole token with its secret."""
+    return ordered_response(request, whole(token, roles), headers)
 
 
 def whole(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:

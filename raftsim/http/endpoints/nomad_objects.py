@@ -137,7 +137,7 @@ def _said(kind: Absent, rest: list[str]) -> tuple[str, int, bool]:
 
 
 def absent_routes() -> Iterator[tuple[str, Callable[[HttpRequest, ServerInfo], Answer]]]:
-    """The handlers by path, which need a management token. A slash at the end means a subtree."""
+    """The handlers by path. A slash at the end means a subtree."""
     yield from (("/v1/search", search), ("/v1/search/fuzzy", search), ("/v1/agent/keyring/", gossip_keyring))
     for kind in ABSENT:
         yield from ((f"/v1/{path}", partial(_list, kind)) for path in kind.lists.split())
@@ -222,7 +222,6 @@ _DEFAULT: Final = "default"
 @asks
 def list_namespaces(request: HttpRequest, facts: ServerInfo) -> Steps:
     """The described namespaces, and all with variables. A token sees those that its policies mention."""
-    require_method(request, "GET")
     params = regional_params(request, facts)
     found = (yield blocking_query(_STORED.query, params)).value
     known = _namespaces(found["policies"], (yield _USED).value["variables"].namespaces())
@@ -235,7 +234,6 @@ def list_namespaces(request: HttpRequest, facts: ServerInfo) -> Steps:
 @asks
 def one_namespace(request: HttpRequest, facts: ServerInfo) -> Steps:
     """PUT and POST describe a namespace, also at /v1/namespace."""
-    require_method(request, *(("GET", "DELETE") if request.path.startswith(NAMESPACE) else ()), "PUT", "POST")
     name = request.path.removeprefix(NAMESPACE.rstrip("/")).removeprefix("/")
     if not name and request.path == NAMESPACE:
         raise HttpError(400, "Missing Namespace Name")
@@ -386,7 +384,6 @@ def signing_keys(request: HttpRequest, facts: ServerInfo) -> Steps:
     So there is one key with a valid format, the same on all servers. It is a hash of the cluster id and no product of
     two known primes, so it has no private key.
     """
-    require_method(request, "GET")
     params = regional_params(request, facts)
     index = (yield ReadMembership(stale=params.stale)).value["index"]
     return json_response(request, {"keys": [_key(facts.cluster_id)]}, consistency_headers(index, params, facts))
@@ -403,14 +400,12 @@ def _key(cluster_id: str) -> dict[str, str]:
 
 def nothing_to_do(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
     """Garbage collection and summaries of jobs: there are no jobs."""
-    require_method(request, "PUT")
     check_region(request.query, facts)
     return HttpResponse()
 
 
 def license(request: HttpRequest, _: ServerInfo) -> HttpResponse:
     """An endpoint of Nomad Enterprise."""
-    require_method(request, "GET", "PUT")
     if request.method == "PUT":
         raise HttpError(501, ENTERPRISE)
     return HttpResponse(204)

@@ -7,9 +7,9 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from raftsim import __version__
-from raftsim.http.go_json import decode_body, encode, is_pretty, json_response, kind
-from raftsim.http.params import check_and_set, check_region, consistency_headers, regional_params, require_method
-from raftsim.http.query import duration, duration_problem, parse_duration
+from raftsim.http.go_json import decode_body, duration_ns, encode, is_pretty, json_response, kind, ordered_response
+from raftsim.http.params import check_and_set, check_region, consistency_headers, regional_params
+from raftsim.http.query import duration
 from raftsim.http.request_response import JSON, TEXT, Attempt, HttpError, HttpRequest, HttpResponse, Steps, asks
 from raftsim.http.server_interface import ServerInfo
 from raftsim.machine.replicated_config import ALGORITHMS, SCHEDULER, AutopilotConfig, SchedulerConfig, set_command
@@ -35,7 +35,7 @@ _ZERO: Final[Mapping[str, Any]] = {"string": 0, "bool": False, "uint64": 0, "uin
 
 
 @asks
-def autopilot_configuration(request: HttpRequest, facts: ServerInfo) -> Steps:
+def autopilot(request: HttpRequest, facts: ServerInfo) -> Steps:
     """GET: the configuration. PUT replaces all of it; keys that the body omits become false, zero or 0s."""
     if request.method == "PUT":
         return (yield from _set_autopilot(request, facts))
@@ -44,8 +44,7 @@ def autopilot_configuration(request: HttpRequest, facts: ServerInfo) -> Steps:
     config = (yield Query(("autopilot",), params.stale)).value
     document = {key: _shown_value(config[field], type) for key, (field, type) in _FIELDS.items()}
     document |= {key: config[field] for key, field in _INDEXES.items()}
-    end = b"\n" if is_pretty(request) else b""
-    return HttpResponse(200, {"Content-Type": JSON}, encode(document, sort_keys=False) + end)
+    return ordered_response(request, document)
 
 
 @asks
@@ -102,12 +101,9 @@ def _is_of(value: Any, type: str) -> bool:
 def _read(value: Any, type: str) -> Any:
     if value is None or value == "":
         return _ZERO[type]
-    if type != "string":
-        return int(value) if type.startswith("uint") else value
-    duration_ns = parse_duration(value)
-    if duration_ns is None:
-        raise HttpError(400, duration_problem(value))
-    return duration_ns
+    if type == "string":
+        return duration_ns(value)
+    return int(value) if type.startswith("uint") else value
 
 
 def _shown_value(value: Any, type: str) -> Any:
@@ -165,9 +161,8 @@ _LIMIT: Final = "NodeLimitForFeasibilityChecks"
 
 
 @asks
-def scheduler_configuration(request: HttpRequest, facts: ServerInfo) -> Steps:
+def scheduler(request: HttpRequest, facts: ServerInfo) -> Steps:
     """GET: the configuration. PUT and POST replace all of it; keys that the body omits become false or zero."""
-    require_method(request, "GET", "PUT", "POST")
     if request.method != "GET":
         return (yield from _set_scheduler(request, facts))
     params = regional_params(request, facts)

@@ -37,9 +37,7 @@ _FAILED: Final = "failed to restore from snapshot: "
 def snapshot(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse:
     if request.method == "GET":
         return _save(request, facts)
-    if request.method in UPLOADS:
-        return BackgroundResponse(lambda bulk: _received(request, facts, bulk))
-    raise HttpError(405, "Invalid method")
+    return BackgroundResponse(lambda bulk: _received(request, facts, bulk))
 
 
 def _save(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse:

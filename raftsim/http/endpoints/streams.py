@@ -15,7 +15,7 @@ from raftsim.http import request_response
 from raftsim.http.endpoints.acl_common import shown_role, whole, whole_policy
 from raftsim.http.endpoints.variable_json import encode_variables
 from raftsim.http.go_json import encode
-from raftsim.http.params import check_region, namespace, require_method
+from raftsim.http.params import check_region, namespace
 from raftsim.http.query import MAX_UINT64, Query, parse_bool, parse_int, quote
 from raftsim.http.request_response import JSON, HttpError, HttpRequest, HttpResponse, ResponseHead, Streamed, failure
 from raftsim.http.server_interface import ServerInfo
@@ -96,7 +96,6 @@ RECORDS_AT_ONCE: Final = 500  # records
 
 
 def trace_stream(request: HttpRequest, facts: ServerInfo) -> Streamed:
-    require_method(request, "GET")
     last = request.headers.get("last-event-id", "")
     headers = {"Content-Type": "text/event-stream", "Cache-Control": "no-cache"}
     begin = int(last) if last.isascii() and last.isdigit() and len(last) < 16 else -1
@@ -163,7 +162,6 @@ def event_stream(request: HttpRequest, facts: ServerInfo) -> Streamed:
 
     The client must then send a new request.
     """
-    require_method(request, "GET")
     index = _index(request.query.first("index") or "0")
     wanted = Wanted(_topics(request.query.get("topic", [])), namespace(request.query))
     check_region(request.query, facts)

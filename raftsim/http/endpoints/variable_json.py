@@ -8,9 +8,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple, Protocol
 
-from raftsim.http.go_json import check_fields, check_texts, decode_body, encode, is_pretty, items, joined
+from raftsim.http.go_json import check_fields, check_texts, decode_body, duration_ns, encode, is_pretty, items, joined
 from raftsim.http.params import ReadParams, Test
-from raftsim.http.query import MAX_INT64, duration, duration_problem, parse_duration, quote
+from raftsim.http.query import MAX_INT64, duration, quote
 from raftsim.http.request_response import JSON, TEXT, HttpError, HttpRequest, HttpResponse, SlicedResponse
 from raftsim.machine.acl_policy import LIST, READ, Access
 from raftsim.machine.base import Slices
@@ -52,14 +52,11 @@ def items_of(body: Mapping[str, Any]) -> dict[str, str]:
 def duration_of(lock: Mapping[str, Any], name: str) -> int:
     """Nanoseconds, given as a number or as a text with units; 0 if missing."""
     given = lock.get(name) or 0
-    if not isinstance(given, str):
-        if abs(given) > MAX_INT64:
-            raise HttpError(400, f"time: invalid duration {quote(str(given))}")
-        return int(given)
-    ns = parse_duration(given)
-    if ns is None:
-        raise HttpError(400, duration_problem(given))
-    return ns
+    if isinstance(given, str):
+        return duration_ns(given)
+    if abs(given) > MAX_INT64:
+        raise HttpError(400, f"time: invalid duration {quote(str(given))}")
+    return int(given)
 
 
 def encode_variables(value: object, *, pretty: bool = False) -> bytes:

@@ -15,7 +15,6 @@ from typing import Any
 import pytest
 
 from raftsim.http import routes
-from raftsim.http.authorization import REQUIREMENTS
 from raftsim.http.endpoints.nomad_objects import absent_routes
 from raftsim.http.endpoints.status import _document
 from tests.http.acl.server import NOBODY
@@ -231,11 +230,10 @@ def test_operation(servers: SimulatedAclCluster, token: Callable[..., str], meth
         assert texts <= {"Permission denied"}
 
 
-def test_every_route_is_in_the_description_and_in_the_table_of_rights() -> None:
+def test_every_route_is_in_the_description() -> None:
     places = set(routes.ROUTES)
     places -= {path for path, _ in absent_routes()} - {"/v1/nodes"}
     assert "/ui/" in places  # a page, not a part of the API
-    assert places == REQUIREMENTS.keys()
     places.remove("/ui/")
     assert not [place for place in places if not any(path.startswith(place) for path in DOCUMENT["paths"])]
     assert all(template(row.place) for row in ROWS)
