@@ -32,11 +32,12 @@ class Document:
 
 
 class Unreadable(ValueError):
-    """The text cannot be parsed; `line` is the place, if it is known."""
+    """The text cannot be parsed; `line` and `column` are the place, from 1, if it is known."""
 
-    def __init__(self, text: str, line: int | None = None) -> None:
+    def __init__(self, text: str, line: int | None = None, column: int = 1) -> None:
         super().__init__(text)
         self.line = line
+        self.column = column
 
 
 def joined(prefix: str, name: str) -> str:
@@ -173,20 +174,24 @@ _REASONS: Final = [
 ]
 
 
-def explained(error: Any, text: str) -> tuple[int, int, str]:
-    """The line and the column of a MarkedYAMLError in `text`, both from 1, and its reason."""
+def _explained(error: Any, text: str) -> Unreadable:
+    """The reason and the place of a MarkedYAMLError in `text`."""
     mark = error.problem_mark or error.context_mark
     if mark is None:
-        return 1, 1, error.problem or error.context
+        return Unreadable(f"not YAML: {error.problem or error.context}", 1)
     if cause := _character(text, mark.line + 1):
-        return cause[0], 1, cause[1]
+        return Unreadable(f"not YAML: {cause[1]}", cause[0])
     context = error.context_mark or mark
     before = "".join(text.split("\n")[mark.line : mark.line + 1])[: mark.column]
     for pattern, at_context, reason in _REASONS:
         if match := pattern.match(f"{error.problem}|{error.context}|{before}"):
-            place = context if at_context else mark
-            return place.line + 1, place.column + 1, match.expand(reason.replace("LINE", str(context.line + 1)))
-    return mark.line + 1, mark.column + 1, (error.problem or error.context).removeprefix("but ")
+            words = match.expand(reason.replace("LINE", str(context.line + 1)))
+            return _at(context if at_context else mark, f"not YAML: {words}")
+    return _at(mark, f"not YAML: {(error.problem or error.context).removeprefix('but ')}")
+
+
+def _at(mark: Any, text: str) -> Unreadable:
+    return Unreadable(text, mark.line + 1, mark.column + 1)
 
 
 def _character(text: str, line: int) -> tuple[int, str] | None:
@@ -211,40 +216,40 @@ def misread_word(node: Any) -> tuple[Any, str] | None:
 _TAG: Final = "tag:yaml.org,2002:"
 
 
-def read_yaml(text: str) -> Document:
-    """Raises Unreadable."""
+def compose_yaml(text: str, what: str, max_depth: int) -> Any:
+    """The root node of the one document in `text`, which is `what`; None for empty text. Raises Unreadable.
+
+    Refuses aliases and deep nesting, by which a small file could need much memory or recursion.
+    """
     from ruamel.yaml import YAML
     from ruamel.yaml.error import MarkedYAMLError, YAMLError
+    from ruamel.yaml.events import AliasEvent, CollectionEndEvent, CollectionStartEvent
 
     try:
-        _check_shape(YAML(typ="safe", pure=True).parse(text))
-        root = YAML(typ="safe", pure=True).compose(text)
+        depth = 0
+        for event in YAML(typ="safe", pure=True).parse(text):
+            if isinstance(event, AliasEvent):
+                raise _at(event.start_mark, f"{what} has no aliases; write it out")
+            depth += isinstance(event, CollectionStartEvent) - isinstance(event, CollectionEndEvent)
+            if depth > max_depth:
+                raise _at(event.start_mark, f"nested more than {max_depth} deep")
+        return YAML(typ="safe", pure=True).compose(text)
     except MarkedYAMLError as error:
-        line, _, reason = explained(error, text)
-        raise Unreadable(f"not YAML: {reason}", line) from None
+        raise _explained(error, text) from None
     except YAMLError as error:
         raise Unreadable(f"not YAML: {str(error).splitlines()[0]}") from None
+
+
+def read_yaml(text: str) -> Document:
+    """Raises Unreadable."""
+    root = compose_yaml(text, "a configuration", MAX_DEPTH)
     if root is not None and lookalike(text) and (misread := misread_word(root)):
-        raise Unreadable(misread[1], misread[0].line + 1)
+        raise _at(*misread)
     lines: dict[str, int] = {}
     values = {} if root is None else _plain(root, "", lines)
     if not isinstance(values, dict):
         raise Unreadable("must be a mapping")
     return Document(values, lines)
-
-
-def _check_shape(events: Any) -> None:
-    """Refuse aliases and deep nesting, with which a small file can expand to a large document."""
-    from ruamel.yaml.events import AliasEvent, CollectionEndEvent, CollectionStartEvent
-
-    depth = 0
-    for event in events:
-        line = event.start_mark.line + 1
-        if isinstance(event, AliasEvent):
-            raise Unreadable("a configuration has no aliases; write it out", line)
-        depth += isinstance(event, CollectionStartEvent) - isinstance(event, CollectionEndEvent)
-        if depth > MAX_DEPTH:
-            raise Unreadable(f"nested more than {MAX_DEPTH} deep", line)
 
 
 def _plain(node: Any, key: str, lines: dict[str, int]) -> Any:
@@ -253,7 +258,7 @@ def _plain(node: Any, key: str, lines: dict[str, int]) -> Any:
     if node.id == "sequence":
         return [_plain(item, f"{key}[{place}]", lines) for place, item in enumerate(node.value)]
     try:
-        return _scalar(str(node.tag).removeprefix(_TAG), node.value)
+        return yaml_scalar(str(node.tag).removeprefix(_TAG), node.value)
     except ValueError:
         raise Unreadable(f"not YAML: {node.value[:60]!r} is no number", node.start_mark.line + 1) from None
 
@@ -272,7 +277,8 @@ def _mapping(node: Any, key: str, lines: dict[str, int]) -> dict[str, Any]:
     return values
 
 
-def _scalar(kind: str, text: str) -> Any:
+def yaml_scalar(kind: str, text: str) -> Any:
+    """The value of a scalar with this tag. An integer may be 12, 1_000, 0x1f, 0o17 or 0b11. Raises ValueError."""
     if kind == "null":
         return None
     if kind == "bool":

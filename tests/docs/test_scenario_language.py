@@ -37,12 +37,12 @@ TEXT = PAGE.read_text()
 
 
 def test_the_keys_of_a_file() -> None:
-    assert tuple(table(PAGE, "The file").column("Value")) == read_scenario.KEYS
+    assert tuple(table(PAGE, "The file").column("Value")) == tuple(read_scenario.KEYS)
     cluster, nodes = tables(PAGE, "cluster")
     assert set(cluster.column("Value")) == set(read_cluster.KEYS)
     assert set(nodes.column("Value")) == set(read_cluster.NODE_KEYS)
-    assert tuple(tables(PAGE, "network")[0].column("Value")) == (*read_cluster.LINK, "zones")
-    assert tuple(table(PAGE, "disks").column("Value")) == read_cluster.DISK_KEYS
+    assert tuple(tables(PAGE, "network")[0].column("Value")) == tuple(read_cluster.NETWORK_KEYS)
+    assert tuple(table(PAGE, "disks").column("Value")) == tuple(read_cluster.DISK_KEYS)
 
 
 def test_the_table_of_steps() -> None:
@@ -62,14 +62,14 @@ def test_the_faults() -> None:
 
 def test_the_clients() -> None:
     rows = table(PAGE, "clients").column("Value")
-    assert tuple(rows) == read_clients.KEYS
+    assert tuple(rows) == tuple(read_clients.KEYS)
     assert set(read_clients.MIX) <= set(marked(rows["mix"]))
     assert f"1 to {read_clients.MAX_CLIENTS}" == rows["count"]
 
 
 def test_the_background() -> None:
     keys, faults = tables(PAGE, "background")
-    assert tuple(keys.column("Value")) == read_clients.BACKGROUND_KEYS
+    assert (*keys.column("Value"), *read_clients.MENU) == tuple(read_clients.BACKGROUND_KEYS)
     needed = {fault: [] if needs is None else [needs[0]] for fault, needs in read_clients.MENU.items()}
     assert {fault: marked(cell)[:1] for fault, cell in faults.column("Beside `for` and `node`").items()} == needed
 
@@ -135,7 +135,7 @@ def test_the_defaults() -> None:
     assert cells["delay"] == "`[0.5ms, 2ms]`"
     assert (network.loss, network.duplicate) == (0, 0)
     assert f"by default `{DEFAULT_WITHIN_S:g}s`" in TEXT
-    assert [field.name for field in fields(NetworkModel)] == [name for name, _ in read_cluster.LINK.values()]
+    assert [field.name for field in fields(NetworkModel)] == [name for name, *_ in read_cluster.LINK.values()]
 
 
 def test_the_limits() -> None:

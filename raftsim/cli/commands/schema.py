@@ -18,6 +18,6 @@ def schema(*, what: str) -> None:
     'raftsim check' also finds mistakes that a schema cannot, such as an unknown name of a server.
     """
     assert what == "scenario"
-    from raftsim.scenario.language.schema import schema as scenario
+    from raftsim.scenario.language.read_scenario import schema as scenario
 
     print(json.dumps(scenario(), indent=2))

@@ -18,7 +18,7 @@ from raftsim.agent import ConfigError
 from raftsim.agent.file_formats import misread_word
 from raftsim.agent.import_state_machine import NamedMachine
 from raftsim.scenario.language.bound_names import NAME
-from raftsim.scenario.language.read_scenario import headed, read_scenario
+from raftsim.scenario.language.read_scenario import CHOICE_KEYS, headed, read_scenario
 from raftsim.scenario.language.yaml_fields import BadScenario, Field, Mistake, Notes, Problem, compose, did_you_mean
 from raftsim.scenario.model.conditions import Watched
 from raftsim.scenario.model.scenario_model import Scenario
@@ -63,7 +63,7 @@ def read_choices(field: Field) -> dict[str, Choice]:
 
 
 def _choice(field: Field) -> Choice:
-    block = field.block("a value that varies", ("uniform", "choose", "subset", "at_least"))
+    block = field.block("a value that varies", CHOICE_KEYS)
     kinds = [key for key in ("uniform", "choose", "subset") if key in block]
     if len(kinds) != 1:
         raise field.problem(f"expected 'uniform', 'choose' or 'subset', got {field.show()}")

@@ -7,8 +7,10 @@ from collections.abc import Callable
 from math import inf
 from typing import Any, Final
 
+from raftsim.scenario.language import schema as are
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.read_cluster import delay
+from raftsim.scenario.language.schema import Schema, an_object, one_of, some, words
 from raftsim.scenario.language.step_table import comparison
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.conditions import Acked, Clause, Elections, Latency, Unavailable
@@ -27,8 +29,29 @@ MAX_KEYS: Final = 1000
 MAX_RATE: Final = 10_000
 RATE: Final = re.compile(r"(\d{1,5}(?:\.\d{1,3})?)/s")
 MIX: Final = {"get": "gets", "put": "puts", "cas": "cas", "delete": "deletes"}
-KEYS: Final = ("name", "count", "mix", "keys", "rate", "sticky", "zone", "retry")
+KEYS: Final = {
+    "name": are.NAME,
+    "count": are.AMOUNT,
+    "mix": an_object(dict.fromkeys(MIX, are.AMOUNT)),
+    "keys": are.AMOUNT,
+    "rate": are.reference("rate"),
+    "sticky": words(("leader",)),
+    "zone": are.TEXT,
+    "retry": words(("same_id", "none")),
+}
 SHARES: Final = {"p50": 0.5, "p90": 0.9, "p99": 0.99, "max": 1.0}
+_LIMITS: Final = {"min": are.DURATION, "max": are.DURATION}
+_WHOSE: Final = {"client": are.NAME, "since": are.NAME}
+_UNAVAILABLE: Final = _WHOSE | _LIMITS
+_LATENCY: Final = _WHOSE | dict.fromkeys(SHARES, one_of(are.DURATION, an_object(_LIMITS)))
+CLAUSE_KEYS: Final = {  # of conditions
+    "client": are.NAME,
+    "acked": are.COMPARISON,
+    "since": are.NAME,
+    "elections": one_of(are.COMPARISON, an_object({"max": are.AMOUNT}, required=("max",))),
+    "unavailable": an_object(_UNAVAILABLE, required=("client",)),
+    "latency": an_object(_LATENCY, required=("client",)),
+}
 
 
 def clients(field: Field, names: Names) -> tuple[ClientGroup, ...]:
@@ -92,7 +115,7 @@ def _at_most(field: Field) -> Comparison:
 
 
 def _unavailable(field: Field, names: Names) -> Clause:
-    block = field.block("'unavailable'", ("client", "min", "max", "since"))
+    block = field.block("'unavailable'", _UNAVAILABLE)
     client = block.need("client", names.client, "")
     if "min" not in block and "max" not in block:
         field.note("'unavailable' needs 'min' or 'max', such as {client: app, max: 1s}")
@@ -101,7 +124,7 @@ def _unavailable(field: Field, names: Names) -> Clause:
 
 
 def _latency(field: Field, names: Names) -> Clause:
-    block = field.block("'latency'", ("client", "since", *SHARES))
+    block = field.block("'latency'", _LATENCY)
     given = [key for key in SHARES if key in block]
     if len(given) != 1:
         raise field.problem(f"'latency' has one of {', '.join(SHARES)}, got {field.show()}")
@@ -113,13 +136,13 @@ def _limits(field: Field) -> tuple[float, float]:
     """The least and the greatest duration: `40ms` is the greatest one, `{min: 40ms}` the least one."""
     if not field.is_mapping:
         return 0.0, field.duration_s()
-    block = field.block("a duration", ("min", "max"))
+    block = field.block("a duration", _LIMITS)
     return block.get("min", Field.duration_s, 0.0), block.get("max", Field.duration_s, inf)
 
 
 # Reads `background` and `clock` from YAML: random faults and clocks that run wrong.
 
-BACKGROUND_KEYS: Final = ("every", "pick", "keep_quorum", "keep_copies", "min_up", "min_down")
+CLOCK_KEYS: Final = {"drift": are.AMOUNT, "max_error": are.DURATION}
 DRIFT: Final = re.compile(r"([+-]?\d{1,6}(?:\.\d{1,6})?)(ppm|%|)")
 PARTS: Final = {"ppm": 1e-6, "%": 1e-2, "": 1.0}
 MAX_DRIFT: Final = 0.9
@@ -127,7 +150,7 @@ USUALLY: Final = Exponential(1.0)
 
 
 def background(field: Field, names: Names) -> Background:
-    block = field.block("'background'", (*BACKGROUND_KEYS, *MENU))
+    block = field.block("'background'", BACKGROUND_KEYS)
     on_menu = tuple(kind for kind in MENU if kind in block)
     if not on_menu:
         raise field.problem(f"'background' needs a fault at least: {', '.join(MENU)}")
@@ -145,11 +168,15 @@ def background(field: Field, names: Names) -> Background:
 
 
 def _chance(kind: str, field: Field, names: Names) -> Chance:
-    extra = MENU[kind]
-    block = field.block(f"{kind!r}", ("node", "for", "unit", *((extra[0],) if extra else ())))
+    block = field.block(f"{kind!r}", BACKGROUND_KEYS[kind]["properties"])
     block.get("unit", lambda value: value.choice(("election",)), "")  # the unit of `2x`; elections are the only one
-    server = block.get("node", names.selector, ANY)
-    return Chance(kind, server, block.need("for", delay, USUALLY), block.need(*extra, None) if extra else None)
+    server, for_s, extra = block.get("node", names.selector, ANY), block.need("for", delay, USUALLY), MENU[kind]
+    return Chance(kind, server, for_s, block.need(extra[0], extra[1], None) if extra else None)
+
+
+def _chance_schema(kind: str) -> Schema:
+    own = {extra[0]: extra[2]} if (extra := MENU[kind]) else {}
+    return an_object({"node": are.SELECTOR, "for": are.DELAY, "unit": words(("election",)), **own}, ("for", *own))
 
 
 def _shapes(field: Field) -> tuple[str, ...]:
@@ -159,16 +186,24 @@ def _shapes(field: Field) -> tuple[str, ...]:
     return tuple(item.choice(SHAPES) for item in field.one_or_more())
 
 
-# fault -> the key of its argument and the reader of that, None without an argument
-MENU: Final[dict[str, tuple[str, Callable[[Field], Any]] | None]] = {
+_SHAPES: Final = some(words(SHAPES))
+# fault -> the key of its argument with its reader and its schema, None without an argument
+MENU: Final[dict[str, tuple[str, Callable[[Field], Any], Schema] | None]] = {
     "crash": None,
     "pause": None,
     "isolate": None,
-    "partition": ("split", _shapes),
-    "slow_disk": ("fsync", delay),
-    "duplicate": ("rate", Field.share),
-    "loss": ("rate", Field.share),
+    "partition": ("split", _shapes, one_of(_SHAPES, an_object({"choose": _SHAPES}))),
+    "slow_disk": ("fsync", delay, are.DELAY),
+    "duplicate": ("rate", Field.share, are.SHARE),
+    "loss": ("rate", Field.share, are.SHARE),
     "wipe": None,
+}
+BACKGROUND_KEYS: Final = {
+    "every": are.DELAY,
+    "pick": some(words(MENU)),
+    **dict.fromkeys(("keep_quorum", "keep_copies"), are.BOOLEAN),
+    **dict.fromkeys(("min_up", "min_down"), are.DURATION),
+    **{kind: _chance_schema(kind) for kind in MENU},
 }
 
 
@@ -177,7 +212,7 @@ def clocks(field: Field, names: Names) -> tuple[ClockDrift, ...]:
     drifts = []
     for server, value in field.pairs("'clock'", "{n3: {drift: 100ppm}}"):
         names.known(server, server.word)
-        block = value.block("a clock", ("drift", "max_error"))
+        block = value.block("a clock", CLOCK_KEYS)
         drift = block.need("drift", _drift, 0.0)
         drifts.append(ClockDrift(server.word, drift, block.get("max_error", Field.duration_s, None)))
     return tuple(drifts)

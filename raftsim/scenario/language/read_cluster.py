@@ -12,6 +12,8 @@ from raftsim.machine.acl_commands import is_uuid
 from raftsim.network.wire.frames import endpoint
 from raftsim.raft.settings import Settings
 from raftsim.scenario.language import bound_names
+from raftsim.scenario.language import schema as are
+from raftsim.scenario.language.schema import DISTRIBUTIONS, Schema, an_object, one_of, words
 from raftsim.scenario.language.yaml_fields import Block, Field, did_you_mean
 from raftsim.scenario.model import selectors
 from raftsim.scenario.model.products import PRODUCTS, RAFTSIM
@@ -71,15 +73,16 @@ SETTINGS: Final = {
     for setting in fields(of)
     if setting.name not in ELSEWHERE
 }
+_SCHEMAS: Final[dict[Any, Schema]] = {
+    Field.boolean: are.BOOLEAN,
+    Field.duration_s: are.DURATION,
+    Field.share: are.SHARE,
+}
+SETTING_KEYS: Final = {key: _SCHEMAS.get(read, are.AMOUNT) for key, (_, _, read) in SETTINGS.items()}
 
 
 # Reads `cluster` and `disks` from YAML: the servers, their zones, election timeouts and disks.
 
-KEYS: Final = (
-    "nodes", "heartbeat", "election", "prevote", "check_quorum", "lease_reads", "snapshot", "raft_protocol", "acl",
-    "peer_protocol", "pings", "leader", "product", "version", "retry_join",
-)  # fmt: skip
-DISK_KEYS: Final = ("sync", "save", "form")
 SNAPSHOT: Final = ("snapshot_threshold_entries", "trailing_entries")
 EARLY_ENTRIES: Final = 10  # between two snapshots of an own machine
 GIVEN: Final = {  # key -> the settings that it sets
@@ -87,11 +90,36 @@ GIVEN: Final = {  # key -> the settings that it sets
     "snapshot": SNAPSHOT,
 }
 UNKNOWN: Final = "unknown"  # of `up`: the server is taken to be up, and plans say so
-NODE_KEYS: Final = ("id", "zone", "address", "raft_id", "voter", "up")
 NEVER_S: Final = 1e9
 MAX_NODES: Final = 9
 VERSION: Final = re.compile(r"v?[0-9]{1,4}\.[0-9]{1,4}\.[0-9][a-zA-Z0-9.+-]{0,32}")  # YAML takes 1.10 for 1.1
 ZONE: Final = re.compile(r"[a-z0-9]{1,16}")
+NODE_KEYS: Final = {
+    "id": are.NAME,
+    **dict.fromkeys(("zone", "address", "raft_id"), are.TEXT),
+    "voter": are.BOOLEAN,
+    "up": one_of(are.BOOLEAN, {"const": UNKNOWN}),
+}
+_SNAPSHOT_KEYS: Final = {"threshold": are.AMOUNT, "trailing": are.AMOUNT}
+KEYS: Final[dict[str, Schema]] = {
+    "nodes": one_of(
+        {"type": "integer", "minimum": 1, "maximum": MAX_NODES},
+        are.listed(an_object(NODE_KEYS, required=("id",)), maxItems=MAX_NODES),
+    ),
+    "heartbeat": are.DURATION,
+    "election": are.DURATIONS,
+    **dict.fromkeys(("prevote", "check_quorum", "lease_reads"), are.BOOLEAN),
+    "snapshot": an_object(_SNAPSHOT_KEYS),
+    "raft_protocol": {"enum": [2, 3]},
+    "acl": are.BOOLEAN,
+    "peer_protocol": are.PROTOCOL,
+    "pings": are.BOOLEAN,
+    "leader": are.NAME,
+    "product": words(PRODUCTS),
+    "version": {"type": ["string", "number"]},
+    "retry_join": are.BOOLEAN,
+}
+DISK_KEYS: Final = {"sync": are.DURATIONS, "save": are.DURATIONS, "form": words(FORMS)}
 
 
 @dataclass(frozen=True, slots=True)
@@ -166,15 +194,10 @@ def peer_protocol(field: Field) -> int:
 
 def _snapshot(field: Field) -> NodeSettings:
     """`{threshold: 200, trailing: 50}`: entries between two snapshots, and entries kept before a snapshot."""
-    block = field.block("'snapshot'", ("threshold", "trailing"))
-    usual = NodeSettings()
-    return replace(
-        usual,
-        snapshot_threshold_entries=block.get(
-            "threshold", lambda value: value.integer(1, MAX_NUMBER), usual.snapshot_threshold_entries
-        ),
-        trailing_entries=block.get("trailing", lambda value: value.integer(0, MAX_NUMBER), usual.trailing_entries),
-    )
+    block, usual = field.block("'snapshot'", _SNAPSHOT_KEYS), NodeSettings()
+    threshold = block.get("threshold", lambda value: value.integer(1, MAX_NUMBER), usual.snapshot_threshold_entries)
+    trailing = block.get("trailing", lambda value: value.integer(0, MAX_NUMBER), usual.trailing_entries)
+    return NodeSettings(snapshot_threshold_entries=threshold, trailing_entries=trailing)
 
 
 def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:
@@ -265,14 +288,13 @@ def disks(field: Field) -> Disks:
 
 # Reads `network` from YAML: the model of links, and models for links between zones.
 
-DISTRIBUTIONS: Final = ("uniform", "normal", "exp", "long_tail")
 _TYPO: Final = 0.75  # similarity of a pair with an unknown zone to a pair of known zones that has no model
 _PAIR: Final = re.compile(f"{ZONE.pattern}-{ZONE.pattern}")
 
 
 def network(field: Field, zones: Collection[str]) -> Network:
     """`zones`: the zones that have servers."""
-    block = field.block("'network'", (*LINK, "zones"))
+    block = field.block("'network'", NETWORK_KEYS)
     model = replace(NetworkModel(), **changes(block))
     matrix = block.get("zones", lambda value: _matrix(value, zones, model), {})
     return Network(model, tuple(block.entries), matrix)
@@ -280,12 +302,8 @@ def network(field: Field, zones: Collection[str]) -> Network:
 
 def changes(block: Block) -> dict[str, Any]:
     """The fields of a NetworkModel that the keys of LINK set."""
-    values = {}
-    for key, (name, read) in LINK.items():
-        value = block.get(key, read, None)
-        if value is not None:
-            values[name] = value
-    return values
+    values = {name: block.get(key, read, None) for key, (name, read, _) in LINK.items()}
+    return {name: value for name, value in values.items() if value is not None}
 
 
 def _matrix(field: Field, zones: Collection[str], model: NetworkModel) -> dict[tuple[str, str], NetworkModel]:
@@ -331,11 +349,13 @@ def delay(field: Field) -> Delay:
     return Uniform(*value.durations()) if name == "uniform" else LongTail(*value.durations())
 
 
-LINK: Final[dict[str, tuple[str, Callable[[Field], Any]]]] = {  # key -> field of NetworkModel, its reader
-    "delay": ("delay", delay),
-    "loss": ("loss", Field.share),
-    "duplicate": ("duplicate", Field.share),
-    "reorder": ("fifo", lambda field: not field.boolean()),
-    "bandwidth": ("bytes_per_s", Field.bytes_per_s),
-    "queue_bytes": ("queue_bytes", lambda field: field.integer(1, MAX_NUMBER)),
+LINK: Final[dict[str, tuple[str, Callable[[Field], Any], Schema]]] = {  # key -> field of NetworkModel, reader, schema
+    "delay": ("delay", delay, are.DELAY),
+    "loss": ("loss", Field.share, are.SHARE),
+    "duplicate": ("duplicate", Field.share, are.SHARE),
+    "reorder": ("fifo", lambda field: not field.boolean(), are.BOOLEAN),
+    "bandwidth": ("bytes_per_s", Field.bytes_per_s, are.reference("bandwidth")),
+    "queue_bytes": ("queue_bytes", lambda field: field.integer(1, MAX_NUMBER), are.AMOUNT),
 }
+LINK_KEYS: Final = {key: schema for key, (_, _, schema) in LINK.items()}  # of `network` and of the step `link`
+NETWORK_KEYS: Final = {**LINK_KEYS, "zones": {"type": "object", "additionalProperties": an_object(LINK_KEYS)}}

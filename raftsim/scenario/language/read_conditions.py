@@ -6,10 +6,12 @@ from collections.abc import Callable
 from typing import Final
 
 from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
+from raftsim.scenario.language import schema as are
 from raftsim.scenario.language.bound_names import Names
-from raftsim.scenario.language.read_clients import client_clauses
+from raftsim.scenario.language.read_clients import CLAUSE_KEYS, client_clauses
 from raftsim.scenario.language.read_operator_steps import request
-from raftsim.scenario.language.step_table import ALIASES, comparison, number
+from raftsim.scenario.language.schema import ALIASES, Schema, an_object, one_of, some, words
+from raftsim.scenario.language.step_table import comparison, number
 from raftsim.scenario.language.yaml_fields import Block, Field, Mistake
 from raftsim.scenario.model import conditions as model
 from raftsim.scenario.model.conditions import NUMBERS, Clause, Condition, FinalCheck, Number, Unchanged
@@ -17,10 +19,16 @@ from raftsim.scenario.model.selectors import Selector
 from raftsim.server.faults.fault_json import Comparison
 
 ROLES = (FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER)
-KEYS = (
-    *("leader", "not", "node", "role", "converged", "held", *NUMBERS),
-    *("client", "acked", "since", "elections", "unavailable", "latency"),
-)
+KEYS = {
+    "leader": are.SELECTOR,
+    "not": are.SELECTORS,
+    "node": are.SELECTOR,
+    "role": some(words(ROLES)),
+    "converged": are.TRUE,
+    "held": one_of(are.TEXT, {"type": "object", "additionalProperties": are.COMPARISON}),
+    **dict.fromkeys(NUMBERS, are.COMPARISON),
+    **CLAUSE_KEYS,
+}
 MAX_CONDITIONS = 32
 
 
@@ -67,7 +75,7 @@ def condition(field: Field, names: Names, *, final: bool = False, unchanged: boo
 
 def _leader(block: Block, names: Names) -> list[Clause]:
     without = block.get("not", lambda field: tuple(names.steady(item) for item in field.items("'not'")), ())
-    word = block.get("leader", lambda field: field.text(), None)
+    word = block.get("leader", Field.text, None)
     if without and word != "one":
         block.entries["not"][0].note("'not' belongs to 'leader: one'")
     if word == "one":
@@ -90,7 +98,7 @@ def _role(block: Block, server: Selector | None) -> list[Clause]:
 
 
 def _converged(block: Block) -> list[Clause]:
-    wished = block.get("converged", lambda field: field.boolean(), None)
+    wished = block.get("converged", Field.boolean, None)
     if wished is False:
         block.entries["converged"][1].note("only 'converged: true' can be asked for")
     return [model.Converged()] if wished else []
@@ -123,19 +131,25 @@ def _number(
 
 # Reads from YAML the final checks, which only `check` and `expect` may have.
 
-FINAL_CHECK_KEYS: Final = (
-    "linearizable",
-    "exactly_once",
-    "committed_survives",
-    "fresh_write",
-    "fresh_read",
-    "disturbs",
-    "config_overlap",
-    "peers_json",
-    "operator",
-    "status",
-    "body",
-)
+_WISHED: Final[Schema] = {"enum": [True, "ok"]}
+FINAL_CHECK_KEYS: Final = {
+    "linearizable": one_of(_WISHED, an_object({"since": are.NAME}, required=("since",))),
+    "exactly_once": _WISHED,
+    "committed_survives": one_of(_WISHED, an_object({"on": are.SELECTOR}, required=("on",))),
+    "fresh_write": _WISHED,
+    "fresh_read": _WISHED,
+    "disturbs": words(("none",)),
+    "config_overlap": _WISHED,
+    "peers_json": words(("consumed",)),
+    "operator": are.reference("request"),
+    "status": are.STATUS,
+    "body": are.BODY,
+}
+
+
+def condition_schema(*, final: bool) -> Schema:
+    keys = {**KEYS, "acked": one_of(are.COMPARISON, {"const": "present"}), **FINAL_CHECK_KEYS} if final else KEYS
+    return {**an_object(keys | {alias: keys[key] for alias, key in ALIASES.items()}), "minProperties": 1}
 
 
 def final_checks_of(block: Block, server: Selector | None, names: Names) -> list[FinalCheck]:

@@ -6,25 +6,10 @@ import json
 from typing import Any, Final
 
 from raftsim.raft.config import LEARNER
+from raftsim.scenario.language import schema as are
 from raftsim.scenario.language.bound_names import Names
-from raftsim.scenario.language.step_table import (
-    AMOUNT,
-    BOOLEAN,
-    DURATION,
-    NAME,
-    SELECTOR,
-    SELECTORS,
-    SERVER,
-    TEXT,
-    StepMethods,
-    an_object,
-    one_of,
-    some,
-    step,
-    waits,
-    within,
-    words,
-)
+from raftsim.scenario.language.schema import Schema, an_object, one_of, some, words
+from raftsim.scenario.language.step_table import StepMethods, step, waits, within
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.selectors import ALL, LEADER, Selector
 from raftsim.scenario.model.target import CHANGES, REFERENCE
@@ -35,6 +20,24 @@ METHODS: Final = ("get", "put", "post", "delete")
 MAX_JOINING: Final = 9
 MAX_INDEX: Final = 1 << 40
 SERVER_KEYS: Final = ("node", "nodes", "id", "ids", "to")
+_PROMOTE: Final = {**dict.fromkeys(SERVER_KEYS, are.SELECTOR), "after_stable": are.DURATION}
+_JOIN: Final[dict[str, Schema]] = {
+    "count": are.AMOUNT,
+    "ids": some(are.NAME),
+    "zones": some(are.TEXT),
+    "member": are.BOOLEAN,
+    "voter": are.BOOLEAN,
+    "as": are.NAME,
+    "raft_protocol": {"enum": [2, 3]},
+}
+_PEERS_JSON: Final = {"node": are.SELECTOR, "voters": are.SELECTORS, "non_voters": are.SELECTORS}
+REQUEST: Final[dict[str, Schema]] = {
+    "node": are.SELECTOR,
+    "send": {"type": ["object", "array"]},
+    "token": are.TEXT,
+    "reset_file": are.AMOUNT,
+    **{method: {"type": "string", "pattern": "^/v1/"} for method in METHODS},
+}
 
 
 def _remove(block: Block, field: Field, names: Names) -> operator_actions.Remove:
@@ -66,7 +69,7 @@ def _demote(block: Block, field: Field, names: Names) -> operator_actions.Change
 def _promote(block: Block, field: Field, names: Names) -> operator_actions.Promote:
     after_s = 0.0
     if field.is_mapping and any(key.value == "after_stable" for key, _ in field.node.value):
-        wish = field.block("'promote'", (*SERVER_KEYS, "after_stable"))
+        wish = field.block("'promote'", _PROMOTE)
         after_s = wish.get("after_stable", Field.duration_s, 0.0)
         server = next((wish.need(key, names.selector, ALL) for key in SERVER_KEYS if key in wish), None)
         if server is None:
@@ -87,7 +90,7 @@ def _join(block: Block, field: Field, names: Names) -> operator_actions.Join:
     zones: tuple[str, ...] = ()
     member, voter, protocol = True, True, None
     if field.is_mapping:
-        wish = field.block("'join'", ("count", "ids", "zones", "member", "voter", "raft_protocol", "as"))
+        wish = field.block("'join'", _JOIN)
         if ("count" in wish) == ("ids" in wish):
             raise field.problem("'join' needs either 'count' or 'ids'")
         given = wish.get("ids", lambda value: tuple(map(names.new_server, value.items("'ids'"))), ())
@@ -118,7 +121,7 @@ def _restore(block: Block, field: Field, names: Names) -> operator_actions.Resto
 
 def _peers_json(_block: Block, field: Field, names: Names) -> PeersJson:
     """`{node: survivor, voters: [survivor]}`."""
-    wish = field.block("'peers_json'", ("node", "voters", "non_voters"))
+    wish = field.block("'peers_json'", _PEERS_JSON)
     server = wish.need("node", names.selector, ALL)
     voters = wish.need("voters", names.several, (ALL,))
     return PeersJson(server, voters, wish.get("non_voters", names.several, ()))
@@ -126,7 +129,7 @@ def _peers_json(_block: Block, field: Field, names: Names) -> PeersJson:
 
 def request(block: Block, field: Field, names: Names) -> operator_actions.Operator:
     """`{node: n1, get: /v1/status/leader}`; the expected `status` and `body` are keys of the step."""
-    wish = field.block("'operator'", ("node", "send", "token", "reset_file", *METHODS))
+    wish = field.block("'operator'", REQUEST)
     methods = [key for key in METHODS if key in wish]
     if len(methods) != 1:
         raise field.problem(f"'operator' has one of {', '.join(METHODS)}, got {field.show()}")
@@ -191,77 +194,42 @@ def _retry_policy(block: Block, names: Names) -> operator_actions.RetryPolicy:
     return operator_actions.RetryPolicy(via, within(block), block.get("retry", Field.duration_s, 0.0))
 
 
-REQUEST: Final = an_object(
-    {
-        "node": SELECTOR,
-        "send": {"type": ["object", "array"]},
-        "token": TEXT,
-        "reset_file": AMOUNT,
-        **{method: {"type": "string", "pattern": "^/v1/"} for method in METHODS},
-    }
-)
-_BY_KEY: Final = [an_object({key: SELECTOR}, required=(key,)) for key in SERVER_KEYS]
+_BY_KEY: Final = [an_object({key: are.SELECTOR}, required=(key,)) for key in SERVER_KEYS]
 _RETRY: Final = ("via", "within", "retry")
 
 
 class OperatorSteps(StepMethods):
     """The steps that send requests to the operator API of a server."""
 
-    @step(_remove, one_of(SELECTOR, *_BY_KEY), "as", *_RETRY)
+    @step(_remove, one_of(are.SELECTOR, *_BY_KEY), "as", *_RETRY)
     def remove(self, servers: Any, **beside: Any) -> None:
         """Remove servers from the configuration."""
 
-    @step(_leave, one_of(SELECTOR, *_BY_KEY), "as", *_RETRY)
+    @step(_leave, one_of(are.SELECTOR, *_BY_KEY), "as", *_RETRY)
     def leave(self, servers: Any, **beside: Any) -> None:
         """Let servers leave: each hands over its leadership, is removed from the configuration, and stops."""
 
-    @step(_change, {"type": "object", "minProperties": 1, "additionalProperties": words(CHANGES)}, "wait", *_RETRY)
+    @step(_change, are.mapped(words(CHANGES)), "wait", *_RETRY)
     def change(self, wish: dict[str, Any], **beside: Any) -> None:
         """Change the membership in one step, as in `{n2: non-voter, n3: remove}`: `voter`, `non-voter` or `remove`."""
 
-    @step(_transfer, one_of(SERVER, *_BY_KEY), "as", "wait", *_RETRY)
+    @step(_transfer, one_of(are.SERVER, *_BY_KEY), "as", "wait", *_RETRY)
     def transfer(self, servers: Any, **beside: Any) -> None:
         """Transfer leadership to that server."""
 
-    @step(
-        _join,
-        one_of(
-            AMOUNT,
-            an_object(
-                {
-                    "count": AMOUNT,
-                    "ids": some(NAME),
-                    "zones": some(TEXT),
-                    "member": BOOLEAN,
-                    "voter": BOOLEAN,
-                    "as": NAME,
-                    "raft_protocol": {"enum": [2, 3]},
-                }
-            ),
-        ),
-        "as",
-        *_RETRY,
-    )
+    @step(_join, one_of(are.AMOUNT, an_object(_JOIN)), "as", *_RETRY)
     def join(self, servers: int | dict[str, Any], **beside: Any) -> None:
         """Start new servers and add them to the cluster."""
 
-    @step(
-        _promote,
-        one_of(SELECTOR, an_object({**dict.fromkeys(SERVER_KEYS, SELECTOR), "after_stable": DURATION})),
-        "as",
-        *_RETRY,
-    )
+    @step(_promote, one_of(are.SELECTOR, an_object(_PROMOTE)), "as", *_RETRY)
     def promote(self, servers: Any, **beside: Any) -> None:
         """Give non-voters a vote."""
 
-    @step(_demote, one_of(SELECTOR, *_BY_KEY), "as", "wait", *_RETRY)
+    @step(_demote, one_of(are.SELECTOR, *_BY_KEY), "as", "wait", *_RETRY)
     def demote(self, servers: Any, **beside: Any) -> None:
         """Turn voters into non-voters."""
 
-    @step(
-        _peers_json,
-        an_object({"node": SELECTOR, "voters": SELECTORS, "non_voters": SELECTORS}, required=("node", "voters")),
-    )
+    @step(_peers_json, an_object(_PEERS_JSON, required=("node", "voters")))
     def peers_json(self, wish: dict[str, Any]) -> None:
         """Write `peers.json` on stopped servers, as in `{node: X, voters: [X], non_voters: []}`.
 
@@ -269,14 +237,14 @@ class OperatorSteps(StepMethods):
         not restart with its old disk: that would make two clusters, which is a violation.
         """
 
-    @step(_save, NAME, *_RETRY)
+    @step(_save, are.NAME, *_RETRY)
     def save(self, snapshot: str, **beside: Any) -> None:
         """Save a snapshot of the cluster's state under this name."""
 
-    @step(_restore, NAME, *_RETRY)
+    @step(_restore, are.NAME, *_RETRY)
     def restore(self, snapshot: str, **beside: Any) -> None:
         """Replace the cluster's state by a saved snapshot. Later writes are gone."""
 
-    @step(request, {"$ref": "#/$defs/request"}, "status", "body", "keep", "within", "retry")
+    @step(request, are.reference("request"), "status", "body", "keep", "within", "retry")
     def operator(self, wish: dict[str, Any], **beside: Any) -> None:
         """Send any request to the operator API, and check the response. `keep` names values of it for later steps."""

@@ -9,15 +9,15 @@ from typing import Any, Final
 
 from raftsim.agent.import_state_machine import NamedMachine, found_from, is_machine_name
 from raftsim.machine.standard import standard_machine
-from raftsim.scenario.language import step_table
+from raftsim.scenario.language import read_clients, read_cluster, step_table
+from raftsim.scenario.language import schema as are
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.read_basic_steps import BasicSteps
-from raftsim.scenario.language.read_clients import background, clients, clocks
-from raftsim.scenario.language.read_cluster import disks, network, read_cluster, settings, with_early_snapshots
-from raftsim.scenario.language.read_conditions import conditions
+from raftsim.scenario.language.read_conditions import condition_schema, conditions
 from raftsim.scenario.language.read_faults import FaultSteps
-from raftsim.scenario.language.read_operator_steps import OperatorSteps
-from raftsim.scenario.language.step_table import AMOUNT, step, verbs_of
+from raftsim.scenario.language.read_operator_steps import REQUEST, OperatorSteps
+from raftsim.scenario.language.schema import Schema, an_object, one_of, some
+from raftsim.scenario.language.step_table import step, verbs_of
 from raftsim.scenario.language.yaml_fields import BadScenario, Block, Field, Mistake, Notes, Problem, did_you_mean
 from raftsim.scenario.model.products import keys_of_twin
 from raftsim.scenario.model.scenario_model import Cluster, Disks, Network, Scenario, Step
@@ -43,7 +43,7 @@ def _repeat(block: Block, field: Field, names: Names) -> Repeat:
 class ClusterSteps(BasicSteps, OperatorSteps, FaultSteps):
     """All steps, as the methods of `Cluster`."""
 
-    @step(_repeat, AMOUNT, "steps")
+    @step(_repeat, are.AMOUNT, "steps")
     def repeat(self, count: int, **beside: Any) -> None:
         """Take the list `steps` several times."""
 
@@ -94,12 +94,40 @@ def _assume_names(field: Field, names: Names) -> None:
             names.assume(Field(value, field.noted).word)
 
 
-KEYS = (
-    *("name", "about", "paper", "violates", "vary", "machine", "cluster", "settings", "network", "disks", "clock"),
-    *("clients", "background", "steps", "always", "expect"),
-)
 FILES: Final = (".yaml", ".yml", ".json", ".py")  # a scenario can also have a name that is no path
 NAME = re.compile(r"[a-z0-9][a-z0-9-]{0,63}")
+CHOICE_KEYS: Final[dict[str, Schema]] = {  # of a value under `vary`
+    **{kind: {"type": "array", "minItems": 1} for kind in ("uniform", "choose", "subset")},
+    "at_least": {"type": "integer"},
+}
+KEYS: Final[dict[str, Schema]] = {
+    "name": {"type": "string", "pattern": f"^{NAME.pattern}$"},
+    **dict.fromkeys(("about", "paper", "violates"), are.TEXT),
+    "vary": are.mapped(an_object(CHOICE_KEYS)),
+    "machine": are.TEXT,
+    "cluster": an_object(read_cluster.KEYS),
+    "settings": an_object(read_cluster.SETTING_KEYS),
+    "network": an_object(read_cluster.NETWORK_KEYS),
+    "disks": an_object(read_cluster.DISK_KEYS),
+    "clock": {"type": "object", "additionalProperties": an_object(read_clients.CLOCK_KEYS)},
+    "clients": are.listed(an_object(read_clients.KEYS, required=("name",))),
+    "background": an_object(read_clients.BACKGROUND_KEYS, required=("every",)),
+    "steps": are.listed(are.reference("step"), maxItems=MAX_STEPS),
+    "always": some(are.LOOK),
+    "expect": are.CONDITIONS,
+}
+
+
+def schema() -> Schema:
+    """The JSON Schema of scenario files, as plain data."""
+    looks = {"condition": condition_schema(final=True), "look": condition_schema(final=False)}
+    step = one_of(*(verb.schema(name) for name, verb in VERBS.items()))
+    return {
+        "$schema": "https://json-schema.org/draft/2020-12/schema",
+        "title": "A scenario of raftsim",
+        **an_object(KEYS, required=("name", "steps")),
+        "$defs": {**are.DEFINITIONS, **looks, "request": an_object(REQUEST), "step": step},
+    }
 
 
 def headed(head: dict[str, Any], file: str, text: str = "", program: Callable[[Any], None] | None = None) -> Scenario:
@@ -123,11 +151,11 @@ def _nothing(_: Any) -> None:
 
 def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], None] | None = None) -> Scenario:
     block = root.block("a scenario", KEYS)
-    cluster = block.get("cluster", lambda field: read_cluster(field, keys_of_twin(text)), Cluster())
+    cluster = block.get("cluster", lambda field: read_cluster.read_cluster(field, keys_of_twin(text)), Cluster())
     machine = block.get("machine", lambda field: _machine(field, file), standard_machine)
     if "machine" in block:
-        cluster = with_early_snapshots(cluster)
-    cluster = block.get("settings", lambda field: settings(field, cluster), cluster)
+        cluster = read_cluster.with_early_snapshots(cluster)
+    cluster = block.get("settings", lambda field: read_cluster.settings(field, cluster), cluster)
     root.noted.election_s = cluster.settings.election_timeout_min_s
     zones = {*cluster.zone_of.values(), *block.get("steps", _zones_of_joining, ())}
     known = Names(cluster.names, zones, cluster)
@@ -140,11 +168,11 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
         paper=block.get("paper", Field.text, ""),
         violates=block.get("violates", Field.text, ""),
         cluster=cluster,
-        network=block.get("network", lambda field: network(field, zones), Network()),
-        disks=block.get("disks", disks, Disks()),
-        clients=block.get("clients", lambda field: clients(field, known), ()),
-        clocks=block.get("clock", lambda field: clocks(field, known), ()),
-        background=block.get("background", lambda field: background(field, known), None),
+        network=block.get("network", lambda field: read_cluster.network(field, zones), Network()),
+        disks=block.get("disks", read_cluster.disks, Disks()),
+        clients=block.get("clients", lambda field: read_clients.clients(field, known), ()),
+        clocks=block.get("clock", lambda field: read_clients.clocks(field, known), ()),
+        background=block.get("background", lambda field: read_clients.background(field, known), None),
         steps=(block.need if program is None else block.get)("steps", lambda field: steps(field, known), ()),
         program=program,
         # Read last, when every name is bound.

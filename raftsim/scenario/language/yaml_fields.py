@@ -10,10 +10,10 @@ import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 from difflib import get_close_matches
-from math import inf, isfinite
+from math import isfinite
 from typing import Any, Final, TypeVar
 
-from raftsim.agent.file_formats import explained
+from raftsim.agent.file_formats import Unreadable, compose_yaml, yaml_scalar
 
 # Mistakes in scenario files, with file, line and column.
 
@@ -68,36 +68,13 @@ _PAIR: Final = re.compile("[\ud800-\udbff][\udc00-\udfff]")
 
 def compose(text: str) -> Any:
     """The root node of the one YAML document in `text`, None for empty text. Raises Mistake."""
-    from ruamel.yaml import YAML
-    from ruamel.yaml.error import MarkedYAMLError, YAMLError
-
-    def yaml() -> Any:
-        return YAML(typ="safe", pure=True)
-
     try:
-        _check_shape(yaml().parse(text))
-        root = yaml().compose(text)
-    except MarkedYAMLError as error:
-        line, column, reason = explained(error, text)
-        raise Mistake(Problem(line, column, f"not YAML: {reason}")) from None
-    except YAMLError as error:
-        raise Mistake(Problem(1, 1, f"not YAML: {str(error).splitlines()[0]}")) from None
+        root = compose_yaml(text, "a scenario", MAX_DEPTH)
+    except Unreadable as error:
+        raise Mistake(Problem(error.line or 1, error.column, str(error))) from None
     if root is not None:
         _mend(root)
     return root
-
-
-def _check_shape(events: Any) -> None:
-    """Refuse aliases and deep nesting, by which a small file could need much memory or recursion."""
-    from ruamel.yaml.events import AliasEvent, CollectionEndEvent, CollectionStartEvent
-
-    depth = 0
-    for event in events:
-        if isinstance(event, AliasEvent):
-            raise _mistake(event.start_mark, "a scenario has no aliases; write it out")
-        depth += isinstance(event, CollectionStartEvent) - isinstance(event, CollectionEndEvent)
-        if depth > MAX_DEPTH:
-            raise _mistake(event.start_mark, f"nested more than {MAX_DEPTH} deep")
 
 
 def _mend(node: Any) -> None:
@@ -114,11 +91,6 @@ def _mend(node: Any) -> None:
                 value.start_mark = key.end_mark  # the parser places it at the next token, often in another line
             _mend(key)
             _mend(value)
-
-
-def _mistake(mark: Any, text: str) -> Mistake:
-    line, column = (mark.line, mark.column) if mark is not None else (0, 0)
-    return Mistake(Problem(line + 1, column + 1, text))
 
 
 T = TypeVar("T")
@@ -297,33 +269,11 @@ class Field:
             return {Field(key, self.noted).word: Field(value, self.noted).plain() for key, value in self.node.value}
         if self.is_sequence:
             return [item.plain() for item in self.items("a list")]
-        match self._kind:
-            case "bool":
-                return self.boolean()
-            case "null":
-                return None
-            case "int":
-                return self._whole()
-            case "float":
-                return self._finite()
-        return str(self.node.value)
-
-    def _whole(self) -> int:
-        """A YAML integer of any form: 12, 1_000, 0x1f, 0o17 or 0b11."""
-        digits = str(self.node.value).replace("_", "")
-        base = {"0x": 16, "0o": 8, "0b": 2}.get(digits.lstrip("+-")[:2], 10)
         try:
-            return int(digits, base)
+            value = yaml_scalar(self._kind, str(self.node.value))
         except ValueError:  # also for more digits than Python converts
             raise self.problem(f"expected a number, got {self.show()}") from None
-
-    def _finite(self) -> float:
-        """A YAML float, except for infinity and NaN, which JSON does not have."""
-        try:
-            value = float(str(self.node.value).replace("_", ""))
-        except ValueError:  # YAML writes .inf and .nan
-            value = inf
-        if not isfinite(value):
+        if isinstance(value, float) and not isfinite(value):
             raise self.problem(f"JSON has no such number: {self.show()}")
         return value
 

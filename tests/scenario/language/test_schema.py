@@ -13,7 +13,7 @@ from ruamel.yaml.error import YAMLError
 
 from raftsim.cli.main import main
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.schema import schema
+from raftsim.scenario.language.read_scenario import schema
 from raftsim.scenario.language.yaml_fields import BadScenario
 from tests.scenario.language.test_load import BROKEN
 from tests.scenario.test_background import FAULTS, STORM, VARIED
