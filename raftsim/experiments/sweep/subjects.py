@@ -10,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from math import exp, inf, lgamma, log, log1p
 from time import perf_counter, process_time
-from typing import Any, ClassVar, Final
+from typing import Any, ClassVar, Final, Protocol
 
 from raftsim.experiments.mutants.mutant import flag
 from raftsim.experiments.mutants.run_with_mutant import Planted, package, player
@@ -29,10 +29,30 @@ _VERDICTS: Final = {reports.PASS: PASS, reports.VIOLATED: FAILED}  # a run with 
 _INVARIANT: Final = "invariant "
 
 
+class Subject(Protocol):
+    """`name` is for people; `facts` are the rare events that its runs may show."""
+
+    @property
+    def name(self) -> str: ...
+
+    @property
+    def facts(self) -> Sequence[str]: ...
+
+    def identity(self) -> dict[str, Any]:
+        """The values that two sweeps of the same subject have in common."""
+
+    def run(self, seed: int) -> Result:
+        """The run of `seed`."""
+
+    def replay(self, seed: int) -> str:
+        """The command line that plays the run again."""
+
+    def shrink(self, seed: int) -> str:
+        """The command line that shrinks the run, empty if it cannot be shrunk."""
+
+
 @dataclass(frozen=True, slots=True)
 class Swarm:
-    """The swarm as a subject. `name` is for people; `facts` are the rare events that its runs may show."""
-
     storm_s: float = STORM_S
     mutant: str = ""  # the planted bug
     machine: str = ""  # the name of an own state machine
@@ -40,7 +60,6 @@ class Swarm:
     facts: ClassVar[Sequence[str]] = FACTS
 
     def identity(self) -> dict[str, Any]:
-        """The values that two sweeps of the same subject have in common."""
         own = {"machine": self.machine} if self.machine else {}
         return {"subject": SWARM, "storm_s": self.storm_s, "mutant": self.mutant, **own}
 
@@ -56,11 +75,9 @@ class Swarm:
         )  # fmt: skip
 
     def replay(self, seed: int) -> str:
-        """The command line that plays the run again."""
         return f"raftsim sweep {SWARM} -seeds={seed}..{seed}{self._flags}"
 
     def shrink(self, seed: int) -> str:
-        """The command line that shrinks the run, empty if it cannot be shrunk."""
         return f"raftsim shrink {SWARM} -seed={seed}{self._flags}"
 
     @property
@@ -119,9 +136,6 @@ class Story:
         if self.file.endswith(PROGRAM):
             return ""
         return f"raftsim shrink {shell_word(self.file)} -seed={seed}{flag(self.mutant)}"
-
-
-Subject = Swarm | Story  # both have the same public members
 
 
 def run_seeds(subject: Subject, seeds: Sequence[int]) -> list[Result]:
