@@ -61,6 +61,12 @@ _LOST: Final = "has lost its memory, and its vote with it"  # the refusal of a v
 _NEWER: Final = "has a newer log"  # the refusal of a voter that has more entries than the candidate
 _HEARS: Final = "hears a leader"  # the refusal of a voter that needs no election
 _MUTE_S: Final = 1.0  # a server that runs answers its leader sooner
+SENTENCES: Final = {  # the answers about the logs of real servers have them, too
+    "no_cluster": "{server} belongs to no cluster",
+    "removed": "{server} is no member of the cluster: it was removed",
+    "deaf": "{peer} does not hear the leader, but {server} {hears} it",
+    "lacks": "{server} {has} entries that {peer} lacks",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -205,8 +211,11 @@ class Facts:
         return str(name).rpartition(".")[0] or str(name) or self.local.names.get(id, id)
 
     def names(self, ids: Collection[str], last: str = "and") -> str:
-        *others, end = [self.name(id) for id in ids]
-        return f"{', '.join(others)} {last} {end}" if others else end
+        return listed([self.name(id) for id in ids], last)
+
+
+def listed(names: Sequence[str], last: str = "and") -> str:
+    return f"{', '.join(names[:-1])} {last} {names[-1]}" if names[1:] else names[0]
 
 
 def _late(status: Status) -> set[str]:
@@ -234,10 +243,11 @@ def verdict(facts: Facts) -> Verdict:
     """The headline, the most important fact about the cluster, and the next command."""
     status = facts.status
     for asked in (facts.asked or status, status):
+        name = facts.name(asked["id"])
         if not asked["configuration"]["servers"]:
-            return Verdict(f"{facts.name(asked['id'])} belongs to no cluster yet{_waits_for(asked)}")
+            return Verdict(f"{SENTENCES['no_cluster'].format(server=name)} yet{_waits_for(asked)}")
         if not facts.server(asked["id"]):
-            return Verdict(f"{facts.name(asked['id'])} is no member of the cluster: it was removed. {_add(asked)}")
+            return Verdict(f"{SENTENCES['removed'].format(server=name)}. {_add(asked)}")
     if facts.rejected:
         return Verdict(f"{facts.headline}. {facts.rejected}. Correct that, then look again: raftsim why")
     if status["leader"] is None and (cut := _cut_off(facts)):
@@ -268,10 +278,8 @@ def _cut_off(facts: Facts) -> Verdict | None:
         return None
     verb, link = "hears" if len(hearing) == 1 else "hear", facts.names([facts.status["id"], *election["silent"]])
     where = f"Look at the network {'between' if election['silent'] else 'of'} {link}"
-    return Verdict(
-        f"{me} does not hear the leader, but {facts.names(hearing)} {verb} it. {where}, then see: raftsim why leader",
-        settled=False,
-    )
+    deaf = SENTENCES["deaf"].format(peer=me, server=facts.names(hearing), hears=verb)
+    return Verdict(f"{deaf}. {where}, then see: raftsim why leader", settled=False)
 
 
 def _no_leader(facts: Facts) -> Verdict:
@@ -302,11 +310,11 @@ def _no_leader(facts: Facts) -> Verdict:
 
 def _constrained(facts: Facts, newer: Sequence[str]) -> Verdict:
     """Only servers with newer logs can win, and none does: each of them reaches too few others."""
-    have = "has entries" if len(newer) == 1 else "have entries"
+    have = "has" if len(newer) == 1 else "have"
     heal = f": raftsim cluster heal{facts.local.option}" if facts.local.names else ""
     links = f"Repair the links {'of' if len(newer) == 1 else 'between'} {facts.names(newer)}{heal}"
-    lack = f"{facts.names(newer)} {have} that {facts.name(facts.status['id'])} lacks, but no majority hears them"
-    return Verdict(f"{lack}. {links}", settled=False)
+    lack = SENTENCES["lacks"].format(server=facts.names(newer), has=have, peer=facts.name(facts.status["id"]))
+    return Verdict(f"{lack}, but no majority hears them. {links}", settled=False)
 
 
 def _followed(facts: Facts) -> Verdict:

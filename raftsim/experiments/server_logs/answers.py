@@ -6,6 +6,8 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
+from heapq import nsmallest
+from string import Template
 from typing import Any, Final
 
 from raftsim.experiments.server_logs.causes import CAUSES, FAULT, HARMLESS, UNEXPLAINED, Cause, Proofs
@@ -14,13 +16,18 @@ from raftsim.experiments.server_logs.incidents import STANDS, incidents, leader_
 from raftsim.experiments.server_logs.lines import TABLE, seconds
 from raftsim.scenario.language import yaml_output
 from raftsim.scenario.model.products import PRODUCTS
-from raftsim.trace.sentences import printable
-from raftsim.web.report.html import count
+from raftsim.trace.sentences import Names, phrase, printable
+from raftsim.web.report.html import count, lasted
+from raftsim.web.verdict import SENTENCES
 
 SHOWN: Final = 30  # answers, as text and on the page
 PROOF_LINES: Final = 4
 SHOWN_CHARS: Final = 300  # of a line of proof in a terminal
 LEVELS: Final = (FAULT, UNEXPLAINED, HARMLESS)
+_SHARED: Final = SENTENCES | {
+    "stopped": phrase("fault", "stop", ["", "{server}"], Names({})),
+    "cut_off": phrase("cuts", "apart", {"few": ["{server}"], "others": ["{peers}"]}, Names({})),
+}
 
 
 @dataclass(slots=True)
@@ -106,8 +113,11 @@ def _answer(incident: Proofs, product: str, *, is_unfinished: bool) -> Answer | 
     (first, *_), proven = found
     outcome = incident.elections[:1] or incident.of(*STANDS)[-1:]
     shown = {(event.file, event.number): event for event in [*found[0], *outcome]}
+    servers = {first.server, first["peer"]} - {""}  # a single line gets the nearest one by or about the same servers
+    near = (e for e in incident.events if {e.server, e["peer"]} & servers and (e.file, e.number) not in shown)
+    shown |= {(e.file, e.number): e for e in nsmallest(2 - len(shown), near, key=lambda e: abs(e.time - first.time))}
     proof = sorted(list(shown.values())[:PROOF_LINES], key=lambda event: (event.time, event.number))
-    time = min(event.time for event in [first, *proof] if event is first or not event.voters)
+    time = min(event.time for event in [*found[0], *outcome] if event is first or not event.voters)
     values = {**proven, "old": incident.old or "of that time", **_commands(product, first)}
     since = max(time - 30 - seconds(first["duration"]), 1)  # a duration ends at the time of its line
     values |= {"since": clock(since, date=time - since > 3600) if time else "before these lines"}
@@ -121,8 +131,9 @@ def _answer(incident: Proofs, product: str, *, is_unfinished: bool) -> Answer | 
 
 
 def _filled(template: str, event: Event, **values: object) -> str:
-    known = {"server": event.server, **event.fields, **values}
-    words = template.format_map(defaultdict(lambda: "unknown", {"what": "index", "peer": "a peer"} | known))
+    known = {"what": "index", "peer": "a peer", "has": "has", "hears": "hears", "server": event.server, **event.fields}
+    values["took"] = lasted(seconds(event["duration"]))
+    words = Template(template).substitute(_SHARED).format_map(defaultdict(lambda: "unknown", known | values))
     return re.sub(f"^{UNNAMED}", UNNAMED.capitalize(), words.replace(f"leader {UNNAMED}", "leader"))
 
 

@@ -9,10 +9,10 @@ from functools import partial
 from math import inf
 from typing import Final
 
-from raftsim.experiments.server_logs.events import REPEAT_S, Event, clock
+from raftsim.experiments.server_logs.events import ELECTION_S, REPEAT_S, Event, clock
 from raftsim.experiments.server_logs.incidents import LEADS, PEACE_S, STANDS, STEPS_DOWN, Incident, leader_of
 from raftsim.experiments.server_logs.lines import CAUSE_TABLE, TABLE, seconds
-from raftsim.web.report.html import lasted
+from raftsim.web.verdict import Voters, headline, listed
 
 FAULT, UNEXPLAINED, HARMLESS = "fault", "unexplained", "harmless"
 
@@ -51,25 +51,17 @@ def _longest(events: list[Event]) -> list[Event]:
     return sorted(events, key=lambda event: -seconds(event["duration"]))[:1]
 
 
-def _took(events: list[Event]) -> dict[str, object]:
-    return {"took": lasted(seconds(_longest(events)[0]["duration"]))}
-
-
-def _why(events: Iterable[Event]) -> str:
-    """For each peer the most telling reason why it was not reached, in parentheses."""
+def _missing(events: list[Event]) -> dict[str, str]:
+    """The peers that were not reached, and in parentheses the most telling reason for each one."""
     found = {(event["peer"], "timeout" if event.kind == "late" else event["reason"]) for event in events}
     reasons = reversed(TABLE["reasons"].items())
     by_peer = {peer: words for reason, (_, words) in reasons for peer, one in found if one == reason}
-    return f" ({', or '.join(sorted(set(by_peer.values())))})" if by_peer else ""
-
-
-def _peers(events: Iterable[Event]) -> str:
-    *others, last = sorted({event["peer"] for event in events} - {""}) or ["a peer"]
-    return f"{', '.join(others)} and {last}" if others else last
+    peers = listed(sorted({event["peer"] for event in events} - {""}) or ["a peer"])
+    return {"peers": peers, "why": f" ({', or '.join(sorted(set(by_peer.values())))})" if by_peer else ""}
 
 
 def _cannot_reach(failed: list[Event]) -> str:
-    return f" It cannot reach {_peers(failed)}{_why(failed)}." if failed else ""
+    return " It cannot reach {peers}{why}.".format_map(_missing(failed)) if failed else ""
 
 
 class Proofs(Incident):
@@ -81,14 +73,13 @@ class Proofs(Incident):
         ends = {event.server: event.time + PEACE_S for event in self.of(cause.ended_by)}
         found = [e for e in self.of(*cause.events or [cause.name]) if e.time > ends.get(e.server, -inf)]
         found = [event for event in found if cause.reason in ("", event["reason"])]
-        return ([found[0], found[-1]], {"peers": _peers(found)}) if found else None
+        return ([found[0], found[-1]], _missing(found)) if found else None
 
     def loopback_address(self) -> Iterator[Proof]:
-        of_raft = self.of("follower", "candidate", "leader", "unreachable", "reached", "newer-term", "unknown-to-peer")
-        named = [(event, event[key]) for event in of_raft for key in ("me", "address") if ":" in event[key]]
-        # Healthy servers of Vault call themselves [::], so a wildcard counts only as the address of a peer.
-        local = [(e, at) for e, at in named if at.startswith(("127.", "[::1]", "localhost"))]
-        local += [(e, at) for e, at in named if at.startswith(("0.0.0.0", "[::]")) and at == e["address"]]
+        of_raft = self.of(*STANDS, *STEPS_DOWN, *LEADS, "follower", "unreachable", "reached", "asks", "unknown-to-peer")
+        # Vault calls itself by the address at which it listens, such as [::], not by the one that it tells.
+        named = [(e, at) for e in of_raft for at in (e["me"] * (e.product != "vault"), e["address"]) if ":" in at]
+        local = [(e, at) for e, at in named if at.startswith(("127.", "[::1]", "localhost", "0.0.0.0", "[::]"))]
         if local and len(local) < len(named) and self.of(*STANDS, "unreachable"):
             yield [*_each(event for event, _ in local), local[-1][0]], {"address": local[0][1]}
 
@@ -96,7 +87,7 @@ class Proofs(Incident):
         for config in _each(self.of("config")):
             own = [event for event in self.of("follower", "candidate", by=config.server) if ":" in event["me"]]
             failed = [event for event in self.of("unreachable", by=config.server) if event["peer"] in config.voters]
-            if own and failed and config.server not in config.voters and self.is_open:
+            if own and failed and config.server not in config.voters and self.is_open and config.product != "vault":
                 yield [config, own[0], failed[0]], {"now": own[0]["me"], "voters": ", ".join(config.voters)}
 
     def old_log(self) -> Iterator[Proof]:
@@ -105,7 +96,7 @@ class Proofs(Incident):
         for peer, times in Counter(event["peer"] for event in refusals).most_common(1):
             if times >= 3 and not self.elections:
                 idle = [event for event in _each(self.of("no-peers", "not-member")) if event.server != peer]
-                others = f" The others ({', '.join(e.server for e in idle)}) are not voters."
+                others = f" The others ({', '.join(e.server for e in idle)}) start no election: they are not voters."
                 own = [event for event in refusals if event["peer"] == peer]
                 yield [own[0], *idle, own[-1]], {"others": others * bool(idle)}
 
@@ -148,39 +139,56 @@ class Proofs(Incident):
                 led = self.of("leader", "late", "has-leader", after=since, before=until)
                 for misses in _each(self.of("unreachable", peer=stands.server, after=since - PEACE_S, before=until)):
                     roles = self.of(*STANDS, *STEPS_DOWN, *LEADS, by=misses.server, before=until)
-                    led += [misses] * (not roles or roles[-1].kind in LEADS)
+                    led += [misses] * (roles[-1].kind in LEADS if roles else "Vote" not in misses.words)
                 yield stands, away, [event for event in led if event.server != stands.server]
 
     def cut_off(self) -> Iterator[Proof]:
         for stands, away, led in self._without_peers():
             if missed := [event for event in led if event["peer"] == stands.server and event.kind != "has-leader"]:
-                yield [stands, *away[:2], missed[0]], {"peers": _peers(away), "why": _why(away)}
+                yield [stands, *away[:2], missed[0]], _missing(away)
 
-    def no_quorum(self) -> Iterator[Proof]:
+    def _without_majority(self) -> Iterator[tuple[list[Event], list[Event], Voters | None]]:
+        """For each server that misses too many peers: its failures, its line about the majority, and the voters."""
         for stands, away, led in self._without_peers():
             server, config, new = stands.server, self.config, self.successor
             if led or (new and new.time < away[-1].time - 1 and leader_of(new) != server):
                 continue  # the others have a leader
             named = {server, *(event["peer"] for event in away)}
             voters = config.voters if config and named <= set(config.voters) else ()
-            needed = len(voters) // 2 + 1
-            if voters and config and len(voters) - len(away) < needed:
-                proof, count = [config], f"The cluster has {len(voters)} voters, and a majority needs {needed}."
+            counted = Voters(len(voters) - len(away), len(voters), stopped=False, noun=True)
+            if voters and config and counted.answering < counted.needed:
+                yield away, [config], counted
             elif (asked := self.of("pre-vote", by=server)) and len(away) >= int(asked[-1]["needed"] or 99):
-                proof, count = asked[-1:], f"Without them it has no majority, which needs {asked[-1]['needed']} votes."
+                yield away, asked[-1:], None
             elif len(away) > 1 and not voters and (self.of("quorum-lost", by=server) or self.is_open):
-                proof, count = [stands], "The lines do not name the voters, but it finds no majority."
-            else:
-                continue
-            yield away[:2] + proof, {"peers": _peers(away), "why": _why(away), "count": count}
+                yield away, [stands], None
+
+    def no_quorum(self) -> Iterator[Proof]:
+        # A server that is cut off writes the same lines, behind a firewall even "connection refused". So the logs of
+        # the others must show that they were stopped, wrote nothing until a start, or found no majority either.
+        found = list(self._without_majority())
+        for away, proof, voters in found:
+            since = max(event.time for event in away) + 1
+            down = [e for e in _each(self.of("stop", "start", before=since)[::-1]) if e.kind == "stop"]
+            after = _each(event for event in self.events if event.time > since and event.server != away[0].server)
+            down += [event for event in after if event.kind in ("start", "config")]
+            out = {event.server for event in down} | {failed[0].server for failed, _, _ in found}
+            if len(out) > (voters.all - voters.needed if voters else len(away)):
+                how = f" The log of {down[0].server} shows that it was down." if down else ""
+                head = f"{headline(None, voters)}. " if voters else ""
+                yield [*away[:2], *proof, *down], {"headline": head, "how": how, **_missing(away)}
+
+    def alone(self) -> Iterator[Proof]:
+        for away, proof, voters in self._without_majority():
+            count = f" A majority needs {voters.needed} of {voters.all} voters." if voters else ""
+            yield away[:2] + proof, {"count": count, **_missing(away)}
 
     def slow_disk(self) -> Iterator[Proof]:
         # etcd blames the disk also for a frozen process, so only the time of a sync counts.
         involved = (self.old, self.loss.server) if self.loss and self.old else ("",)
-        if slow := [event for server in involved for event in self.of("slow-sync", by=server)]:
-            late = _longest(self.of("late-heartbeat", by=_longest(slow)[0].server))
-            effect = " It led, and sent no heartbeats meanwhile." * bool(late)
-            yield _longest(slow) + late, {**_took(slow), "effect": effect}
+        for sync in _longest([event for server in involved for event in self.of("slow-sync", by=server)]):
+            late = _longest(self.of("late-heartbeat", by=sync.server, after=sync.time - 1, before=sync.time + 1))
+            yield [sync, *late], {"effect": " It led, and sent no heartbeats meanwhile." * bool(late)}
 
     def leader_stopped(self) -> Iterator[Proof]:
         if self.old and (stops := self.of("stop", by=self.old)) and self.loss:
@@ -193,14 +201,17 @@ class Proofs(Incident):
             yield [found[0], found[-1]], {}
 
     def leader_ended(self) -> Iterator[Proof]:
-        if self.old and self.loss and not self.of(*STEPS_DOWN, by=self.old):
-            near = self.of("unreachable", "rpc-refused", peer=self.old, before=self.loss.time + REPEAT_S)
+        if self.old and self.loss and not self.of(*STEPS_DOWN, "stop", by=self.old):
+            # The probes of etcd report a failure for some seconds after the peer has answered again.
+            since = self.loss.time if self.loss.product == "etcd" else -inf
+            near = self.of("unreachable", "rpc-refused", peer=self.old, after=since, before=self.loss.time + REPEAT_S)
             refused = [event for event in near if event["reason"] == "refused" or event.kind == "rpc-refused"][:1]
             if started := self.of("start", by=self.old, after=self.loss.time - 10)[:1]:
-                how = "Its log has no line of a shutdown before its next start, so it crashed or was killed."
+                how = ". It started again: it crashed or was killed, unless its lines begin after a shutdown."
                 yield [self.loss, *refused, *started], {"how": how}
             elif refused:
-                yield [self.loss, *refused], {"how": "These lines do not tell whether it was stopped or crashed."}
+                how = ", or a firewall rejects connections to it. These lines do not tell whether it crashed."
+                yield [self.loss, *refused], {"how": how}
 
     def leader_frozen(self) -> Iterator[Proof]:
         if self.loss and self.old and self.loss.server != self.old:
@@ -212,34 +223,33 @@ class Proofs(Incident):
                 late = own("late", after=down.time - 3, before=down.time)
                 awake += [event for event in late if seconds(event["duration"]) < silence_s]
                 stalled = [e for e in own("late-heartbeat") if seconds(e["duration"]) >= 1]
+                was_replaced = self.successor and self.successor.time < down.time + 1
                 if down.product == "etcd":
-                    is_sure = self.successor and (stalled or (down.kind == "deposed" and silence_s > 5))
+                    is_sure = was_replaced and (stalled or (down.kind == "deposed" and silence_s > 5))
                 else:
-                    is_sure = self.successor or down.kind == "quorum-lost"
+                    is_sure = was_replaced or down.kind == "quorum-lost"
                 if silence_s > 2 and is_sure and not awake:
                     yield [self.loss, down, *stalled[:1]], {"woke": clock(down.time)}
 
     def leader_cut_off(self) -> Iterator[Proof]:
         for down in _each(self.of("quorum-lost")):
-            vain = self.of("not-won", by=down.server, after=down.time) or self.of("timeout", by=down.server)[1:]
+            # After late answers, too, a leader can lose one election.
+            own = partial(self.of, by=down.server, after=down.time)
+            failed, vain = own("unreachable"), own("not-won") or own("timeout")[1:]
             missed = [e for e in self.of("timeout") if e["leader"] == down.server]
-            if vain and missed and self.successor:
-                yield [down, missed[0], vain[0]], {}
+            new = [event for event in self.elections if event.time > down.time - ELECTION_S][:1]
+            if vain and (failed or vain[1:]) and missed and new and leader_of(new[0]) != down.server:
+                yield [down, missed[0], (failed or vain)[0], *new], {"peers": "the others"}
 
     def late_answers(self) -> Iterator[Proof]:
         for down in self.of("quorum-lost")[:9]:
             near = partial(self.of, by=down.server, after=down.time - 10, before=down.time)
             if (late := near("late")) and not near("unreachable"):
-                yield [down, *_each(late, "peer")], {**_took(late), "peers": _peers(late)}
-
-    def leader_alone(self) -> Iterator[Proof]:
-        for down in _each(self.of("quorum-lost")):
-            if away := self.of("unreachable", by=down.server, after=down.time - REPEAT_S, before=down.time + 1):
-                yield [down, *_each(away, "peer")], {"peers": _peers(away), "why": _why(away)}
+                yield [*_longest(late), down, *_each(late, "peer")], _missing(late)
 
     def late_heartbeats(self) -> Iterator[Proof]:
         if late := [event for event in self.of("late-heartbeat") if seconds(event["duration"]) >= 0.1]:
-            yield _longest(late), _took(late)
+            yield _longest(late), {}
 
     def emptied(self) -> Iterator[Proof]:
         for event in _each(self.of("behind")):
@@ -290,28 +300,29 @@ class Proofs(Incident):
             yield [stands, *failed[:1], *self.of("not-won")[-1:]], {"away": _cannot_reach(failed)}
 
     def first_election(self) -> Iterator[Proof]:
-        if self.elections and self.of(*STANDS) and not self.old:
-            yield from (([start], {}) for start in self.of("start"))
+        if self.elections and (stands := self.of(*STANDS)) and not self.old:
+            yield from (([start], {}) for start in self.of("start", before=stands[0].time + 1))
 
     def election(self) -> Iterator[Proof]:
         found = self.of(*STANDS, "leader")
         if found and not (self.old and self.of("late", "unreachable") and not self.elections):
-            yield found[:1], {}
+            yield found[:1], {"away": _cannot_reach(self.of("unreachable", by=found[0].server))}
 
     def stopped(self) -> Iterator[Proof]:
         for stop in self.of("stop")[:1]:
             started = self.of("start", by=stop.server, after=stop.time)[:1]
-            yield [stop, *started], {"again": ", and started again" * bool(started)}
+            if not self.of("unreachable", "late", "has-leader", before=stop.time - 1):  # it explains no earlier trouble
+                yield [stop, *started], {"again": ", and the next start" * bool(started)}
 
     def peer_away(self) -> Iterator[Proof]:
         for first in self.of("unreachable", "late")[:1]:
             failed = self.of("unreachable", "late", by=first.server)
             each = [*_each(failed, "peer")] or [first]
             back = self.of("reached", peer=first["peer"], after=failed[-1].time)[:1] if len(each) == 1 else []
-            words = {"peers": _peers(each), "why": _why(failed), "back": " It answered again later." * bool(back)}
+            words = {**_missing(failed), "back": " It answered again later." * bool(back)}
             silence = f" It has heard nothing for {seconds(first['duration']) / 60:,.0f} minutes."
             yield [*each, failed[-1], *back], words | {"silence": silence * (seconds(first["duration"]) >= 120)}
 
     def slow(self) -> Iterator[Proof]:
         if slow := self.of("slow-request") or self.of("late-heartbeat")[5:]:
-            yield _longest(slow), _took(slow)
+            yield _longest(slow), {}

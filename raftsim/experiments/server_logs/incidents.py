@@ -21,9 +21,9 @@ LEADS: Final = ("leader", "acquired", "follows", "announced")
 STEPS_DOWN: Final = ("quorum-lost", "newer-term", "deposed")
 STANDS: Final = ("timeout", "candidate", "not-won", "pre-vote")
 _ABOUT_PEER: Final = {"has-leader", "old-log", "stranger", "late", "unreachable", "removal", "newer-term"}
-_SYMPTOMS: Final = {"no-leader", "no-commit", "slow-request", "late-heartbeat", "behind", "installed"}
+_SYMPTOMS: Final = {"no-leader", "no-commit", "slow-request", "late-heartbeat", "behind", "installed", "old-leader"}
 _ASIDE: Final = {"follower", "reached", "config", "change", "compacted", "vote", "higher-term", "rpc-refused"}
-_NO_TROUBLE: Final = {*LEADS[2:], *_ASIDE, *TABLE["harmless"]}
+_NO_TROUBLE: Final = {*LEADS[2:], *_ASIDE, "asks", *TABLE["harmless"]}
 
 
 def leader_of(event: Event) -> str:
@@ -125,8 +125,8 @@ class Incident:
         signs = ended or self.of("timeout", by=leader_of(first), before=first.time)
         text, waited = leader_of(first), first.time - signs[0].time if signs else 0
         if waited >= 1:
-            span = f"for at least {lasted(waited)}, until"
-            text = f"No leader {span} {text}" if ended else f"{text} heard no leader {span} it"
+            span = f"no leader for {'at least ' * (not ended)}{lasted(waited)}, until"
+            text = f"The lines name {span} {text}" if ended else f"{text} heard {span} it"
         text += " was elected" if first.kind == "leader" else " was seen as the leader"
         text += " again" * (leader_of(first) == self.old) + (f" at {clock(first.time)}." if first.time else ".")
         if more := len(self.elections) - 1:
@@ -139,11 +139,16 @@ def incidents(events: Iterable[Event]) -> Iterator[Incident]:
     cluster, incident = _Cluster(), Incident()
     for event in events:
         is_stopping = event.time - cluster.stopped.get(event.server, -inf) < ELECTION_S
-        if is_stopping and event.kind in ("unreachable", "quorum-lost", *STANDS):
-            continue  # a server that stops closes its own connections, and its peers may stop, too
-        if event.kind not in _NO_TROUBLE and cluster.begins_incident(event, incident.leader_before):
+        if is_stopping and event.kind in ("unreachable", "quorum-lost", "deposed", *STANDS):
+            incident.leader_before = incident.leader_before or event.server * (event.kind == "deposed")
+            continue  # a server that stops closes its own connections and needs no leader; its peers may stop, too
+        # A stop in a cluster that has a leader again is no part of the trouble before it.
+        is_after = event.kind == "stop" and cluster.has_leader and not cluster.stopped
+        is_after = is_after and max(cluster.recovered.values(), default=-inf) > event.time - PEACE_S
+        is_after = is_after and not any(one.kind == "transfer" for one in incident.events)
+        if event.kind not in _NO_TROUBLE and (cluster.begins_incident(event, incident.leader_before) or is_after):
             # The first signs of this trouble may be about a server that had trouble before.
-            cut = bisect(incident.events, event.time - PEACE_S / 2, key=lambda one: one.time)
+            cut = bisect(incident.events, event.time - PEACE_S / 2 * (not is_after), key=lambda one: one.time)
             yield Incident(incident.leader_before, incident.config, incident.events[:cut])
             incident = Incident(cluster.leader if cluster.has_leader else "", incident.config, incident.events[cut:])
         incident.events.append(event)
@@ -163,12 +168,12 @@ class _Cluster:
         self._stops: dict[str, float] = {}  # by server: the time of its last stop
         self._last = inf  # the time of the last trouble that was new
         self._troubled: dict[str, float] = {}  # by server: the time of its last trouble, unless it has recovered
-        self._recovered: dict[str, float] = {}
+        self.recovered: dict[str, float] = {}  # by server: the time at which it was last reached, or knew a leader
 
     def begins_incident(self, event: Event, old: str) -> bool:
         is_late = old not in ("", self.leader) and old in (event.server, _lost_leader(event))
         about = old if is_late else (event.kind in _ABOUT_PEER and event["peer"]) or event.server
-        is_past = event.time - self._recovered.get(about, -inf) < PEACE_S  # probes and retries report late
+        is_past = event.time - self.recovered.get(about, -inf) < PEACE_S  # probes and retries report late
         goes_on = is_past or event.time - self._troubled.get(about, -inf) < SAME_TROUBLE_S
         if event.kind == "unreachable" and event.server != self.leader:  # a server that is cut off misses all peers
             goes_on = goes_on or event.time - self._troubled.get(event.server, -inf) < SAME_TROUBLE_S
@@ -200,7 +205,7 @@ class _Cluster:
         if event.kind in (*LEADS, "reached"):
             back = event["peer"] if event.kind == "reached" else event.server
             self._troubled.pop(back, None)
-            self._recovered[back] = event.time
+            self.recovered[back] = event.time
         if event.kind == "stop":
             self.stopped[event.server] = self._stops[event.server] = event.time
             self.has_leader = self.has_leader and event.server != self.leader

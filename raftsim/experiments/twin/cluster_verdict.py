@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from raftsim.agent.config_values import parse_duration
 from raftsim.experiments.twin.observed_cluster import ETCD, NO_LEADER, Observed, Server
-from raftsim.web.verdict import Verdict, Voters, headline
+from raftsim.web.verdict import Verdict, Voters, headline, listed
 
 
 class _State:
@@ -45,7 +45,7 @@ class _State:
 
     def silence(self, servers: Sequence[Server]) -> str:
         """Such as `e3 does not answer`."""
-        names = _names([name_of(server) for server in servers])
+        names = listed([name_of(server) for server in servers])
         if self.cluster.product == ETCD and not any(server.name for server in servers):
             return f"{names} {'was' if len(servers) == 1 else 'were'} added, but never started"
         runs = {server.runs for server in servers}
@@ -73,11 +73,11 @@ def _verdict(state: _State) -> Verdict:
     if state.leader is None:
         return _leaderless(state)
     if cluster.asked_all and state.leader.id not in {view.server for view in cluster.views}:
-        views = _names([state.name(view.server) for view in cluster.views])
+        views = listed([state.name(view.server) for view in cluster.views])
         text = f"{name_of(state.leader)} leads for {views}, but did not answer"
         return Verdict(f"{text}. Look again: {state.facts.look}", settled=False)
     if state.unknown:
-        unknown = _names([name_of(server) for server in state.unknown])
+        unknown = listed([name_of(server) for server in state.unknown])
         silent = f"{state.silence(state.silent)}. " if state.silent else ""
         text = f"{name_of(state.leader)} leads. {silent}Whether {unknown} {_be(state.unknown)} up is not known"
         return Verdict(f"{text}. See: {state.facts.look}", settled=not cluster.asked_all)
@@ -106,11 +106,11 @@ def name_of(server: Server) -> str:
 def _leaderless(state: _State) -> Verdict:
     counted, look = state.counted, state.facts.look
     if counted.answering + len(state.unknown) < counted.needed:
-        names = _names([name_of(server) for server in state.silent], "or")
+        names = listed([name_of(server) for server in state.silent], "or")
         restore = f"if their disks are lost, {state.facts.restore}"
         return Verdict(f"{state.headline}. Bring back {names}, then see: {look}; {restore}")
     if state.unknown:
-        unknown = _names([name_of(server) for server in state.unknown])
+        unknown = listed([name_of(server) for server in state.unknown])
         return Verdict(f"No leader. Whether {unknown} {_be(state.unknown)} up is not known. See: {look}", settled=False)
     silent = f"{state.silence(state.silent)}. " if state.silent else ""
     least_s, most_s = state.facts.election_pause_s(*map(parse_duration, state.facts.election))
@@ -125,7 +125,7 @@ def _disagreement(state: _State) -> Verdict:
     for leader, term in sorted({(view.leader, view.term) for view in state.cluster.views}, key=lambda one: -one[1]):
         names = [state.name(view.server) for view in state.cluster.views if (view.leader, view.term) == (leader, term)]
         named = f"{state.name(leader)} as the leader" if leader else "no leader"
-        parts.append(f"{_names(names)} name{'s' * (len(names) == 1)} {named}{f' in term {term}' if term else ''}")
+        parts.append(f"{listed(names)} name{'s' * (len(names) == 1)} {named}{f' in term {term}' if term else ''}")
     text = f"The servers disagree: {'; '.join(parts)}"
     return Verdict(f"{text}. Look at the network between them, and see: {state.facts.look}", settled=False)
 
@@ -136,19 +136,19 @@ def _led(state: _State) -> Verdict:
         them, gone = ("it", "it is") if len(state.silent) == 1 else ("them", "they are")
         text = f"{state.headline}. {state.silence(state.silent)}; without {them}, {state.margin}"
         if running := [name_of(server) for server in state.silent if server.runs]:  # the report may be seconds old
-            return Verdict(f"{text}. This machine reaches {_names(running)}: look at the network", settled=False)
+            return Verdict(f"{text}. This machine reaches {listed(running)}: look at the network", settled=False)
         if state.counted.answering < state.counted.needed:  # the leader can remove no server, and soon gives up
             return Verdict(f"{text}. Bring {them} back", settled=False)
         return Verdict(f"{text}. Bring {them} back; if {gone} gone for good: {state.remove(state.silent[0])}")
     if alarms := sorted({server.alarm for server in state.cluster.servers if server.alarm}):
         reports = [
-            f"{_names(sorted(name_of(server) for server in state.cluster.servers if server.alarm == alarm))}: {alarm}"
+            f"{listed(sorted(name_of(server) for server in state.cluster.servers if server.alarm == alarm))}: {alarm}"
             for alarm in alarms
         ]
         return Verdict(f"{state.headline}. {'; '.join(reports)}. See: {state.facts.health}")
     if silent := [server for server in state.others if _is_silent(server)]:
         text = f"{state.headline}. {state.silence(silent)}, but {'has' if len(silent) == 1 else 'have'} no vote"
-        return Verdict(f"{text}. Start {_names([name_of(one) for one in silent])}, or: {state.remove(silent[0])}")
+        return Verdict(f"{text}. Start {listed([name_of(one) for one in silent])}, or: {state.remove(silent[0])}")
     if state.others and state.cluster.product == ETCD:
         learner = state.others[0]
         text = f"{name_of(learner)} has no vote yet. Once it has caught up: etcdctl member promote {learner.id}"
@@ -160,11 +160,6 @@ def _led(state: _State) -> Verdict:
 
 def _is_silent(server: Server) -> bool:
     return server.up is False and server.assumption != NO_LEADER
-
-
-def _names(names: Sequence[str], last: str = "and") -> str:
-    *others, end = names
-    return f"{', '.join(others)} {last} {end}" if others else end
 
 
 def _be(servers: Sequence[Server]) -> str:
