@@ -5,12 +5,12 @@ leader makes by itself.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Generator, Mapping
+from collections.abc import Callable, Generator, Iterator, Mapping
 from typing import Any, Final
 
 from raftsim.raft import errors
 from raftsim.raft.config import LEARNER, MOVE, REMOVE, Change, Config, Server
-from raftsim.raft.errors import CHANGE_IN_FLIGHT, NO_OWN_COMMIT, TRANSFER_IN_PROGRESS, Rejected
+from raftsim.raft.errors import CHANGE_IN_FLIGHT, NO_OWN_COMMIT, NO_REPLY_YET, TRANSFER_IN_PROGRESS, Rejected
 from raftsim.raft.log import Entry
 from raftsim.raft.raft import Raft
 from raftsim.server import requests
@@ -128,7 +128,7 @@ class MembershipRequests:
         try:
             return self._raft.change(changes, now)[0]
         except Rejected as rejected:
-            if rejected.reason in (CHANGE_IN_FLIGHT, NO_OWN_COMMIT, TRANSFER_IN_PROGRESS):
+            if rejected.reason in (CHANGE_IN_FLIGHT, NO_OWN_COMMIT, NO_REPLY_YET, TRANSFER_IN_PROGRESS):
                 self._queue(job, in_flight=rejected.reason == CHANGE_IN_FLIGHT)
             else:
                 reason = requests.LAGGING if rejected.reason == errors.LAGGING else requests.INVALID
@@ -143,13 +143,11 @@ class MembershipRequests:
             self._jobs.set_deadline(job, job.wait_until)
         self.queued.append(job)
 
-    def next_queued(self) -> Job | None:
-        """The next queued change, if the protocol accepts one now."""
-        while self.queued and self._raft.open_to_change:
-            job = self.queued.popleft()
-            if job.number in self._jobs.open:
-                return job
-        return None
+    def due(self) -> Iterator[Job]:
+        """The queued changes, as long as the protocol accepts one. Each comes once, since it may be queued again."""
+        for _ in range(len(self.queued)):
+            if self.queued and self._raft.open_to_change and (job := self.queued.popleft()).number in self._jobs.open:
+                yield job
 
     def applied(self, index: int, config: Config, entry: Entry, job: Job | None) -> Job | None:
         """The configuration at `index` was applied; `job` proposed it. Returns the job that is complete with it."""

@@ -259,6 +259,44 @@ def test_a_disk_that_is_lost_while_another_server_is_demoted_does_not_block_the_
     assert voters(world) == ["n1", "n2", "n3"]
 
 
+@pytest.mark.parametrize("lost", [True, False])
+def test_a_new_leader_waits_for_the_reply_of_a_server_that_a_change_needs(lost: bool) -> None:
+    """It cannot know yet whether that server has its disk."""
+    world = World(3, seed=17)
+    first = elected(world)
+    unlucky, leader = (name for name in world.names if name != first)
+    world.run(1)
+    world.crash(unlucky)
+    if lost:
+        world.wipe(unlucky)
+    assert world.ask(first, TransferLeadership(id=world.ids[leader])).kind == OK
+    assert world.run_until(lambda: raft(world, leader).ready, 1)
+    demotion = world.submit(leader, changes(world, **{first: LEARNER}))
+    world.run(0.2)
+    assert demotion.outcome is None
+    assert voters(world) == ["n1", "n2", "n3"]
+    world.restart(unlucky)
+    assert world.run_until(lambda: demotion.outcome is not None, 5)
+    assert (demotion.outcome.kind, demotion.outcome.reason) == ((REFUSED, LAGGING) if lost else (OK, ""))
+
+
+def test_a_change_that_needs_a_lost_disk_is_taken_back_while_the_third_server_is_away() -> None:
+    """The leader resigns, but not with a configuration in which no server can be elected."""
+    world = World(3, seed=17)
+    leader = elected(world)
+    unlucky, away = (name for name in world.names if name != leader)
+    world.crash(away)
+    world.run(2)
+    world.wipe(unlucky)
+    world.submit(leader, changes(world, **{away: LEARNER}))
+    world.run(0.02)
+    world.restart(unlucky)
+    world.run(3)
+    assert world.leader() is None
+    settle(world)
+    assert voters(world) == ["n1", "n2", "n3"]
+
+
 def test_if_the_leader_dies_as_well_only_peers_json_ends_it() -> None:
     """Both servers with data know the new configuration, and it may be committed: no server can tell."""
     world = World(3, seed=17)

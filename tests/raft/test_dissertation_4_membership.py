@@ -167,11 +167,22 @@ def test_one_that_lags_keeps_a_whole_change_from_happening() -> None:
 
 def test_a_voter_needs_not_catch_up_to_stay_one() -> None:
     """A change may name a voter that is down and keeps its vote."""
-    cluster, leader = settled("a", "b", "c")
+    cluster, leader = settled("a", "b", "c", "d")
     cluster.down.add("c")
     beats(cluster, 1.5 * SETTINGS.election_timeout_max_s)
     change(leader, add("c"), listen("b"))
-    assert leader.raft.config.voters == ("a", "c")
+    assert leader.raft.config.voters == ("a", "c", "d")
+
+
+def test_a_leader_does_not_give_up_its_quorum_for_a_silent_server() -> None:
+    cluster, leader = settled("a", "b", "c")
+    cluster.down.add("c")
+    beats(cluster, 1.5 * SETTINGS.election_timeout_max_s)
+    refusal = rejected(leader, remove("b"))
+    assert refusal.reason == LAGGING
+    assert refusal.detail == "c does not answer, and the new configuration has no quorum without it"
+    change(leader, remove("c"))
+    assert leader.raft.config.voters == ("a", "b")
 
 
 # leaving

@@ -340,9 +340,14 @@ class ChangeFaults:
         self._rng = Random(f"{seed}/change faults")
 
     def strike(self) -> None:
-        """Bring about each situation that the settings and the membership allow."""
+        """Bring about each situation that the settings and the membership allow.
+
+        A leader that was cut off gets the time to notice it. Otherwise it begins a change that it cannot take back, and
+        the cluster needs a peers.json if that change depends on a lost disk.
+        """
         for fault in (self.hand_over_twice, self.lose_disks, self.leave_one_voter):
             mend(self._world)
+            self._world.run(self._settings.election_timeout_max_s)
             if self._world.run_until(lambda: settled(self._world), ELECT_S):
                 fault(self._world.leader() or "")
 
