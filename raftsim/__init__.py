@@ -6,5 +6,5 @@ from raftsim.moved_modules import MOVED, MovedModules
 
 __version__ = "0.2.0"
 
-if __name__ == "raftsim":  # and no copy of it (experiments/mutants/package_copy.py)
+if __name__ == "raftsim":  # and no copy of it (experiments/mutants/run_with_mutant.py)
     sys.meta_path.append(MovedModules(MOVED))

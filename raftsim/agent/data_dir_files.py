@@ -13,16 +13,22 @@ FAULTS: Final = "faults.json"  # holds the body of a PUT to /v1/raftsim/fault, a
 _NODE_ID_MAX_BYTES = 256
 
 
-def read_node_id(path: Path) -> str | None:
-    """The id in a node-id file, None without a file. Raises ConfigError when the content is not a UUID."""
+def read_file(path: Path, max_bytes: int) -> bytes | None:
+    """The first bytes of a file in the data directory, None without the file. Raises ConfigError."""
     try:
         with path.open("rb") as file:
-            text = file.read(_NODE_ID_MAX_BYTES).decode("utf-8-sig", "replace").strip()
+            return file.read(max_bytes)
     except FileNotFoundError:
         return None
     except OSError as error:
         raise ConfigError(f"{path}: {error.strerror}") from None
-    node_id = as_uuid(text)
+
+
+def read_node_id(path: Path) -> str | None:
+    """The id in a node-id file, None without a file. Raises ConfigError when the content is not a UUID."""
+    if (content := read_file(path, _NODE_ID_MAX_BYTES)) is None:
+        return None
+    node_id = as_uuid(content.decode("utf-8-sig", "replace").strip())
     if node_id is None:
         raise ConfigError(f"{path}: not a UUID")
     return node_id

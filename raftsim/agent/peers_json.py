@@ -12,12 +12,12 @@ from __future__ import annotations
 
 import json
 import time
-import uuid
 from pathlib import Path
 from typing import Any, Final
 
 from raftsim.agent import ConfigError
 from raftsim.agent.config_values import MAX_SERVERS
+from raftsim.agent.data_dir_files import as_uuid, read_file
 from raftsim.agent.identity import Identity
 from raftsim.network.wire.frames import endpoint
 from raftsim.raft.config import Config, Server, check
@@ -109,13 +109,8 @@ def explain(server_dir: Path) -> None:
 
 def read_peers(path: Path, raft_protocol: int) -> Config | None:
     """The members in a peers.json, None without a file. Raises ConfigError with the reason and place of an error."""
-    try:
-        with path.open("rb") as file:
-            content = file.read(MAX_FILE_BYTES + 1)
-    except FileNotFoundError:
+    if (content := read_file(path, MAX_FILE_BYTES + 1)) is None:
         return None
-    except OSError as error:
-        raise ConfigError(f"{path}: {error.strerror}") from None
     try:
         if len(content) > MAX_FILE_BYTES:
             raise ValueError(f"larger than {MAX_FILE_BYTES} bytes")
@@ -176,7 +171,6 @@ def _object(entry: Any) -> tuple[Server, bool]:
     if not isinstance(id, str) or not isinstance(address, str) or not isinstance(non_voter, bool):
         raise ValueError("id and address must be text, non_voter true or false")
     endpoint(address)
-    try:
-        return Server(str(uuid.UUID(id)), address), non_voter
-    except ValueError:
-        raise ValueError(f"the id {id!r} is not a UUID") from None
+    if (uuid := as_uuid(id)) is None:
+        raise ValueError(f"the id {id!r} is not a UUID")
+    return Server(uuid, address), non_voter

@@ -19,7 +19,6 @@ from tempfile import TemporaryDirectory
 from typing import Final
 
 from raftsim import system
-from raftsim.compiled.extensions import with_class_marks, with_written_inits
 from raftsim.compiled.modules import PACKAGE, SOURCES, compiled_files, fingerprint, needed_files
 
 KEPT: Final = 3  # builds, for other checkouts and other versions of Python
@@ -82,6 +81,8 @@ def _has_gcc() -> bool:
 
 
 def _copy_sources(work: Path) -> None:
+    from raftsim.compiled.extensions import with_class_marks, with_written_inits  # it imports mypyc
+
     compiled = set(compiled_files())
     for path in needed_files():
         copy = work / PACKAGE / path

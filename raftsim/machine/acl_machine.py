@@ -14,7 +14,7 @@ from typing import Any, Final
 from raftsim.machine import acl_commands, acl_records
 from raftsim.machine.acl_commands import is_object, role_names, roles, with_roles
 from raftsim.machine.acl_policy import Rules
-from raftsim.machine.acl_records import PREFIX, Policy, Table, Token, Views, digest, in_slices
+from raftsim.machine.acl_records import MANAGEMENT, PREFIX, Policy, Table, Token, Views, digest, in_slices
 from raftsim.machine.base import Change, Listener, Machine, Slices
 
 MAX_TOKENS: Final = 16_384
@@ -169,7 +169,8 @@ class WithAcl:
         if self._exists(accessor, secret):
             return {"result": TAKEN, "index": last}
         self._table.bootstrap_index = index
-        return self._store_token(index, _bootstrap_token(index, accessor, secret, now_ns))
+        token = Token(accessor, secret, "Bootstrap Token", MANAGEMENT, policies=(), is_global=True, create_ns=now_ns)
+        return self._store_token(index, replace(token, create_index=index, modify_index=index))
 
     def _create(self, index: int, *fields: Any) -> dict[str, Any]:
         """As `_add`, after removing the tokens that have expired by the clock of the server that proposed this."""
@@ -277,21 +278,6 @@ def _roles(names: Iterable[str], table: Table) -> dict[str, Any]:
     """The part of an answer about the roles among `names`, the policies of its tokens."""
     linked = [name for name in names if is_object(name)]
     return {"roles": role_names(linked, table.policies)} if linked else {}
-
-
-def _bootstrap_token(index: int, accessor: str, secret: str, now_ns: int) -> Token:
-    """The management token that a bootstrap at `index` makes."""
-    return Token(
-        accessor,
-        secret,
-        name="Bootstrap Token",
-        type=acl_records.MANAGEMENT,
-        policies=(),
-        is_global=True,
-        create_ns=now_ns,
-        create_index=index,
-        modify_index=index,
-    )
 
 
 _APPLY: Final[Mapping[str, Callable[..., dict[str, Any]]]] = {

@@ -70,14 +70,8 @@ class Policy:
 
     def view(self) -> dict[str, Any]:
         """Plain data, without the parsed rules, with `hash`."""
-        return {
-            "name": self.name,
-            "description": self.description,
-            "text": self.text,
-            "create_index": self.create_index,
-            "modify_index": self.modify_index,
-            "hash": _hash((self.name, self.description, self.text)),
-        }
+        view = {name: getattr(self, name) for name in self.__slots__ if name != "rules"}
+        return view | {"hash": _hash((self.name, self.description, self.text))}
 
 
 class Views(Sequence[Any]):  # noqa: PLW1641 - a list has no hash

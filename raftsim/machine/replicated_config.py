@@ -8,14 +8,14 @@ Commands, queries and snapshots of a machine do all the work, so the protocol ne
 
 from __future__ import annotations
 
-import dataclasses
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import asdict, astuple, dataclass, replace
 from itertools import chain
 from typing import Any, Final, Generic, TypeVar
 
 import msgpack
 
+from raftsim.machine.acl_records import is_row
 from raftsim.machine.base import InvalidRequest, Machine, Slices, take_bytes
 from raftsim.machine.variable_records import MAX_INT64, MAX_UINT64, is_whole
 
@@ -26,12 +26,28 @@ _LENGTH_BYTES: Final = 2
 
 
 class ConfigKind(Generic[C]):
-    """One kind of configuration. Queries use its `name`. `read` makes one from its fields, or raises ValueError."""
+    """One kind of configuration. Queries use its `name`.
 
-    def __init__(self, name: str, default: C, read: Callable[[Any], C]) -> None:
+    `signed`: its numbers that may be negative. `words`: the values of its texts.
+    """
+
+    def __init__(self, name: str, default: C, signed: tuple[str, ...], words: tuple[str, ...] = ()) -> None:
         self.name = name
         self.default = default
-        self.read = read
+        self._signed = signed
+        self._words = words
+
+    def read(self, row: Any) -> C:
+        """The configuration with these fields, which have the types of the default. Raises ValueError."""
+        usual = asdict(self.default)
+        if not is_row(row, tuple(map(type, usual.values()))) or not all(map(self._is_valid, usual, row)):
+            raise ValueError(f"not a configuration of the {self.name}")
+        return replace(self.default, **dict(zip(usual, row, strict=True)))
+
+    def _is_valid(self, name: str, value: Any) -> bool:
+        if type(value) is int:
+            return is_whole(value, -MAX_INT64, MAX_INT64) if name in self._signed else is_whole(value, 0, MAX_UINT64)
+        return type(value) is bool or value in self._words
 
     @property
     def prefix(self) -> bytes:
@@ -145,23 +161,7 @@ class SchedulerConfig:
     modify_index: int = 1
 
 
-_SCHEDULER_SIZE: Final = len(dataclasses.fields(SchedulerConfig))
-
-
-def _scheduler_config(fields: Any) -> SchedulerConfig:
-    if (
-        type(fields) is tuple
-        and len(fields) == _SCHEDULER_SIZE
-        and fields[0] in ALGORITHMS
-        and all(type(flag) is bool for flag in fields[1:8])
-        and is_whole(fields[8], -MAX_INT64, MAX_INT64)
-        and all(is_whole(index, 0, MAX_UINT64) for index in fields[9:])
-    ):
-        return SchedulerConfig(*fields)
-    raise ValueError("not a configuration of the scheduler")
-
-
-SCHEDULER: Final = ConfigKind("scheduler", SchedulerConfig(), _scheduler_config)
+SCHEDULER: Final = ConfigKind("scheduler", SchedulerConfig(), ("node_limit_for_feasibility_checks",), ALGORITHMS)
 
 
 # The configuration of the autopilot, as replicated state.
@@ -186,22 +186,8 @@ class AutopilotConfig:
     modify_index: int = 1
 
 
-_AUTOPILOT_SIZE: Final = len(dataclasses.fields(AutopilotConfig))
-
-
-def _autopilot_config(fields: Any) -> AutopilotConfig:
-    if type(fields) is tuple and len(fields) == _AUTOPILOT_SIZE:
-        flags, durations, counts = (fields[2], *fields[5:8]), fields[:2], (*fields[3:5], *fields[8:])
-        if (
-            all(type(flag) is bool for flag in flags)
-            and all(is_whole(duration, -MAX_INT64, MAX_INT64) for duration in durations)
-            and all(is_whole(count, 0, MAX_UINT64) for count in counts)
-        ):
-            return AutopilotConfig(*fields)
-    raise ValueError("not a configuration of the autopilot")
-
-
-AUTOPILOT: Final = ConfigKind("autopilot", AutopilotConfig(), _autopilot_config)
+_DURATIONS: Final = ("last_contact_threshold_ns", "server_stabilization_time_ns")
+AUTOPILOT: Final = ConfigKind("autopilot", AutopilotConfig(), _DURATIONS)
 
 
 def set_command(config: AutopilotConfig, cas: int | None) -> bytes:

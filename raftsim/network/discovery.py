@@ -16,7 +16,7 @@ from math import inf
 from typing import Any, Final
 
 from raftsim.network import peer_streams
-from raftsim.network.peer_streams import ConnectionWarnings, FrameReader, cannot_listen, demand_certificate
+from raftsim.network.peer_streams import ConnectionWarnings, FrameReader, demand_certificate
 from raftsim.network.tls.connections import TlsPorts
 from raftsim.network.tls.contexts import TlsError
 from raftsim.network.wire import message_codec
@@ -218,10 +218,7 @@ class DiscoveryPort:
 
     async def run(self, place: tuple[str, int], max_tries: int) -> Decision | None:
         """Listen at `place` until there is a decision. None after `max_tries` tries (0: no limit). Raises OSError."""
-        try:
-            server = await peer_streams.listen(self._admit, *place, self._tls, self._warnings.tell, self._api_url)
-        except OSError as error:
-            raise cannot_listen(error, "peers", ":".join(map(str, place))) from error
+        server = await peer_streams.listen(self._connect, *place, self._tls, self._warnings.tell, self._api_url)
         try:
             while self._assembly.decision is None and not 0 < max_tries <= self._tries:
                 await self._round()
@@ -292,6 +289,9 @@ class DiscoveryPort:
         self._assembly.hear(view, asked)
         if self._assembly.view != before or self._assembly.decision is not None:
             self._news.set()
+
+    def _connect(self) -> asyncio.Protocol:
+        return asyncio.StreamReaderProtocol(asyncio.StreamReader(), self._admit)
 
     def _admit(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         if self._over or len(self._answering) >= MAX_QUESTIONS:

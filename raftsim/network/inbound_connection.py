@@ -16,7 +16,7 @@ from raftsim.network import peer_streams
 from raftsim.network.discovery import Answer, decode_knock, encode_knock, is_knock
 from raftsim.network.event_loop import TimeSlices
 from raftsim.network.links import ClientLink, Connection, Service
-from raftsim.network.peer_streams import ConnectionWarnings, cannot_listen, demand_certificate, stop_listening
+from raftsim.network.peer_streams import ConnectionWarnings, demand_certificate, stop_listening
 from raftsim.network.remote_log import LOG_BEGINS, LogLink, LogWanted, decode_wanted
 from raftsim.network.settings import NO_CLIENTS, RpcLimits
 from raftsim.network.tls.connections import TlsPorts
@@ -347,8 +347,6 @@ class Inbound(Connection):
 
 # The listening side of the RPC port: opens the port, and accepts the connections of peers and clients.
 
-BACKLOG = 512  # connections that the kernel queues until they are accepted
-
 
 class Listener:
     """Accepts connections with the settings of `port`."""
@@ -360,11 +358,9 @@ class Listener:
 
     async def start(self, host: str, port: int) -> None:
         """Raises OSError, with a readable message, when the port cannot be opened."""
-        loop = asyncio.get_running_loop()
-        try:
-            self._server = await loop.create_server(self.connect, host, port, backlog=BACKLOG)
-        except OSError as error:
-            raise cannot_listen(error, "peers", f"{host}:{port}") from error
+        rpc = self.port
+        connect = partial(Inbound, rpc, self.connections)
+        self._server = await peer_streams.listen(connect, host, port, rpc.tls, rpc.warnings.tell, rpc.api_url)
 
     async def stop(self) -> None:
         self.abort()
@@ -377,14 +373,3 @@ class Listener:
         if self._server is not None:
             stop_listening(self._server)
         self.connections.abort()
-
-    def connect(self) -> asyncio.Protocol:
-        """The protocol for a new connection."""
-        connection = Inbound(self.port, self.connections)
-        if self.port.tls is None:
-            return connection
-        return self.port.tls.accept_peer(
-            connection,
-            in_the_clear=partial(peer_streams.refuse_cleartext, self.port.api_url),
-            complain=self.port.warnings.tell,
-        )

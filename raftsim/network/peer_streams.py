@@ -68,7 +68,7 @@ def stop_listening(server: asyncio.Server) -> None:
 
 
 _READ_BYTES: Final = 64 << 10
-Admit = Callable[[asyncio.StreamReader, asyncio.StreamWriter], None]
+BACKLOG: Final = 512  # connections that the kernel queues until they are accepted
 
 
 async def dial(
@@ -141,21 +141,27 @@ def cannot_listen(error: OSError, whom: str, address: str) -> OSError:
 
 
 async def listen(
-    admit: Admit, host: str, port: int, tls: TlsPorts | None, complain: Complain, api_url: str = ""
+    connect: Callable[[], asyncio.Protocol],
+    host: str,
+    port: int,
+    tls: TlsPorts | None,
+    complain: Complain,
+    api_url: str,
 ) -> asyncio.Server:
-    """Listen and call `admit` for every connection, before its TLS handshake. Raises OSError.
+    """Listen, and call `connect` for every connection, before its TLS handshake. Raises OSError with a readable text.
 
     `api_url`: the HTTP API of this server, for clients that took the RPC port for it.
     """
-    loop = asyncio.get_running_loop()
 
     def accepted() -> asyncio.Protocol:
-        protocol = asyncio.StreamReaderProtocol(asyncio.StreamReader(loop=loop), admit, loop=loop)
         if tls is None:
-            return protocol
-        return tls.accept_peer(protocol, in_the_clear=partial(refuse_cleartext, api_url), complain=complain)
+            return connect()
+        return tls.accept_peer(connect(), in_the_clear=partial(refuse_cleartext, api_url), complain=complain)
 
-    return await loop.create_server(accepted, host, port)
+    try:
+        return await asyncio.get_running_loop().create_server(accepted, host, port, backlog=BACKLOG)
+    except OSError as error:
+        raise cannot_listen(error, "peers", f"{host}:{port}") from error
 
 
 def refuse_cleartext(api_url: str, data: bytes) -> tuple[bytes, str]:

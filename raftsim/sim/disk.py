@@ -86,24 +86,6 @@ class Owner(Protocol):
 class SimDisk(Disk):
     """The disk port of a server, and the data that survive its crash. `held` is the first content."""
 
-    __slots__ = (
-        "_failed",
-        "_incarnation",
-        "_last_seq",
-        "_owner",
-        "_queued",
-        "_saving",
-        "_stalled_until",
-        "_syncing",
-        "_timeline",
-        "_waiting",
-        "felt",
-        "model",
-        "rng",
-        "slowness",
-        "store",
-    )
-
     def __init__(self, timeline: Timeline, model: DiskModel, rng: Random, held: Restored, owner: Owner) -> None:
         self.model = model
         self.slowness = 1.0  # everything takes so many times as long

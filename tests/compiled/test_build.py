@@ -93,3 +93,12 @@ def test_missing_tools_are_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
         building.build(tmp_path / "builds", lambda _: None)
     assert hint in str(problem.value)
     assert not (tmp_path / "builds").exists()
+
+
+@pytest.mark.slow
+def test_without_mypyc_the_command_says_how_to_install_it(tmp_path: Path) -> None:
+    program = "import sys; sys.modules['mypyc'] = None; from raftsim.cli.main import main; sys.exit(main(['compile']))"
+    environment = {**os.environ, "RAFTSIM_HOME": str(tmp_path)}
+    done = subprocess.run([sys.executable, "-c", program], env=environment, capture_output=True, text=True, check=False)
+    assert done.returncode == 1
+    assert "pip install 'raftsim[compiled]'" in done.stderr

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Sequence
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, fields
 from typing import Final
 
 from raftsim.experiments.explore.server_transitions import CRASH, HEARTBEAT, PROPOSE, TIMEOUT, Servers, Step, View
@@ -80,15 +80,8 @@ class Violation:
     text: str
 
 
-@dataclass(slots=True)
-class Seen:
-    """The events of SOMETIMES that were seen, with the depth of the first. Bounds that exclude them prove little."""
-
-    first: dict[str, int] = field(default_factory=dict)
-
-    def note(self, name: str, depth: int) -> None:
-        self.first.setdefault(name, depth)
-
+# The events of SOMETIMES that were seen, with the depth of the first. Bounds that exclude them prove little.
+Seen = dict[str, int]
 
 ELECTED: Final = "a leader is elected"
 COMMITTED: Final = "an entry is committed"
@@ -157,17 +150,17 @@ def notice(seen: Seen, history: History, before: Sequence[View], after: Sequence
     """Note the events of SOMETIMES in a new state. `place`: the position of the server that acted."""
     old, new = before[place], after[place]
     if new.role == LEADER != old.role:
-        seen.note(ELECTED, depth)
+        seen.setdefault(ELECTED, depth)
         if len({leader for _, leader in history.leaders}) > 1:
-            seen.note(REELECTED, depth)
+            seen.setdefault(REELECTED, depth)
     if new.role == LEADER and new.commit > old.commit:
-        seen.note(COMMITTED, depth)
+        seen.setdefault(COMMITTED, depth)
         if any(0 < term < new.term for term in new.log[old.commit : new.commit]):
-            seen.note(OLD_COMMITTED, depth)
+            seen.setdefault(OLD_COMMITTED, depth)
     if new.log[: len(old.log)] != old.log:
-        seen.note(TRUNCATED, depth)
+        seen.setdefault(TRUNCATED, depth)
     if new.role == LEADER and sum(view.role == LEADER for view in after) > 1:
-        seen.note(TWO_LEADERS, depth)
+        seen.setdefault(TWO_LEADERS, depth)
 
 
 NAMES: Final = ("n1", "n2", "n3", "n4", "n5")

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from textwrap import fill
 from typing import Final
 
@@ -115,20 +116,6 @@ class _Sent:
     wanted: bool = False
 
 
-@dataclass(slots=True)
-class _Queues:
-    """The held messages of each link, the oldest first."""
-
-    waiting: dict[int, list[_Sent]] = field(default_factory=dict)
-
-    def send(self, link: int, sent: _Sent) -> None:
-        self.waiting.setdefault(link, []).append(sent)
-
-    def find(self, link: int, message: int) -> _Sent:
-        """The oldest held copy of `message`."""
-        return next(sent for sent in self.waiting[link] if sent.message == message)
-
-
 def as_scenario(
     worlds: Worlds, story: Sequence[tuple[World, Action]], violation: Violation, condition: str = ""
 ) -> str:
@@ -152,11 +139,11 @@ class _Teller:
         self._story = story
         self._sent = [[_Sent(message) for message in action.step.sent] if action.step else [] for _, action in story]
         self._met = self._match()
-        self._queues = _Queues()
+        self._waiting = defaultdict[int, list[_Sent]](list)  # the held messages of each link, the oldest first
 
     def ways(self) -> list[tuple[str, str]]:
         """The links on which messages are sent, as (sender, receiver)."""
-        return [self._way(link) for link in sorted(self._queues.waiting)]
+        return [self._way(link) for link in sorted(self._waiting)]
 
     def _way(self, link: int) -> tuple[str, str]:
         names = self._worlds.names
@@ -164,19 +151,19 @@ class _Teller:
 
     def _match(self) -> list[_Sent | None]:
         """For each action, the sent message that it delivers or drops."""
-        table, queues = self._worlds.table, _Queues()
+        table, waiting = self._worlds.table, defaultdict[int, list[_Sent]](list)
         met: list[_Sent | None] = []
         for (_, action), sent in zip(self._story, self._sent, strict=True):
             handled = None
             if action.kind in (DELIVER, DUPLICATE, DROP):
                 link = table.links[action.message]
-                handled = queues.find(link, action.message)
+                handled = next(copy for copy in waiting[link] if copy.message == action.message)  # the oldest one
                 handled.wanted = True
                 if action.kind != DUPLICATE:
-                    queues.waiting[link].remove(handled)
+                    waiting[link].remove(handled)
             met.append(handled)
             for message in sent:
-                queues.send(table.links[message.message], message)
+                waiting[table.links[message.message]].append(message)
         return met
 
     def steps(self) -> Iterator[str]:
@@ -189,7 +176,7 @@ class _Teller:
                 yield f"  - restart: {self._worlds.names[action.place]}"
                 yield A_MOMENT
             for message in sent:
-                self._queues.send(self._worlds.table.links[message.message], message)
+                self._waiting[self._worlds.table.links[message.message]].append(message)
 
     def _step(self, before: World, action: Action, met: _Sent | None) -> Iterator[str]:
         name, step = self._worlds.names[action.place], action.step
@@ -215,7 +202,7 @@ class _Teller:
     def _hand_over(self, action: Action, met: _Sent) -> Iterator[str]:
         """Deliver or drop a held message. Only the oldest or newest can be released, so others are dropped before."""
         link = self._worlds.table.links[met.message]
-        waiting = self._queues.waiting[link]
+        waiting = self._waiting[link]
         place = next(place for place, sent in enumerate(waiting) if sent is met)
         older, newer = waiting[:place], waiting[place + 1 :]
         way = "-".join(self._way(link))

@@ -23,7 +23,7 @@ class Result:
     steps: int = 0
     depth: int = 0
     complete: bool = False
-    seen: Seen = field(default_factory=Seen)
+    seen: Seen = field(default_factory=dict)
     violation: Violation | None = None
     story: list[tuple[World, Action]] = field(default_factory=list)
 

@@ -10,7 +10,7 @@ from html import escape
 from importlib.resources import files
 from math import log10, sqrt
 from statistics import fmean
-from typing import Any, Final, Protocol
+from typing import Any, Final
 
 Point = tuple[float, float]
 
@@ -34,11 +34,6 @@ class Figure:
         return self.within is None or abs(self.simulated - self.expected) <= self.within
 
 
-class Drawn(Protocol):
-    def drawn(self, steps: int) -> list[Point]:
-        """The points of the line; about `steps` of them if the line can have any number."""
-
-
 @dataclass(frozen=True, slots=True)
 class Line:
     """Points that were measured, from left to right."""
@@ -46,6 +41,7 @@ class Line:
     points: tuple[Point, ...]
 
     def drawn(self, steps: int) -> list[Point]:
+        """The first `steps` points."""
         return list(self.points[:steps])
 
 
@@ -83,8 +79,8 @@ class Report:
     experiment: str
     trials: int
     figures: list[Figure] = field(default_factory=list)
-    simulated: dict[str, Drawn] = field(default_factory=dict)
-    published: Mapping[str, Drawn] = field(default_factory=dict)
+    simulated: dict[str, Line | Curve] = field(default_factory=dict)
+    published: Mapping[str, Line | Curve] = field(default_factory=dict)
     chart: Chart = DISTRIBUTION
 
     @property

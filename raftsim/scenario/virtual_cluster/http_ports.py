@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import os
 import uuid
 from collections.abc import AsyncGenerator, Callable, Collection, Mapping
 from functools import cache, partial
@@ -18,6 +17,7 @@ from raftsim.agent.logs import LAYOUTS, LEVELS, RAFT, EventLog, LogFollower, Log
 from raftsim.agent.metrics import Metrics
 from raftsim.agent.startup_text import document
 from raftsim.http.http_server import HttpServer
+from raftsim.network.peer_streams import cannot_listen
 from raftsim.network.remote_log import WINDOW_S, LogTap
 from raftsim.scenario.sim_api import SimAcl, SimAgent
 from raftsim.scenario.virtual_cluster.paced_target import InputLog
@@ -222,8 +222,7 @@ class HttpPorts:
         try:
             await port.start()
         except OSError as error:
-            why = os.strerror(error.errno or 0)
-            raise OSError(error.errno, f"cannot listen for clients on {self.address(name)}: {why}") from None
+            raise cannot_listen(error, "clients", self.address(name)) from None
         self._open[name] = port
 
 

@@ -95,20 +95,6 @@ class Pace:
 PART_S: Final = 0.02  # of real time, at most
 
 
-class Course(Protocol):
-    """Controls how time passes: `Pace`, or `Replay` in a replay."""
-
-    @property
-    def still(self) -> bool:
-        """Whether no time may pass."""
-
-    def until(self, now: float) -> float | None:
-        """The time up to which the simulation, which is at `now`, may go on; None: not at all."""
-
-    def passed(self, seconds: float) -> None:
-        """So much virtual time has passed."""
-
-
 class Place(NamedTuple):
     """A point of a run between two events. A replay of the same run passes the same places."""
 
@@ -118,7 +104,8 @@ class Place(NamedTuple):
 
 
 class PacedTarget(SimTarget):
-    """A wait lasts as long as its virtual time takes. The events are the same whatever the `course`.
+    """A wait lasts as long as its virtual time takes. The events are the same whatever the `course`,
+    which controls how time passes.
 
     It suspends its caller after each part. If that blocks, it calls `meanwhile`, which takes a little real time.
     """
@@ -129,7 +116,7 @@ class PacedTarget(SimTarget):
         seed: int,
         observers: Iterable[Observer],
         listener: Callable[[str], Listener] | None,
-        course: Course,
+        course: Pace | Replay,
         meanwhile: Callable[[], None],
     ) -> None:
         super().__init__(scenario, seed, observers, listener)

@@ -41,7 +41,7 @@ def test_raft_violates_nothing(bounds: dict[str, Any]) -> None:
 def test_two_terms_show_all_that_should_happen_sometimes() -> None:
     result = explore(terms=2, entries=0, crashes=0)
     assert (result.violation, result.complete) == (None, True)
-    assert result.seen.first.keys() == set(SOMETIMES)
+    assert result.seen.keys() == set(SOMETIMES)
 
 
 @pytest.mark.soak
@@ -105,6 +105,6 @@ def test_without_the_planted_bugs_the_same_bounds_hold() -> None:
 
 @pytest.mark.slow
 def test_what_was_seen_has_the_least_depth() -> None:
-    seen = explore(terms=2, entries=0, crashes=0).seen.first
+    seen = explore(terms=2, entries=0, crashes=0).seen
     assert seen[COMMITTED] < seen[OLD_COMMITTED]
     assert seen[TWO_LEADERS] == 6  # two timers, two requests, two votes

@@ -11,8 +11,7 @@ import pytest
 from raftsim.experiments.explore.cluster_states import Bounds
 from raftsim.experiments.explore.state_search import GOALS, Mapper
 from raftsim.experiments.mutants.catalogue import CATALOGUE
-from raftsim.experiments.mutants.package_copy import Copy
-from raftsim.experiments.mutants.run_with_mutant import Planted
+from raftsim.experiments.mutants.run_with_mutant import Copy, Planted
 
 TWO = {"nodes": 2, "terms": 1, "entries": 2, "crashes": 0, "inflight": 2}
 TWO_TERMS = {"terms": 2, "entries": 0, "crashes": 0}

@@ -11,7 +11,7 @@ import pytest
 
 from raftsim.experiments.mutants.catalogue import CATALOGUE
 from raftsim.experiments.mutants.mutant import references
-from raftsim.experiments.mutants.package_copy import PACKAGE
+from raftsim.experiments.mutants.run_with_mutant import PACKAGE
 
 
 def plant(id: str, patch: pytest.MonkeyPatch) -> None:

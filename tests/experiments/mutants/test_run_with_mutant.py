@@ -10,8 +10,7 @@ from typing import Any
 import pytest
 
 from raftsim.experiments.mutants.catalogue import CATALOGUE
-from raftsim.experiments.mutants.package_copy import Copy
-from raftsim.experiments.mutants.run_with_mutant import Planted
+from raftsim.experiments.mutants.run_with_mutant import Copy, Planted
 from raftsim.experiments.swarm.swarm_run import play
 from raftsim.raft import commitment, config
 from raftsim.raft.raft import Raft
