@@ -113,6 +113,12 @@ class Client:
         other.common = {}
         return other
 
+    def within(self, timeout_s: float) -> Client:
+        """The same client, which waits no longer than this."""
+        other = copy.copy(self)
+        other.timeout_s = min(self.timeout_s, timeout_s)
+        return other
+
     def at(self, address: str) -> Client:
         """A client of another server of the same cluster, with the same headers. Raises Failure for a bad address."""
         other = Client(address, tls=self.tls)
@@ -124,13 +130,11 @@ class Client:
         method, body = ("GET", b"") if document is None else ("POST", json.dumps(document).encode())
         with self._connected() as connection:
             answer = connection.request(method, self._target(path, query), self.headers, body)
-            text = _body(answer).decode("utf-8", "replace")
-            return Answer(answer.status, text, answer.header("Raftsim") == "1", answer.header("Location"))
+            return Answer(answer.status, _body(answer), answer.header("Raftsim") == "1", answer.header("Location"))
 
     def read(self, path: str, **query: str) -> Any:
         """GET `path`; the decoded answer."""
-        with self._connected() as connection:
-            return self._decoded(self._request(connection, "GET", path, query))
+        return self.page(path, **query)[0]
 
     def text(self, path: str, **query: str) -> str:
         """GET `path`; the body of the answer as text."""
@@ -169,7 +173,7 @@ class Client:
     def _begun(self, connection: HttpConnection, path: str, query: Mapping[str, str]) -> HttpResponse:
         answer = self._request(connection, "GET", path, query)
         if answer.status != HTTPStatus.OK:
-            raise _unexpected(answer.status, _body(answer).decode("utf-8", "replace"))
+            raise _unexpected(answer.status, _body(answer))
         return answer
 
     def write(self, method: str, path: str, document: object = None, **query: str | list[str]) -> Any:
@@ -217,7 +221,8 @@ class Client:
         except TimeoutError as error:
             raise ApiError(f"no answer from {self.address} within {timeout_s:g} s") from error
         except OSError as error:
-            reason, hint = self._explain(error)
+            reason, hint = self._connector.explain(error)
+            hint = _NOT_RUNNING if isinstance(error, ConnectionRefusedError) else hint
             raise ApiError(f"cannot reach {self.address}: {reason}", hint=hint) from error
         except ValueError as error:  # control characters, or a host name without an encoding
             raise ApiError(f"the request cannot be sent: {error}") from error
@@ -228,27 +233,20 @@ class Client:
         finally:
             connection.close()
 
-    def _explain(self, error: OSError) -> tuple[str, str]:
-        """The reason of a connection error, and a hint, which may be empty."""
-        if isinstance(error, ConnectionRefusedError):
-            return error.strerror or str(error), _NOT_RUNNING
-        return self._connector.explain(error)
-
     def _require_raftsim(self, connection: HttpConnection) -> None:
         """Check over the connection that the change will take, so that both reach the same server."""
-        if not self._allow_real_nomad and not self._is_raftsim(connection):
+        if self._allow_real_nomad:
+            return
+        answer = connection.request("GET", self._base + _PROBE, {})
+        _body(answer)
+        if answer.header("Raftsim") != "1":
             raise Failure(
                 f"Refusing: {self.address} is not a raftsim server. Use the nomad CLI, or pass -allow-real-nomad."
             )
 
-    def _is_raftsim(self, connection: HttpConnection) -> bool:
-        answer = connection.request("GET", self._base + _PROBE, {})
-        _body(answer)
-        return answer.header("Raftsim") == "1"
-
     def _successful(self, answer: HttpResponse) -> str:
         """The body of an answer that is no error."""
-        text = _body(answer).decode("utf-8", "replace")
+        text = _body(answer)
         if answer.status // 100 != HTTPStatus.OK // 100:
             raise _unexpected(answer.status, text)
         return text
@@ -321,11 +319,13 @@ def reported(prefix: str) -> Iterator[None]:
         raise Failure(f"{prefix}: {error}", error.hint) from error
 
 
-def with_client(*, namespace: bool | None = False, writes: bool = False, several: bool = False) -> Callable[[F], F]:
+def with_client(
+    problem: str = "Error", *, namespace: bool | None = False, writes: bool = False, several: bool = False
+) -> Callable[[F], F]:
     """Give a command Nomad's general options, and call it with the `Client` they describe as first argument.
 
-    `several`: the address may be a list with commas, and the argument is a list. The other parameters are those of
-    `general_options`.
+    An ApiError of the command is `reported` with the prefix `problem`. `several`: the address may be a list with
+    commas, and the argument is a list. The other parameters are those of `general_options`.
     """
 
     def decorate(function: F) -> F:
@@ -346,7 +346,8 @@ def with_client(*, namespace: bool | None = False, writes: bool = False, several
                 )
                 for one in (address.split(",") if several else [address])
             ]
-            return function(clients if several else clients[0], **rest)
+            with reported(problem):
+                return function(clients if several else clients[0], **rest)
 
         command: Any = call
         for add in reversed(general_options(namespace=namespace, writes=writes)):
@@ -376,13 +377,13 @@ def _authorization(login: str) -> dict[str, str]:
     return {"Authorization": f"Basic {base64.b64encode(login.encode()).decode()}"}
 
 
-def _body(answer: HttpResponse) -> bytes:
+def _body(answer: HttpResponse) -> str:
     body = bytearray()
     for piece in answer.pieces():
         body += piece
         if len(body) > MAX_ANSWER_BYTES:
             raise ApiError(f"the answer is larger than {MAX_ANSWER_BYTES} bytes")
-    return bytes(body)
+    return body.decode("utf-8", "replace")
 
 
 def _unexpected(status: int, text: str) -> ApiError:

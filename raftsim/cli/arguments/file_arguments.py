@@ -5,12 +5,12 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 
 import click
 
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, failing
 from raftsim.text_files import decode_text
 
 
@@ -88,12 +88,8 @@ def owner_only() -> Iterator[None]:
         os.umask(before)
 
 
-@contextmanager
-def bad_traces() -> Iterator[None]:
+def bad_traces() -> AbstractContextManager[None]:
     """Turn BadTrace into the failure of the command."""
     from raftsim.trace.file import BadTrace
 
-    try:
-        yield
-    except BadTrace as bad:
-        raise Failure(str(bad), code=BAD_INPUT) from None
+    return failing(BadTrace, code=BAD_INPUT)

@@ -12,7 +12,9 @@ from __future__ import annotations
 
 import importlib
 import inspect
-from collections.abc import Callable, Iterable, Mapping, Sequence
+import os
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from typing import Any, Final, NamedTuple, NoReturn, TypeVar
 
 import click
@@ -35,6 +37,15 @@ class Failure(click.ClickException):
         super().__init__(message)
         self.hint = hint
         self.code = code
+
+
+@contextmanager
+def failing(kind: type[Exception], prefix: str = "", *, code: int = 1) -> Iterator[None]:
+    """Turn an error of this kind into the failure of the command: `<prefix>: <error>`, or the error alone."""
+    try:
+        yield
+    except kind as error:
+        raise Failure(f"{prefix}: {error}" if prefix else str(error), code=code) from None
 
 
 class UnknownCommand(click.UsageError):
@@ -87,12 +98,25 @@ def option(
     """Declare an option by its names without dashes. Messages use the first one.
 
     `value` is the placeholder of its value in the help; without it the option is boolean. `dest` is the name of the
-    function's parameter, by default the first name with underscores. `attributes` go to `click.Option`.
+    function's parameter, by default the first name with underscores. `attributes` go to `click.Option`. A `default` is
+    added to a help that names none.
     """
+    if value and attributes.get("default") not in (None, "") and "default" not in help.lower():
+        help += f" Default: {attributes['default']}."
     kind = {} if value else {"type": click.BOOL, "default": False}
     declarations = [*(f"--{name}" for name in names), *([dest] if dest else [])]
     attributes = {"metavar": value or None, **kind, **attributes}
     return click.option(*declarations, cls=GoOption, help=help, general=general, **attributes)
+
+
+def number_option(name: str, least: int, most: int | None = None, *, value: str = "N", **rest: Any) -> Callable[[F], F]:
+    """Declare an option whose value is a whole number within these bounds."""
+    return option(name, value=value, type=click.IntRange(least, most), **rest)
+
+
+jobs_option = number_option(
+    "j", 1, 1024, default=os.cpu_count() or 1, help="Processes to work in. Default: one for each core."
+)
 
 
 class _Go(click.Command):

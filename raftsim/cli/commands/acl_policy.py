@@ -10,7 +10,7 @@ import click
 from raftsim.cli.api_client.client import ApiError, Client, record, records, reported, with_client
 from raftsim.cli.arguments.file_arguments import read_text
 from raftsim.cli.arguments.go_style_options import Failure, GoGroup, option
-from raftsim.cli.printing.tables import Form, document_options, escaped, format_kv, show_list
+from raftsim.cli.printing.tables import Form, document_options, escaped, fields, format_kv, show_answer, show_list
 from raftsim.http.query import quote
 from raftsim.machine.acl_policy import MAX_RULES_BYTES
 
@@ -40,7 +40,7 @@ policy = GoGroup(
 @option("namespace", value="<namespace>", dest="of_job", default="", help="The namespace of the job.")
 @option("group", value="<name>", default="", help="Attach the policy to this group of the job.")
 @option("task", value="<name>", default="", help="Attach the policy to this task of the group.")
-@with_client(writes=True, namespace=None)
+@with_client("Error writing policy", writes=True, namespace=None)
 def apply(
     client: Client, *, name: str, path: str, description: str, of_job: str, job: str, group: str, task: str
 ) -> None:
@@ -55,41 +55,37 @@ def apply(
             raise Failure(f"-{outer} is required if -{inner} is set")
     if of_job:
         document["JobACL"] = {"Namespace": of_job, "JobID": job, "Group": group, "Task": task}
-    with reported("Error writing policy"):
-        try:
-            client.write("PUT", _POLICY + name, document)
-        except ApiError as error:
-            _, wrong_rules, reason = error.body.partition("failed to parse rules: ")
-            if not wrong_rules:
-                raise
-            source = "standard input" if path == "-" else path
-            raise Failure(f"Error writing policy: {source}: {reason}") from None
+    try:
+        client.write("PUT", _POLICY + name, document)
+    except ApiError as error:
+        _, wrong_rules, reason = error.body.partition("failed to parse rules: ")
+        if not wrong_rules:
+            raise
+        source = "standard input" if path == "-" else path
+        raise Failure(f"Error writing policy: {source}: {reason}") from None
     print(f"Successfully wrote {quote(name)} ACL policy!")
 
 
 @policy.command("list", ("See which policies there are", "raftsim acl policy list"))
 @document_options("Output the policies as JSON.")
-@with_client()
+@with_client("Error listing ACL policies")
 def list_policies(client: Client, *, form: Form | None) -> None:
     """List the policies that may be seen: all of them, or those of a client token."""
-    with reported("Error listing ACL policies"):
-        policies = records(client.read("/v1/acl/policies"))
-    show_list(policies, form, "No policies found", ("Name", "Description"))
+    show_list(records(client.read("/v1/acl/policies")), form, "No policies found", ("Name", "Description"))
 
 
 @policy.command("self", ("See the rights of the token in NOMAD_TOKEN", "raftsim acl policy self"))
 @document_options("Output the policies as JSON.")
-@with_client()
+@with_client("Error fetching policies")
 def own(client: Client, *, form: Form | None) -> None:
     """List the policies of the token that this command is sent with.
 
     A management token has none of its own: -json and -t show it all policies.
     """
-    with reported("Error fetching policies"):
-        if not form and record(client.read("/v1/acl/token/self")).get("Type") == "management":
-            print("This is a management token. No individual policies are assigned.")
-            return
-        policies = records(client.read(f"{_POLICY}self"))
+    if not form and record(client.read("/v1/acl/token/self")).get("Type") == "management":
+        print("This is a management token. No individual policies are assigned.")
+        return
+    policies = records(client.read(f"{_POLICY}self"))
     titles = ("Name", "Job ID", "Group Name", "Task Name")  # the last three are for policies of Nomad's workloads
     show_list(policies, form, "No policies found", titles, lambda entry: [entry.get("Name"), *["<unavailable>"] * 3])
 
@@ -97,30 +93,20 @@ def own(client: Client, *, form: Form | None) -> None:
 @policy.command("info", ("Look at a policy", "raftsim acl policy info readers"))
 @click.argument("name", metavar="<name>")
 @document_options("Output the policy as JSON.")
-@with_client()
+@with_client("Error fetching policy")
 def info(client: Client, *, name: str, form: Form | None) -> None:
     """Display a policy and its rules."""
-    with reported("Error fetching policy"):
-        policy = record(client.read(_POLICY + name))
-    if form:
-        form.show(policy)
-        return
-    rows = [
-        ("Name", str(policy.get("Name", ""))),
-        ("Description", str(policy.get("Description", ""))),
-        ("CreateIndex", str(policy.get("CreateIndex", ""))),
-        ("ModifyIndex", str(policy.get("ModifyIndex", ""))),
-    ]
-    print(format_kv(rows) + "\n\nRules\n\n" + escaped(str(policy.get("Rules", "")), keep="\n\t"))
+    policy = record(client.read(_POLICY + name))
+    head = format_kv(fields(policy, "Name", "Description", "CreateIndex", "ModifyIndex"))
+    show_answer(policy, form, f"{head}\n\nRules\n\n" + escaped(str(policy.get("Rules", "")), keep="\n\t"))
 
 
 @policy.command("delete", ("Remove a policy", "raftsim acl policy delete readers"))
 @click.argument("name", metavar="<name>")
-@with_client(writes=True)
+@with_client("Error deleting policy", writes=True)
 def delete(client: Client, *, name: str) -> None:
     """Remove a policy. Tokens that have it lose its rights."""
-    with reported("Error deleting policy"):
-        client.write("DELETE", _POLICY + name)
+    client.write("DELETE", _POLICY + name)
     print(f"Successfully deleted {name} policy!")
 
 
@@ -144,22 +130,19 @@ role = GoGroup(
 @option("description", value="<text>", default="", help="A description for people.")
 @option("policy", dest="policies", value="<name>", multiple=True, help="A policy of the role. May be repeated.")
 @document_options("Output the role as JSON.")
-@with_client(writes=True)
+@with_client("Error creating ACL role", writes=True)
 def create(client: Client, *, name: str, description: str, policies: tuple[str, ...], form: Form | None) -> None:
     """Make a role. It needs a name and at least one policy."""
     _check_complete(name, policies)
-    with reported("Error creating ACL role"):
-        made = record(client.write("PUT", _ROLE, _document(name, description, policies)))
-    _show(made, form)
+    _show(record(client.write("PUT", _ROLE, _document(name, description, policies))), form)
 
 
 @role.command("list", ("See which roles there are", "raftsim acl role list"))
 @document_options("Output the roles as JSON.")
-@with_client()
+@with_client("Error listing ACL roles")
 def list_roles(client: Client, *, form: Form | None) -> None:
     """List the roles that may be seen: all of them, or those of a client token."""
-    with reported("Error listing ACL roles"):
-        roles = records(client.read("/v1/acl/roles"))
+    roles = records(client.read("/v1/acl/roles"))
     titles = ("ID", "Name", "Description", "Policies")
     show_list(roles, form, "No ACL roles found", titles, lambda role: [*map(role.get, titles[:3]), _policies(role)])
 
@@ -168,12 +151,10 @@ def list_roles(client: Client, *, form: Form | None) -> None:
 @click.argument("id", metavar=_ID)
 @option("by-name", help="The argument is the name of the role.")
 @document_options("Output the role as JSON.")
-@with_client()
+@with_client("Error reading ACL role")
 def role_info(client: Client, *, id: str, by_name: bool, form: Form | None) -> None:
     """Display a role."""
-    with reported("Error reading ACL role"):
-        role = record(client.read(f"{_ROLE}/name/{id}" if by_name else f"{_ROLE}/{id}"))
-    _show(role, form)
+    _show(record(client.read(f"{_ROLE}/name/{id}" if by_name else f"{_ROLE}/{id}")), form)
 
 
 @role.command("update", ("Rename a role", "raftsim acl role update -name=ops 5c1f2f0e-35d8-4ef5-8a0b-6a2c3a1d7e11"))
@@ -183,7 +164,7 @@ def role_info(client: Client, *, id: str, by_name: bool, form: Form | None) -> N
 @option("policy", dest="policies", value="<name>", multiple=True, help="A further policy. May be repeated.")
 @option("no-merge", help="Replace the whole role, its policies too.")
 @document_options("Output the role as JSON.")
-@with_client(writes=True)
+@with_client("Error updating ACL role", writes=True)
 def update(
     client: Client,
     *,
@@ -208,18 +189,15 @@ def update(
         changed = _document(name or old.get("Name", ""), description or old.get("Description", ""), all_policies)
     else:
         raise Failure("Please provide at least one flag to update the ACL role")
-    with reported("Error updating ACL role"):
-        made = record(client.write("PUT", f"{_ROLE}/{id}", {"ID": id, **changed}))
-    _show(made, form)
+    _show(record(client.write("PUT", f"{_ROLE}/{id}", {"ID": id, **changed})), form)
 
 
 @role.command("delete", ("Remove a role", "raftsim acl role delete 5c1f2f0e-35d8-4ef5-8a0b-6a2c3a1d7e11"))
 @click.argument("id", metavar=_ID)
-@with_client(writes=True)
+@with_client("Error deleting ACL role", writes=True)
 def delete_role(client: Client, *, id: str) -> None:
     """Remove a role. Tokens that have it lose its rights."""
-    with reported("Error deleting ACL role"):
-        client.write("DELETE", f"{_ROLE}/{id}")
+    client.write("DELETE", f"{_ROLE}/{id}")
     print(f"ACL role {id} successfully deleted")
 
 
@@ -236,18 +214,8 @@ def _document(name: str, description: str, policies: tuple[str, ...]) -> dict[st
 
 
 def _show(role: dict[str, Any], form: Form | None) -> None:
-    if form:
-        form.show(role)
-        return
-    rows = [
-        ("ID", str(role.get("ID", ""))),
-        ("Name", str(role.get("Name", ""))),
-        ("Description", str(role.get("Description", ""))),
-        ("Policies", _policies(role)),
-        ("Create Index", str(role.get("CreateIndex", ""))),
-        ("Modify Index", str(role.get("ModifyIndex", ""))),
-    ]
-    print(format_kv(rows))
+    rows = [*fields(role, "ID", "Name", "Description"), ("Policies", _policies(role))]
+    show_answer(role, form, format_kv([*rows, *fields(role, "Create Index", "Modify Index")]))
 
 
 def _names(role: dict[str, Any]) -> list[str]:

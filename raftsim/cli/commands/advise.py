@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
-import os
 import time
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
-import click
-
+from raftsim.agent.config_values import format_duration
 from raftsim.cli.api_client.client import ApiError, Client, record, reported, with_client
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, failing, jobs_option, number_option, option
 from raftsim.cli.printing.tables import Progress, columnize, show_json
-
-if TYPE_CHECKING:
-    from raftsim.experiments.latencies import Measured, Wanted
-    from raftsim.experiments.timeout_table import Advice, Row
+from raftsim.experiments.latencies import (
+    ENOUGH,
+    Measured,
+    NoAdvice,
+    Wanted,
+    measured,
+    parse_latency,
+    parse_pause,
+    parse_span,
+)
+from raftsim.experiments.sweep.process_pool import processes
+from raftsim.experiments.timeout_table import Advice, Row
+from raftsim.experiments.timeout_table import advise as simulate
 
 PAUSE: Final = "100ms"
 PATIENCE_S: Final = 15.0
@@ -32,31 +39,19 @@ LOOK_AGAIN_S: Final = 0.2
 @option("latency", value="TIME", default="", help="Of a message, one way: 2ms, 1ms..4ms or p50=2ms,p99=9ms.")
 @option("write", value="TIME", default="", help="Of a durable write: 2ms or 1ms..4ms. Default: measured, else 0ms.")
 @option("servers", value="N", type=int, help="Servers with a vote. Default: as found, or 3 with -latency.")
-@option(
-    "failed", value="N", type=int, default=1, help="So many of them have failed, the leader among them. Default: 1."
-)
+@option("failed", value="N", type=int, default=1, help="So many of them have failed, the leader among them.")
 @option(
     "pause",
     value="TIME",
     default="",
     help=f"A leader that falls silent so long shall go on leading. Default: {PAUSE}, or the longest time measured.",
 )
-@option(
-    "trials",
-    value="N",
-    type=click.IntRange(50, 100_000),
-    default=300,
-    help="Simulated elections of each row. Default: 300.",
-)
-@option(
-    "seed", value="N", type=click.IntRange(0, 1 << 32), default=0, help="Of the first simulated election. Default: 0."
-)
-@option("j", value="N", type=click.IntRange(1, 256), help="Processes to work in. Default: one for each core.")
+@number_option("trials", 50, 100_000, default=300, help="Simulated elections of each row.")
+@number_option("seed", 0, 1 << 32, default=0, help="Of the first simulated election.")
+@jobs_option
 @option("json", dest="as_json", help="Output the advice as JSON.")
 @with_client()
-def advise(
-    client: Client, *, trials: int, seed: int, j: int | None, as_json: bool, latency: str, **options: Any
-) -> int:
+def advise(client: Client, *, trials: int, seed: int, j: int, as_json: bool, latency: str, **options: Any) -> int:
     """Propose election timeouts and heartbeat intervals, and show the cost of longer and shorter ones.
 
     Without -latency, the command asks the leader of a running cluster for the recent latencies of its followers and its
@@ -67,21 +62,15 @@ def advise(
 
     The exit code is 2 for impossible options, 1 when the cluster cannot be measured.
     """
-    from raftsim.experiments.latencies import NoAdvice
-    from raftsim.experiments.sweep.process_pool import processes
-    from raftsim.experiments.timeout_table import advise as simulate
-
-    try:
+    with failing(NoAdvice, "No advice", code=BAD_INPUT):
         source = None if latency else _measure(client)
         wanted = _wanted(source, latency, **options)
-        with Progress() as progress, processes(j or os.cpu_count() or 1) as executor:
+        with Progress() as progress, processes(j) as executor:
 
             def show(timeout_s: float) -> None:
                 progress.show(f"simulating elections after {_ms(timeout_s)} and more")
 
             advice = simulate(wanted, trials, seed, executor, show)
-    except NoAdvice as error:
-        raise Failure(f"No advice: {error}", code=BAD_INPUT) from None
     if as_json:
         show_json(_plain(advice, source))
     else:
@@ -91,8 +80,6 @@ def advise(
 
 def _measure(client: Client) -> Measured:
     """The latencies that the leader has measured. Waits until it has enough samples. Raises Failure."""
-    from raftsim.experiments.latencies import ENOUGH, measured
-
     end = time.monotonic() + PATIENCE_S
     with Progress() as progress, reported("Error measuring the cluster"):
         while True:
@@ -116,8 +103,6 @@ def _measure(client: Client) -> Measured:
 def _wanted(
     source: Measured | None, latency: str, *, write: str, servers: int | None, failed: int, pause: str
 ) -> Wanted:
-    from raftsim.experiments.latencies import Wanted, parse_latency, parse_pause, parse_span
-
     way = source.latency if source is not None and source.latency is not None else parse_latency(latency)
     least = (0.0, 0.0) if source is None else source.write_s
     pause_s = parse_pause(pause or PAUSE)
@@ -171,8 +156,6 @@ def _ms(seconds: float) -> str:
 
 
 def _keys(row: Row) -> dict[str, str]:
-    from raftsim.agent.config_values import format_duration
-
     return {
         "election_timeout_min": format_duration(row.timeout_s),
         "election_timeout_max": format_duration(2 * row.timeout_s),

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from raftsim.cli.api_client.client import Client, record, reported, with_client
+from raftsim.cli.api_client.client import Client, record, with_client
 from raftsim.cli.arguments.go_style_options import command
-from raftsim.cli.printing.tables import Form, document_options
+from raftsim.cli.printing.tables import Form, document_options, show_answer
 
 
 @command(
@@ -13,16 +13,12 @@ from raftsim.cli.printing.tables import Form, document_options
     ("The commit index, for a script", "raftsim agent-info -json | jq -r .stats.raft.commit_index"),
 )
 @document_options("Output configuration, member and statistics as JSON.")
-@with_client()
+@with_client("Error querying agent info")
 def agent_info(client: Client, *, form: Form | None) -> None:
     """Display the statistics of one server: its raft state, the members it knows, its runtime."""
-    with reported("Error querying agent info"):
-        reply = record(client.read("/v1/agent/self"))
-        stats = {name: record(group) for name, group in record(reply.get("stats")).items()}
-    if form:
-        form.show(reply)
-        return
+    reply = record(client.read("/v1/agent/self"))
+    stats = {name: record(group) for name, group in record(reply.get("stats")).items()}
+    lines = []
     for name, group in sorted(stats.items()):
-        print(name)
-        for key, value in sorted(group.items()):
-            print(f"  {key} = {value}")
+        lines += [name, *(f"  {key} = {value}" for key, value in sorted(group.items()))]
+    show_answer(reply, form, "\n".join(lines))

@@ -8,19 +8,26 @@ import sys
 from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
 from raftsim import system
+from raftsim.agent.cluster.local_cluster import LocalCluster, entry_point, owner_of
+from raftsim.agent.cluster.plan import ClusterSpec
+from raftsim.agent.cluster.state_folder import (
+    DEFAULT_NAME,
+    ClusterError,
+    cluster_dir,
+    cluster_names,
+    existing_cluster,
+    only_cluster,
+)
+from raftsim.agent.process import DEAD
 from raftsim.cli.arguments import shell_completion
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, option
+from raftsim.cli.arguments.go_style_options import Failure, GoGroup, failing, option
 from raftsim.cli.printing.tables import columnize, show_json
 from raftsim.cli.runs.scenario_arguments import own_machine
-
-if TYPE_CHECKING:
-    from raftsim.agent.cluster.local_cluster import LocalCluster
-
 
 _LEADER_WAIT_S = 30.0
 
@@ -38,12 +45,8 @@ class ClusterGroup(GoGroup):
     """A ClusterError of any command below it is the failure of that command."""
 
     def invoke(self, ctx: click.Context) -> Any:
-        from raftsim.agent.cluster.state_folder import ClusterError
-
-        try:
+        with failing(ClusterError):
             return super().invoke(ctx)
-        except ClusterError as error:
-            raise Failure(str(error)) from None
 
 
 @click.group("cluster", cls=ClusterGroup)
@@ -74,9 +77,6 @@ def start(*, name: str | None, **wishes: Any) -> None:
     The first start creates the cluster. Later starts cannot change its options. Server i listens on the given ports +
     10 * (i - 1) of 127.0.0.1.
     """
-    from raftsim.agent.cluster.state_folder import DEFAULT_NAME, cluster_dir, only_cluster
-    from raftsim.agent.process import DEAD
-
     if wishes["data_dir"]:
         wishes["data_dir"] = str(Path(wishes["data_dir"]).absolute())
     wishes = {key: wish for key, wish in wishes.items() if wish is not None}
@@ -130,13 +130,7 @@ def stop(*, name: str | None) -> None:
 
 
 @cluster.command("destroy")
-@option(
-    "name",
-    value="NAME",
-    default="default",
-    shell_complete=shell_completion.clusters,
-    help="The cluster. Default: default.",
-)
+@option("name", value="NAME", default="default", shell_complete=shell_completion.clusters, help="The cluster.")
 def destroy(*, name: str) -> None:
     """Stop a cluster and remove it, data included. Data in a directory given with -data-dir stays."""
     local = _open(name)
@@ -149,8 +143,6 @@ def destroy(*, name: str) -> None:
 @_name_option
 def env(*, name: str | None) -> None:
     """Print the environment variables for clients of a cluster: the address of a running server, and TLS files."""
-    from raftsim.agent.cluster.local_cluster import entry_point
-
     local = _open(name)
     print(export_line(local.environment(entry_point(local.status()).http_address)))
 
@@ -256,25 +248,16 @@ def export_line(environment: Mapping[str, str]) -> str:
 
 def _drill() -> str | None:
     """The name of the cluster of the only drill that runs."""
-    from raftsim.agent.cluster.local_cluster import owner_of
-    from raftsim.agent.cluster.state_folder import cluster_dir, cluster_names
-
     drills = [name for name in cluster_names() if name.startswith("drill-") and owner_of(cluster_dir(name))]
     return drills[0] if len(drills) == 1 else None
 
 
 def _open(name: str | None) -> LocalCluster:
-    from raftsim.agent.cluster.local_cluster import LocalCluster
-    from raftsim.agent.cluster.state_folder import existing_cluster
-
     return LocalCluster.open(existing_cluster(name))
 
 
 def _open_or_create(directory: Path, wishes: dict[str, Any]) -> tuple[LocalCluster, bool]:
     """The cluster, and whether it is new. Raises Failure if it exists with other options."""
-    from raftsim.agent.cluster.local_cluster import LocalCluster
-    from raftsim.agent.cluster.plan import ClusterSpec
-
     if not directory.exists():
         return LocalCluster.create(directory, ClusterSpec(**wishes, faults=True)), True
     local = LocalCluster.open(directory)

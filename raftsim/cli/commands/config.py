@@ -6,34 +6,30 @@ import json
 import sys
 from collections.abc import Iterable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, Lazy, command, option
+from raftsim.agent import ConfigError
+from raftsim.agent.config import build
+from raftsim.agent.config_schema import KEYS
+from raftsim.agent.config_sources import SourcedValue, read_all, read_layers, resolve
+from raftsim.agent.identity import listed_self
+from raftsim.cli.arguments.go_style_options import Failure, GoGroup, failing, option
 from raftsim.cli.commands.agent import KEYS as OPTIONS
 from raftsim.cli.commands.agent import agent, sources
-
-if TYPE_CHECKING:
-    from raftsim.agent.config_sources import SourcedValue
 
 _WIDEST = 60  # longer settings do not widen the column
 _OF_AN_AGENT = [entry for entry in agent.params if entry.name in {"config", "dev", *OPTIONS}]
 
 config = GoGroup(
     "config",
-    sections={
-        "Commands": {
-            "validate": Lazy("raftsim.cli.commands.config:validate", "Validate config files/directories"),
-            "show": Lazy("raftsim.cli.commands.config:show", "Show every setting and where it comes from"),
-        }
-    },
     help="Validate and show the configuration of an agent. No agent is started or asked.",
     examples=[("Check a directory of files", "raftsim config validate /etc/raftsim.d")],
 )
 
 
-@command("validate", ("Check a file written for Nomad", "raftsim config validate server.hcl"))
+@config.command("validate", ("Check a file written for Nomad", "raftsim config validate server.hcl"))
 @click.argument("paths", metavar="PATH", nargs=-1)
 def validate(*, paths: tuple[str, ...]) -> int:
     """Check configuration files, or directories of them, as an agent with all of them would.
@@ -41,11 +37,6 @@ def validate(*, paths: tuple[str, ...]) -> int:
     The command prints every mistake with its file and line. Keys of a Nomad agent that raftsim does not use are
     warnings. The exit code is 0 if an agent would start with these files, else 1.
     """
-    from raftsim.agent import ConfigError
-    from raftsim.agent.config import build
-    from raftsim.agent.config_sources import read_layers, resolve
-    from raftsim.agent.identity import listed_self
-
     if not paths:
         raise Failure("Must specify at least one config file or directory")
     layers, problems = [], []
@@ -84,7 +75,7 @@ def _marked(warnings: Iterable[str]) -> list[str]:
     return [f"WARNING: {warning}" for warning in warnings]
 
 
-@command(
+@config.command(
     "show",
     ("See which file or option sets each value", "raftsim config show -origin -config=/etc/raftsim.d"),
     params=_OF_AN_AGENT,
@@ -93,17 +84,10 @@ def _marked(warnings: Iterable[str]) -> list[str]:
 @option("json", help="Output in JSON.", dest="as_json")
 def show(*, config: tuple[str, ...], dev: bool, origin: bool, as_json: bool, **values: Any) -> int:
     """Show every setting of an agent with these files and options, including the defaults."""
-    from raftsim.agent import ConfigError
-    from raftsim.agent.config import build
-    from raftsim.agent.config_schema import KEYS
-    from raftsim.agent.config_sources import read_all, resolve
-
     paths, flags = sources(config, values)
-    try:
+    with failing(ConfigError, "Error loading configuration"):
         resolved = resolve(read_all(paths, flags))
         build(resolved, dev=dev)
-    except ConfigError as error:
-        raise Failure(f"Error loading configuration: {error}") from None
     said = {key: resolved.said[key] for key in KEYS if key in resolved.said}
     print(_as_json(said, origin=origin) if as_json else _as_text(said, origin=origin))
     return 0

@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 import click
 
+from raftsim.cli.arguments.file_arguments import bad_traces
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, command
-
-if TYPE_CHECKING:
-    from raftsim.trace.file import Record
-    from raftsim.trace.highlights import Chain
+from raftsim.trace.file import Record, TraceReader, first_difference
+from raftsim.trace.highlights import Chain, pick
+from raftsim.trace.sentences import Names, event_line
 
 SAME, DIFFERENT = 0, 1
 BEFORE = 3  # events shown before the first that differs
@@ -27,11 +25,6 @@ def diff(*, a: str, b: str) -> int:
 
     The exit code is 0 when all events are the same, 1 when some differ, 2 for an incomplete or damaged trace.
     """
-    from raftsim.cli.arguments.file_arguments import bad_traces
-    from raftsim.trace.file import TraceReader, first_difference
-    from raftsim.trace.highlights import Chain
-    from raftsim.trace.sentences import Names, event_line
-
     with bad_traces():
         with TraceReader(a) as left, TraceReader(b) as right:
             difference = first_difference(left, right)
@@ -64,8 +57,6 @@ def diff(*, a: str, b: str) -> int:
 
 def _with_causes(path: str, record: Record, common: Chain) -> list[Record]:
     """The event and its causes. They come before the first difference, so both files have them."""
-    from raftsim.trace.highlights import pick
-
     causes = common.back_from(record.cause)[:CAUSES] if record.cause is not None else []
     records = pick(path, set(causes))
     return [record, *(records[seq] for seq in causes)]

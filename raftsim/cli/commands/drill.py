@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from raftsim.cli.arguments import shell_completion
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, number_option, option
 from raftsim.cli.commands.run import unwind_on_signals
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.runs import run_output
@@ -32,15 +32,10 @@ MAX_LIMIT_S: Final = 24 * 3600.0
     usage_code=BAD_INPUT,
 )
 @click.argument("scenario", required=False, shell_complete=shell_completion.scenarios)
-@option("limit", value="DURATION", default="15m", help="The time limit for the repair. Default: 15m.")
-@option(
-    "seed",
-    value="N",
-    type=click.IntRange(0, MAX_SEED),
-    help="Inject the same fault at the same time. Default: a new seed.",
-)
-@option("http-port", value="PORT", type=int, default=4646, help="The first HTTP port, 0: any. Default: 4646.")
-@option("rpc-port", value="PORT", type=int, default=4647, help="The first port for peers, 0: any. Default: 4647.")
+@option("limit", value="DURATION", default="15m", help="The time limit for the repair.")
+@number_option("seed", 0, MAX_SEED, help="Inject the same fault at the same time. Default: a new seed.")
+@option("http-port", value="PORT", type=int, default=4646, help="The first HTTP port, 0: any.")
+@option("rpc-port", value="PORT", type=int, default=4647, help="The first port for peers, 0: any.")
 @option("json", dest="as_json", help="Output the result as JSON.")
 def drill(*, scenario: str | None, limit: str, seed: int | None, http_port: int, rpc_port: int, as_json: bool) -> int:
     """Break a running cluster without a warning, and grade its repair.

@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-import os
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import click
 
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, jobs_option, number_option, option
 from raftsim.cli.printing.tables import Progress, columnize, show_json
-
-if TYPE_CHECKING:
-    from raftsim.experiments.published.experiment_result import Figure, Report
+from raftsim.experiments.published.experiment_result import Figure, Report, svg, text
+from raftsim.experiments.published.run_experiment import run
+from raftsim.experiments.sweep.process_pool import processes
 
 WITHIN, OUTSIDE = 0, 1
 NAMES = ("figure16", "availsim", "split-votes", "catch-up", "throughput")
@@ -27,18 +26,13 @@ NAMES = ("figure16", "availsim", "split-votes", "catch-up", "throughput")
     usage_code=BAD_INPUT,
 )
 @click.argument("name", metavar="EXPERIMENT", type=click.Choice(NAMES))
-@option(
-    "trials",
-    value="N",
-    type=click.IntRange(1, 1_000_000),
-    help="Of each series. Default: as published.",
-)
-@option("seed", value="N", type=click.IntRange(0, 1 << 32), default=0, help="Of the first trial. Default: 0.")
-@option("j", value="N", type=click.IntRange(1, 256), help="Processes to work in. Default: one for each core.")
+@number_option("trials", 1, 1_000_000, help="Of each series. Default: as published.")
+@number_option("seed", 0, 1 << 32, default=0, help="Of the first trial.")
+@jobs_option
 @option("draw", help="Draw the curves into the terminal.")
 @option("svg", value="FILE", default="", help="Write the curves to this file.")
 @option("json", dest="as_json", help="Output the figures as JSON.")
-def experiment(*, name: str, trials: int | None, seed: int, j: int | None, draw: bool, svg: str, as_json: bool) -> int:
+def experiment(*, name: str, trials: int | None, seed: int, j: int, draw: bool, svg: str, as_json: bool) -> int:
     """Repeat published measurements of Raft with the simulated servers.
 
     "figure16" measures the time without a leader on a fast network, as the Raft paper does; "availsim" simulates
@@ -49,7 +43,7 @@ def experiment(*, name: str, trials: int | None, seed: int, j: int | None, draw:
     The exit code is 0 when every figure is within its bounds, 1 when one is outside, 2 for bad options. The same seed
     gives the same figures with any number of processes.
     """
-    report = _run(name, trials, seed, j or os.cpu_count() or 1)
+    report = _run(name, trials, seed, j)
     if svg:
         _write(Path(svg), report)
     if as_json:
@@ -60,24 +54,17 @@ def experiment(*, name: str, trials: int | None, seed: int, j: int | None, draw:
 
 
 def _run(name: str, trials: int | None, seed: int, jobs: int) -> Report:
-    from raftsim.experiments.published.run_experiment import run
-    from raftsim.experiments.sweep.process_pool import processes
-
     with Progress() as progress, processes(jobs) as executor:
         return run(name, trials, seed, executor, lambda done, total: progress.show(f"{done:,} of {total:,} trials"))
 
 
 def _write(path: Path, report: Report) -> None:
-    from raftsim.experiments.published.experiment_result import svg
-
     if not report.simulated:
         raise Failure(f"-svg: {report.experiment} has no curves", code=BAD_INPUT)
     path.write_text(svg(report), encoding="utf-8")
 
 
 def _lines(report: Report, *, draw: bool) -> list[str]:
-    from raftsim.experiments.published.experiment_result import text
-
     rows: list[tuple[str, ...]] = [("Series", "Figure", "Simulated", "Expected", "Off", "Within")]
     rows += [_row(figure) for figure in report.figures]
     lines = [columnize(rows), ""]

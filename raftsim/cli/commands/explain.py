@@ -6,8 +6,13 @@ from collections.abc import Iterator, Sequence
 
 import click
 
+from raftsim.cli.arguments.file_arguments import bad_traces, check_writable, write_new
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
 from raftsim.cli.printing.tables import Form, document_options
+from raftsim.cli.runs.explain_logs import are_logs, explain_logs
+from raftsim.trace.file import TraceReader
+from raftsim.trace.highlights import Chain, highlights, pick
+from raftsim.trace.sentences import Names, event_line, printable, root
 
 
 @command(
@@ -39,13 +44,9 @@ def explain(
     The exit code is 2 for a file that is no log, an incomplete or damaged trace, and an unknown event. It is 1 if the
     cause has no scenario.
     """
-    from raftsim.cli.arguments.file_arguments import bad_traces
-    from raftsim.cli.runs.explain_logs import are_logs
-
     if are_logs(files):
         _of_logs(files, anonymize=anonymize, scenario=scenario, report=report, form=form)
         return
-    from raftsim.trace.file import TraceReader
 
     context = click.get_current_context()
     file, *rest = files
@@ -61,8 +62,6 @@ def explain(
 def _of_logs(
     files: Sequence[str], *, anonymize: bool, scenario: str | None, report: str | None, form: Form | None
 ) -> None:
-    from raftsim.cli.arguments.file_arguments import check_writable, write_new
-    from raftsim.cli.runs.explain_logs import explain_logs
     from raftsim.experiments.server_logs import answers, page
 
     for name, file in (("scenario", scenario), ("report", report)):
@@ -83,10 +82,6 @@ def _of_logs(
 
 
 def _story(file: str) -> Iterator[str]:
-    from raftsim.trace.file import TraceReader
-    from raftsim.trace.highlights import highlights
-    from raftsim.trace.sentences import Names, event_line, printable
-
     with TraceReader(file) as trace:
         names = Names(trace.header.servers)
         records = list(highlights(names.learning(trace)))  # a configuration names a new server before its first message
@@ -98,10 +93,6 @@ def _story(file: str) -> Iterator[str]:
 
 
 def _causes(file: str, event: int) -> Iterator[str]:
-    from raftsim.trace.file import TraceReader
-    from raftsim.trace.highlights import Chain, pick
-    from raftsim.trace.sentences import Names, event_line, root
-
     chain = Chain()
     with TraceReader(file) as trace:
         names = Names(trace.header.servers)

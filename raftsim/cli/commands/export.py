@@ -6,16 +6,19 @@ import sys
 from collections.abc import Iterator
 from contextlib import nullcontext
 from itertools import takewhile
-from typing import IO, TYPE_CHECKING, Final
+from pkgutil import resolve_name
+from shutil import copyfileobj
+from tempfile import TemporaryFile
+from typing import IO, Final
 
 import click
 
 from raftsim.cli.arguments.file_arguments import bad_traces, refuse_input_as_output
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
-
-if TYPE_CHECKING:
-    from raftsim.trace.file import Record
-    from raftsim.trace.sentences import Names
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, failing, option
+from raftsim.machine.variables import decode_command
+from raftsim.trace.export.histories import NoRegister
+from raftsim.trace.file import Record, TraceReader
+from raftsim.trace.sentences import Names
 
 _FORMATS: Final = {
     "shiviz": "raftsim.trace.export.viewers:shiviz",
@@ -55,23 +58,15 @@ def export(*, form: str, file: str, key: str, out: str | None) -> None:
     The exit code is 1 for a run that the format cannot express, 2 for an incomplete or damaged trace. Then nothing is
     written.
     """
-    from shutil import copyfileobj
-    from tempfile import TemporaryFile
-
-    from raftsim.trace.export.histories import NoRegister
-    from raftsim.trace.sentences import Names
-
     if form not in _FORMATS:
         click.get_current_context().fail(f'There is no format "{form}". There are: {", ".join(_FORMATS)}')
     if key and form != "edn":
         click.get_current_context().fail("-key needs the format edn")
     refuse_input_as_output([file], {"out": out})
     with bad_traces(), TemporaryFile("w+", encoding="utf-8", errors="backslashreplace", newline="") as text:
-        try:
+        with failing(NoRegister, file):
             if not _convert(form, file, key, text, None):
                 _convert(form, file, key, text, Names.of(file))
-        except NoRegister as error:
-            raise Failure(f"{file}: {error}") from None
         text.seek(0)
         with nullcontext(sys.stdout) if out is None else open(out, "w", encoding="utf-8") as target:
             copyfileobj(text, target)
@@ -82,9 +77,6 @@ def _convert(form: str, file: str, key: str, text: IO[str], names: Names | None)
 
     Without `names` it knows only the first servers. It returns False as soon as it needs the name of another one.
     """
-    from raftsim.trace.file import TraceReader
-    from raftsim.trace.sentences import Names
-
     text.seek(0)
     text.truncate()
     with TraceReader(file) as trace:
@@ -97,11 +89,8 @@ def _convert(form: str, file: str, key: str, text: IO[str], names: Names | None)
 
 def _lines(form: str, trace: Iterator[Record], names: Names, key: str) -> Iterator[str]:
     """The trace in this format. Formats of the client history take the decoder of commands in place of the names."""
-    from pkgutil import resolve_name
-
     lines = resolve_name(_FORMATS[form])
     if form not in _OF_CLIENTS:
         return lines(trace, names)  # type: ignore[no-any-return]
-    from raftsim.machine.variables import decode_command
 
     return lines(trace, decode_command, *([key] if key else []))  # type: ignore[no-any-return]

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from raftsim.cli.arguments import shell_completion
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, failing, number_option, option
 from raftsim.cli.printing.tables import Progress, columnize, show_json
 from raftsim.cli.runs.scenario_arguments import load_all
 
@@ -26,8 +26,8 @@ FIGURES: Final = {"outage_s": "Outage", "elections": "Elections", "messages": "M
     usage_code=BAD_INPUT,
 )
 @click.argument("file", nargs=-1, required=True, shell_complete=shell_completion.scenarios)
-@option("runs", value="N", type=click.IntRange(1, 1000), default=30, help="In each world. Default: 30.")
-@option("seed", value="N", type=click.IntRange(0, 1 << 32), default=1, help="Of the first run. Default: 1.")
+@number_option("runs", 1, 1000, default=30, help="In each world.")
+@number_option("seed", 0, 1 << 32, default=1, help="Of the first run.")
 @option("slack", value="X", type=click.FloatRange(1, 100), default=3.0, help="As for 'run -live'. Default: 3.")
 @option("json", dest="as_json", help="Output the figures of every run as JSON.")
 def fidelity(*, file: tuple[str, ...], runs: int, seed: int, slack: float, as_json: bool) -> int:
@@ -45,10 +45,8 @@ def fidelity(*, file: tuple[str, ...], runs: int, seed: int, slack: float, as_js
     comparisons = []
     with Progress() as progress:
         for scenario in load_all(file, live=True):
-            try:
+            with failing(NotCompared, code=INCONCLUSIVE):
                 comparisons.append(compare(scenario, range(seed, seed + runs), slack, progress.show))
-            except NotCompared as error:
-                raise Failure(str(error), code=INCONCLUSIVE) from None
     if as_json:
         show_json([_plain(one) for one in comparisons])
     else:

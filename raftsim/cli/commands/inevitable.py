@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 import click
 
 from raftsim.cli.arguments import shell_completion
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, failing, number_option, option
 from raftsim.cli.printing.tables import Progress
 from raftsim.cli.runs.scenario_arguments import MAX_SEED, check_mutant, load_all, mutant_option, text_from_here
 
@@ -32,7 +32,7 @@ _EVENTS: Final = 8  # of one moment, at most
     usage_code=BAD_INPUT,
 )
 @click.argument("scenario", shell_complete=shell_completion.scenarios)
-@option("seed", value="N", type=click.IntRange(0, MAX_SEED), required=True, help="The seed that fails.")
+@number_option("seed", 0, MAX_SEED, required=True, help="The seed that fails.")
 @mutant_option
 @option("json", dest="as_json", help="Output the result as JSON.")
 def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
@@ -55,13 +55,10 @@ def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
     (loaded,) = load_all([scenario], live=False)
     if loaded.file.endswith(PROGRAM):
         raise Failure(f"{scenario}: a program has no steps that could be left out", code=BAD_INPUT)
-    try:
-        with Progress() as progress:
-            play = package(mutant).module("experiments.shrink.inevitable").play
-            search = Search(text_from_here(loaded.text, loaded.file), seed, play, progress.show)
-            moments = search.run()
-    except DoesNotFail as nothing:
-        raise Failure(f"{scenario}: {nothing}", code=NOTHING) from None
+    with failing(DoesNotFail, scenario, code=NOTHING), Progress() as progress:
+        play = package(mutant).module("experiments.shrink.inevitable").play
+        search = Search(text_from_here(loaded.text, loaded.file), seed, play, progress.show)
+        moments = search.run()
     if as_json:
         print(json.dumps(_plain(search, moments)))
     else:

@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
-from raftsim.cli.api_client.client import ApiError, Client, record, reported, with_client
+from raftsim.cli.api_client.client import ApiError, Client, record, with_client
 from raftsim.cli.arguments.go_style_options import command, option
 
 MAX_FRAME_BYTES: Final = 1 << 20  # of one JSON object
@@ -27,11 +27,11 @@ _SERVER: Final = (
     ("Follow the log of another server through it", "raftsim monitor -server-id=n2.global"),
     ("Only the messages, for a script", "raftsim monitor -json | jq -r '.[\"@message\"]'"),
 )
-@option("log-level", value="<level>", default="INFO", help="Show lines of this level and above. Default: INFO.")
+@option("log-level", value="<level>", default="INFO", help="Show lines of this level and above.")
 @option("log-include-location", help="Show the place in the code that wrote a line.")
 @option("json", dest="as_json", help="Show every line as a JSON object.")
 @option("server-id", value="<id>", default="", help=_SERVER)
-@with_client()
+@with_client("Error monitoring the log")
 def monitor(client: Client, *, log_level: str, log_include_location: bool, as_json: bool, server_id: str) -> None:
     """Stream the log of a server, at any level, until the server stops, your token changes or you press Ctrl-C.
 
@@ -45,9 +45,8 @@ def monitor(client: Client, *, log_level: str, log_include_location: bool, as_js
         "server_id": server_id,
     }
     decoder = codecs.getincrementaldecoder("utf-8")("replace")
-    with reported("Error monitoring the log"):
-        for frame in _frames(client.stream("/v1/agent/monitor", **query)):
-            print(decoder.decode(_lines(frame)), end="", flush=True)
+    for frame in _frames(client.stream("/v1/agent/monitor", **query)):
+        print(decoder.decode(_lines(frame)), end="", flush=True)
 
 
 def _frames(pieces: Iterable[str]) -> Iterator[dict[str, Any]]:

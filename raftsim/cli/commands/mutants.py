@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping, Sequence
 from math import isfinite
 from typing import TYPE_CHECKING, Any, Final
@@ -11,7 +10,7 @@ import click
 
 from raftsim.cli.arguments import go_style_options as layout
 from raftsim.cli.arguments import shell_completion
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, option
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, jobs_option, number_option, option
 from raftsim.cli.commands.sweep import MAX_STORM_S, seeds_of
 from raftsim.cli.printing.tables import Progress, columnize, show_json
 from raftsim.cli.runs.compiled_form import use_compiled_form
@@ -39,18 +38,10 @@ Row = dict[str, Any]
 @option("list", dest="only_list", help="List them, and run nothing.")
 @option("search", help="Measure how many random runs it takes to find them, instead of running their traps.")
 @option("seeds", value="A..B", help="The seeds of each, at most. Default: 0..2, and 0..4999 with -search.")
-@option(
-    "repetitions",
-    value="N",
-    type=click.IntRange(1, 10_000),
-    default=30,
-    help="With -search: how often to find each. Default: 30.",
-)
-@option("storm", value="DURATION", default="15s", help="With -search: how long the faults of a run last. Default: 15s.")
-@option(
-    "correct", value="N", type=click.IntRange(0), default=100, help="With -search: runs without a bug. Default: 100."
-)
-@option("j", value="N", type=click.IntRange(1, 256), help="Processes to work in. Default: one for each core.")
+@number_option("repetitions", 1, 10_000, default=30, help="With -search: how often to find each.")
+@option("storm", value="DURATION", default="15s", help="With -search: how long the faults of a run last.")
+@number_option("correct", 0, default=100, help="With -search: runs without a bug.")
+@jobs_option
 @option("json", dest="as_json", help="Output the result as JSON.")
 @option("markdown", help="Output the result as a table in Markdown.")
 def mutants(
@@ -62,7 +53,7 @@ def mutants(
     repetitions: int,
     storm: str,
     correct: int,
-    j: int | None,
+    j: int,
     as_json: bool,
     markdown: bool,
 ) -> int:
@@ -122,7 +113,7 @@ def _entry(mutant: Mutant) -> Row:
     }
 
 
-def _spring(chosen: Sequence[Mutant], seeds: range, jobs: int | None) -> list[Row]:
+def _spring(chosen: Sequence[Mutant], seeds: range, jobs: int) -> list[Row]:
     """Run the trap of each mutant with these seeds."""
     from raftsim.experiments.mutants.run_with_mutant import trap_fault
 
@@ -141,9 +132,7 @@ def _spring(chosen: Sequence[Mutant], seeds: range, jobs: int | None) -> list[Ro
     ]
 
 
-def _hunt(
-    chosen: Sequence[Mutant], seeds: range, wanted: int, storm_s: float, correct: int, jobs: int | None
-) -> list[Row]:
+def _hunt(chosen: Sequence[Mutant], seeds: range, wanted: int, storm_s: float, correct: int, jobs: int) -> list[Row]:
     """Measure how soon each mutant is found. The last row is for runs without one, which must find nothing."""
     from raftsim.experiments.sweep.subjects import hunt
 
@@ -176,14 +165,14 @@ def _finite(number: float) -> float | None:
     return round(number, 3) if isfinite(number) else None
 
 
-def _spread(jobs: int | None, tasks: Mapping[str, tuple[Any, ...]]) -> dict[str, Any]:
+def _spread(jobs: int, tasks: Mapping[str, tuple[Any, ...]]) -> dict[str, Any]:
     """The results of the tasks that end before Ctrl-C. A task is a function and its arguments."""
     from concurrent.futures import as_completed
 
     from raftsim.experiments.sweep.process_pool import processes
 
     done: dict[str, Any] = {}
-    with processes(jobs or os.cpu_count() or 1) as executor, Progress() as progress:
+    with processes(jobs) as executor, Progress() as progress:
         futures = {executor.submit(*task): id for id, task in tasks.items()}
         try:
             for future in as_completed(futures):

@@ -8,7 +8,7 @@ import click
 
 from raftsim.cli.api_client.client import ApiError, Client, record, records, reported, with_client
 from raftsim.cli.arguments.go_style_options import Failure, GoGroup, option
-from raftsim.cli.printing.tables import Form, document_options, format_kv, show_json, show_list
+from raftsim.cli.printing.tables import Form, document_options, fields, format_kv, show_json, show_list
 
 _PATH = "/v1/namespace"
 _NAME = "<namespace>"
@@ -28,12 +28,10 @@ namespace = GoGroup(
 
 @namespace.command("list", ("See which namespaces there are", "raftsim namespace list"))
 @document_options("Output the namespaces as JSON.")
-@with_client()
+@with_client("Error retrieving namespaces")
 def list_namespaces(client: Client, *, form: Form | None) -> None:
     """List the namespaces that have a description or variables."""
-    with reported("Error retrieving namespaces"):
-        found = records(client.read("/v1/namespaces"))
-    show_list(found, form, "No namespaces found", ("Name", "Description"))
+    show_list(records(client.read("/v1/namespaces")), form, "No namespaces found", ("Name", "Description"))
 
 
 @namespace.command("status", ("Look at a namespace", "raftsim namespace status web"))
@@ -43,7 +41,7 @@ def status(client: Client, *, name: str) -> None:
     """Display one namespace."""
     found = _read(client, name)
     limits = found.get("Capabilities") or {}
-    rows = [(title, str(found.get(title) or "")) for title in ("Name", "Description", "Quota")]
+    rows = fields(found, "Name", "Description", "Quota")
     rows += [(title, ",".join(limits.get(key) or [empty])) for title, (key, empty) in _CAPABILITIES.items()]
     print(format_kv(rows))
 
@@ -59,23 +57,21 @@ def inspect(client: Client, *, name: str) -> None:
 @namespace.command("apply", ("Describe a namespace", "raftsim namespace apply -description='Web' web"))
 @click.argument("name", metavar=_NAME)
 @option("description", value="<text>", help="A description for people.")
-@with_client(writes=True)
+@with_client("Error applying namespace", writes=True)
 def apply(client: Client, *, name: str, description: str | None) -> None:
     """Describe a namespace. Its other fields stay as they are."""
-    with reported("Error applying namespace"):
-        [known] = [one for one in records(client.read("/v1/namespaces")) if one.get("Name") == name] or [{}]
-        text = known.get("Description", "") if description is None else description
-        client.write("PUT", _PATH, {**known, "Name": name, "Description": text})
+    [known] = [one for one in records(client.read("/v1/namespaces")) if one.get("Name") == name] or [{}]
+    text = known.get("Description", "") if description is None else description
+    client.write("PUT", _PATH, {**known, "Name": name, "Description": text})
     print(f'Successfully applied namespace "{name}"!')
 
 
 @namespace.command("delete", ("Remove a description", "raftsim namespace delete web"))
 @click.argument("name", metavar=_NAME)
-@with_client(writes=True)
+@with_client("Error deleting namespace", writes=True)
 def delete(client: Client, *, name: str) -> None:
     """Remove the description of a namespace that has no variables."""
-    with reported("Error deleting namespace"):
-        client.write("DELETE", f"{_PATH}/{name}")
+    client.write("DELETE", f"{_PATH}/{name}")
     print(f'Successfully deleted namespace "{name}"!')
 
 

@@ -14,7 +14,7 @@ from urllib.parse import parse_qsl, quote, urlencode, urlsplit
 
 import click
 
-from raftsim.cli.api_client.client import TOKEN, Client, is_header_value, reported, with_client
+from raftsim.cli.api_client.client import TOKEN, Client, is_header_value, with_client
 from raftsim.cli.api_client.http_connection import HttpResponse
 from raftsim.cli.api_client.server_address import UNIX, TlsOptions, split_login
 from raftsim.cli.arguments.go_style_options import Failure, command, option
@@ -41,7 +41,7 @@ _SAFE_IN_QUERY: Final = "%!$&'()*+,;=:@/?~"  # what is encoded already stays so
 @option("filter", dest="expression", value="<expression>", default="", help="Add this filter to the query.")
 @option("dryrun", help="Print the request as a command of curl, and send nothing.")
 @option("verbose", help="Print the heads of the request and of the answer to standard error.")
-@with_client(namespace=True, writes=True)
+@with_client("Error querying", namespace=True, writes=True)
 def api(
     client: Client,
     *,
@@ -74,10 +74,9 @@ def api(
             _show_heads(method, target, {**client.headers, **headers}, answer)
 
     reads = method.upper() in _READS
-    with reported("Error querying"):
-        for piece in client.raw(method, target, headers, body or b"", reads=reads, on_head=on_head):
-            sys.stdout.buffer.write(piece)
-            sys.stdout.buffer.flush()
+    for piece in client.raw(method, target, headers, body or b"", reads=reads, on_head=on_head):
+        sys.stdout.buffer.write(piece)
+        sys.stdout.buffer.flush()
 
 
 def _headers(lines: Sequence[str]) -> dict[str, str]:
@@ -208,11 +207,10 @@ _METRICS = "/v1/metrics"
     help="Output the text format of Prometheus. The server needs telemetry.prometheus_metrics or -dev.",
 )
 @document_options("Output the metrics as JSON, indented by four spaces.")
-@with_client()
+@with_client("Error getting metrics")
 def metrics(client: Client, *, pretty: bool, format: str | None, form: Form | None) -> None:
     """Print the metrics of one server, as it sends them."""
-    with reported("Error getting metrics"):
-        if form:
-            form.show(client.read(_METRICS))
-        else:
-            print(client.text(_METRICS, format=format or "", pretty="true" if pretty else "").rstrip("\n"))
+    if form:
+        form.show(client.read(_METRICS))
+    else:
+        print(client.text(_METRICS, format=format or "", pretty="true" if pretty else "").rstrip("\n"))

@@ -4,37 +4,19 @@ from __future__ import annotations
 
 from typing import Any
 
-import click
-
 from raftsim.cli.api_client.client import ApiError, Client, record, records, reported, with_client
-from raftsim.cli.arguments.go_style_options import GoGroup, option
-from raftsim.cli.printing.tables import Form, document_options, format_list
+from raftsim.cli.arguments.go_style_options import GoGroup, number_option, option
+from raftsim.cli.printing.tables import Form, document_options, format_list, go_text, show_answer
 
 _CONFIGURATION = "/v1/operator/autopilot/configuration"
 _HEALTH = "/v1/operator/autopilot/health"
 _KEYS = (
-    "CleanupDeadServers",
-    "LastContactThreshold",
-    "MaxTrailingLogs",
-    "MinQuorum",
-    "ServerStabilizationTime",
-    "EnableRedundancyZones",
-    "DisableUpgradeMigration",
-    "EnableCustomUpgrades",
+    *("CleanupDeadServers", "LastContactThreshold", "MaxTrailingLogs", "MinQuorum", "ServerStabilizationTime"),
+    *("EnableRedundancyZones", "DisableUpgradeMigration", "EnableCustomUpgrades"),  # without effect
 )
 _COLUMNS = (
-    "ID",
-    "Name",
-    "Address",
-    "SerfStatus",
-    "Version",
-    "Leader",
-    "Voter",
-    "Healthy",
-    "LastContact",
-    "LastTerm",
-    "LastIndex",
-    "StableSince",
+    *("ID", "Name", "Address", "SerfStatus", "Version", "Leader", "Voter"),
+    *("Healthy", "LastContact", "LastTerm", "LastIndex", "StableSince"),
 )
 
 autopilot = GoGroup(
@@ -55,16 +37,11 @@ autopilot = GoGroup(
 )
 @option("stale", help="Let the server that is asked answer by itself.")
 @document_options("Output the configuration as JSON.")
-@with_client()
+@with_client("Error querying Autopilot configuration")
 def get_config(client: Client, *, stale: bool, form: Form | None) -> None:
     """Display the configuration of the autopilot."""
-    with reported("Error querying Autopilot configuration"):
-        config = record(client.read(_CONFIGURATION, stale="true" if stale else ""))
-    if form:
-        form.show(config)
-        return
-    for key in _KEYS:
-        print(f"{key} = {_text(config.get(key, ''))}")
+    config = record(client.read(_CONFIGURATION, stale="true" if stale else ""))
+    show_answer(config, form, "\n".join(f"{key} = {go_text(config.get(key, ''))}" for key in _KEYS))
 
 
 @autopilot.command(
@@ -79,20 +56,14 @@ def get_config(client: Client, *, stale: bool, form: Form | None) -> None:
     dest="LastContactThreshold",
     help="A server that the leader has not heard for longer is not healthy.",
 )
-@option(
+@number_option(
     "max-trailing-logs",
+    0,
     value="<n>",
-    type=click.IntRange(min=0),
     dest="MaxTrailingLogs",
     help="A server that is more entries behind the leader is not healthy.",
 )
-@option(
-    "min-quorum",
-    value="<n>",
-    type=click.IntRange(min=0),
-    dest="MinQuorum",
-    help="Remove no dead server if fewer would remain.",
-)
+@number_option("min-quorum", 0, value="<n>", dest="MinQuorum", help="Remove no dead server if fewer would remain.")
 @option(
     "server-stabilization-time",
     value="<duration>",
@@ -102,7 +73,7 @@ def get_config(client: Client, *, stale: bool, form: Form | None) -> None:
 @option("enable-redundancy-zones", dest="EnableRedundancyZones", default=None, help="Stored, without effect.")
 @option("disable-upgrade-migration", dest="DisableUpgradeMigration", default=None, help="Stored, without effect.")
 @option("enable-custom-upgrades", dest="EnableCustomUpgrades", default=None, help="Stored, without effect.")
-@with_client(writes=True)
+@with_client("Error setting Autopilot configuration", writes=True)
 def set_config(client: Client, **given: Any) -> int:
     """Change the configuration of the autopilot.
 
@@ -116,8 +87,7 @@ def set_config(client: Client, **given: Any) -> int:
         except KeyError:
             raise ApiError("the answer is not what Nomad's API says") from None
     changed = {**config, **{key: value for key, value in given.items() if value is not None}}
-    with reported("Error setting Autopilot configuration"):
-        done = client.write("PUT", _CONFIGURATION, changed, cas=index)
+    done = client.write("PUT", _CONFIGURATION, changed, cas=index)
     if done is True:
         print("Configuration updated!")
         return 0
@@ -132,32 +102,24 @@ def set_config(client: Client, **given: Any) -> int:
     ignores_arguments=True,
 )
 @document_options("Output the health as JSON.")
-@with_client()
+@with_client("Error querying Autopilot configuration")
 def health(client: Client, *, form: Form | None) -> None:
     """Display the health of the servers, as the leader sees it.
 
     The command fails if a server is not healthy. The error message then contains the response, and 'raftsim why
     autopilot' explains it.
     """
-    with reported("Error querying Autopilot configuration"):
-        cluster_health = record(client.read(_HEALTH))
-        servers = records(cluster_health.get("Servers"))
-    if form:
-        form.show(cluster_health)
-        return
-    print(f"Healthy: {_text(cluster_health.get('Healthy'))}")
-    print(f"FailureTolerance: {_text(cluster_health.get('FailureTolerance'))}")
-    print(f"Leader: {_text(cluster_health.get('Leader', ''))}")
-    print("Voters:  \n\t" + "\n".join(str(voter) for voter in cluster_health.get("Voters") or []))
-    print("Servers: ")
-    print(format_list([_COLUMNS, *(tuple(_cell(server, key) for key in _COLUMNS) for server in servers)]))
+    cluster_health = record(client.read(_HEALTH))
+    servers = records(cluster_health.get("Servers"))
+    lines = [
+        *(f"{key}: {go_text(cluster_health.get(key, ''))}" for key in ("Healthy", "FailureTolerance", "Leader")),
+        "Voters:  \n\t" + "\n".join(str(voter) for voter in cluster_health.get("Voters") or []),
+        "Servers: ",
+        format_list([_COLUMNS, *(tuple(_cell(server, key) for key in _COLUMNS) for server in servers)]),
+    ]
+    show_answer(cluster_health, form, "\n".join(lines))
 
 
 def _cell(server: dict[str, Any], key: str) -> str:
-    text = _text(server.get(key, ""))
+    text = go_text(server.get(key, ""))
     return text.replace("T", " ").replace("Z", " +0000 UTC") if key == "StableSince" else text
-
-
-def _text(value: object) -> str:
-    """`value` as Go prints it."""
-    return str(value).lower() if isinstance(value, bool) else str(value)

@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from raftsim.cli.api_client.client import Client, record, records, reported, with_client
+from raftsim.cli.api_client.client import Client, record, records, with_client
 from raftsim.cli.arguments.go_style_options import Failure, GoGroup, option
 from raftsim.cli.printing.tables import format_list
 
@@ -28,12 +28,11 @@ def generate() -> None:
 
 
 @gossip_keyring.command("list", ("See why there are none", "raftsim operator gossip keyring list"))
-@with_client()
+@with_client("error")
 def list_gossip_keys(client: Client) -> None:
     """List the keys of Nomad's gossip. raftsim has no gossip, so its servers report a failure."""
     print("Gathering installed encryption keys...")
-    with reported("error"):
-        client.read("/v1/agent/keyring/list")
+    client.read("/v1/agent/keyring/list")
 
 
 _ONE_OF = """\
@@ -52,11 +51,10 @@ root.add_command(root_keyring)
 
 @root_keyring.command("list", ("See the present key", "raftsim operator root keyring list"))
 @option("verbose", help="Show whole ids.")
-@with_client()
+@with_client("error")
 def list_root_keys(client: Client, *, verbose: bool) -> None:
     """List the root keys: there is one."""
-    with reported("error"):
-        _show(records(client.read(f"{_KEYRING}/keys")), verbose=verbose)
+    _show(records(client.read(f"{_KEYRING}/keys")), verbose=verbose)
 
 
 @root_keyring.command("rotate", _ROTATE)
@@ -64,23 +62,21 @@ def list_root_keys(client: Client, *, verbose: bool) -> None:
 @option("prepublish", value="<duration>", default="", help="Publish a key in advance: Nomad can, and raftsim refuses.")
 @option("full", help="Encrypt all variables again: there is nothing to do.")
 @option("verbose", help="Show whole ids.")
-@with_client(writes=True)
+@with_client("error", writes=True)
 def rotate(client: Client, *, now: bool, prepublish: str, full: bool, verbose: bool) -> None:
     """Replace the root key by a new one."""
     if now == bool(prepublish):
         raise Failure(_ONE_OF)
-    with reported("error"):
-        reply = record(client.write("PUT", f"{_KEYRING}/rotate", full=str(full).lower(), publish_time=prepublish))
-        _show([record(reply.get("Key"))], verbose=verbose)
+    reply = record(client.write("PUT", f"{_KEYRING}/rotate", full=str(full).lower(), publish_time=prepublish))
+    _show([record(reply.get("Key"))], verbose=verbose)
 
 
 @root_keyring.command("remove", ("Remove an old key", "raftsim operator root keyring remove 8c971cf8"))
 @click.argument("id", metavar="<key id>")
-@with_client(writes=True)
+@with_client("error", writes=True)
 def remove(client: Client, *, id: str) -> None:
     """Remove an old root key. A rotation leaves none."""
-    with reported("error"):
-        client.write("DELETE", f"{_KEYRING}/key/{id}")
+    client.write("DELETE", f"{_KEYRING}/key/{id}")
     print(f"Removed encryption key {id}")
 
 

@@ -1,17 +1,23 @@
-"""`raftsim operator raft`: lists the members of the Raft configuration, and removes one."""
+"""`raftsim operator raft`: lists and changes the members, the leader and the compaction, and prints peers.json."""
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable
 from http import HTTPStatus
-from typing import Any
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from raftsim.cli.api_client.client import ApiError, Client, record, records, reported, with_client
 from raftsim.cli.arguments.go_style_options import F, Failure, GoGroup, Lazy, option
-from raftsim.cli.printing.tables import Form, columnize, document_options
+from raftsim.cli.printing.tables import Form, columnize, document_options, show_answer
 from raftsim.http.query import quote
 
+if TYPE_CHECKING:
+    from raftsim.server.storage.data_dir import Inspection
+
 _PEER = "/v1/operator/raft/peer"
+_CONFIGURATION = "/v1/operator/raft/configuration"
 
 raft = GoGroup(
     "raft",
@@ -21,51 +27,24 @@ raft = GoGroup(
         ("Take a server that is gone for good out of it", "raftsim operator raft remove-peer -peer-id=127.0.0.1:4667"),
     ],
     lazy={
-        "add-peer": Lazy(
-            "raftsim.cli.commands.operator_raft_change:add_peer", "Add a server to the cluster, as a non-voter"
-        ),
-        "compaction": Lazy(
-            "raftsim.cli.commands.operator_raft_change:compaction",
-            "Display, or change, when a server takes snapshots and how much of its log it keeps",
-        ),
-        "demote-peer": Lazy("raftsim.cli.commands.operator_raft_change:demote_peer", "Take the vote of a server away"),
-        "info": Lazy(
-            "raftsim.cli.commands.operator_raft_data_dir:info",
-            "Display how much is in the Raft log of a data directory",
-        ),
-        "logs": Lazy(
-            "raftsim.cli.commands.operator_raft_data_dir:logs",
-            "Display the entries in the Raft log of a data directory as JSON",
-        ),
-        "peers-json": Lazy(
-            "raftsim.cli.commands.operator_raft_change:peers_json",
-            "Print a peers.json file with the present members of the cluster",
-        ),
-        "promote-peer": Lazy("raftsim.cli.commands.operator_raft_change:promote_peer", "Give a non-voter a vote"),
-        "replace-peers": Lazy(
-            "raftsim.cli.commands.operator_raft_change:replace_peers",
-            "Remove members and give others their votes, all in one step",
-        ),
-        "state": Lazy(
-            "raftsim.cli.commands.operator_raft_data_dir:state",
-            "Display the state that a data directory leads to, as JSON",
-        ),
-        "transfer-leadership": Lazy(
-            "raftsim.cli.commands.operator_raft_change:transfer_leadership",
-            "Hand leadership of the cluster to another voter",
-        ),
+        name: Lazy(f"raftsim.cli.commands.operator_raft_data_dir:{name}", summary)
+        for name, summary in (
+            ("info", "Display how much is in the Raft log of a data directory"),
+            ("logs", "Display the entries in the Raft log of a data directory as JSON"),
+            ("state", "Display the state that a data directory leads to, as JSON"),
+        )
     },
 )
 
 
-def peer_options(verb: str) -> Callable[[F], F]:
+def _peer_options(verb: str) -> Callable[[F], F]:
     """Add -peer-id and -peer-address. Their help begins with `verb`."""
     by_id = option("peer-id", value="<id>", default="", help=f"{verb} the server with this ID.")
     by_address = option("peer-address", value="<ip:port>", default="", help=f"{verb} the server with this address.")
     return lambda command: by_id(by_address(command))
 
 
-def one_peer(id: str, address: str, error: str, peer: str) -> tuple[str, str]:
+def _one_peer(id: str, address: str, error: str, peer: str) -> tuple[str, str]:
     """Which of the two options is given, and its value. Raises Failure unless it is exactly one."""
     if id and address:
         raise Failure(f"{error}: cannot give both an address and id")
@@ -88,19 +67,15 @@ def one_peer(id: str, address: str, error: str, peer: str) -> tuple[str, str]:
     " leader gives no answer.",
 )
 @document_options("Output the configuration as JSON.")
-@with_client()
+@with_client("Failed to retrieve raft configuration")
 def list_peers(client: Client, *, stale: bool, form: Form | None) -> None:
     """Display the current Raft peer configuration.
 
     A dead server stays in the configuration, and counts in the majority, until it is removed.
     """
-    with reported("Failed to retrieve raft configuration"):
-        reply = record(client.read("/v1/operator/raft/configuration", stale="true" if stale else ""))
-        servers = records(reply.get("Servers"))
-    if form:
-        form.show(reply)
-        return
-    print(peers_table(servers))
+    reply = record(client.read(_CONFIGURATION, stale="true" if stale else ""))
+    servers = records(reply.get("Servers"))
+    show_answer(reply, form, peers_table(servers))
 
 
 @raft.command(
@@ -108,25 +83,21 @@ def list_peers(client: Client, *, stale: bool, form: Form | None) -> None:
     ("Remove a server by its id", "raftsim operator raft remove-peer -peer-id=127.0.0.1:4667"),
     ("Remove a server by its address", "raftsim operator raft remove-peer -peer-address=127.0.0.1:4667"),
 )
-@peer_options("Remove")
+@_peer_options("Remove")
 @document_options("Output the removed server as JSON.")
-@with_client(writes=True)
+@with_client("Error removing peer", writes=True)
 def remove_peer(client: Client, *, peer_id: str, peer_address: str, form: Form | None) -> None:
     """Remove a server from the Raft configuration.
 
     A server that was destroyed without leaving first still counts as a member. Removing it makes the majority smaller,
     so that the cluster can lose one more server. The change needs a leader, and so a majority of the voters.
     """
-    key, value = one_peer(peer_id, peer_address, "Error removing peer", "the peer to remove")
-    with reported("Error removing peer"):
-        if peer_id:
-            client.write("DELETE", _PEER, id=peer_id)
-        else:
-            _remove_by_address(client, peer_address)
-    if form:
-        form.show({"Removed": {"ID" if peer_id else "Address": value}})
+    key, value = _one_peer(peer_id, peer_address, "Error removing peer", "the peer to remove")
+    if peer_id:
+        client.write("DELETE", _PEER, id=peer_id)
     else:
-        print(f"Removed peer with {key} {quote(value)}")
+        _remove_by_address(client, peer_address)
+    show_answer({"Removed": {"ID" if peer_id else "Address": value}}, form, f"Removed peer with {key} {quote(value)}")
 
 
 def _remove_by_address(client: Client, address: str) -> None:
@@ -136,7 +107,7 @@ def _remove_by_address(client: Client, address: str) -> None:
     except ApiError as error:
         if error.status != HTTPStatus.BAD_REQUEST:
             raise
-        servers = records(record(client.read("/v1/operator/raft/configuration")).get("Servers"))
+        servers = records(record(client.read(_CONFIGURATION)).get("Servers"))
         ids = [str(server.get("ID")) for server in servers if server.get("Address") == address]
         if not ids:
             raise Failure(f"Error removing peer: no server has the address {quote(address)}") from error
@@ -158,3 +129,219 @@ def _row(server: dict[str, Any]) -> tuple[str, ...]:
         "true" if server.get("Voter") else "false",
         str(server.get("RaftProtocol", "")),  # a number in dialect 2, a string in dialect 3
     )
+
+
+# `raftsim operator raft add-peer|promote-peer|demote-peer|replace-peers`: changes members and votes.
+
+
+_MEMBERS = "/v1/raftsim/members"
+
+
+@raft.command(
+    "add-peer",
+    ("Add a server that waits to be added", "raftsim operator raft add-peer -peer-address=127.0.0.1:4677"),
+)
+@option("peer-id", value="<id>", default="", help="Its ID. In raft protocol 2 that is its address.")
+@option("peer-address", value="<ip:port>", default="", help="Where its peers reach it.")
+@with_client("Error adding peer", writes=True)
+def add_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
+    """Add a server to the cluster, as a non-voter.
+
+    The leader sends it the log, and it does not count in the majority until it is promoted. Start the server first,
+    with raftsim.join, the id of the cluster and an empty data directory; it waits until it is added.
+    """
+    if not peer_address and not peer_id:
+        raise Failure("Error adding peer: an address is required for the peer to add")
+    client.write("PUT", _MEMBERS, {"changes": [_wish("non-voter", peer_id, peer_address)]})
+    print(f"Added peer {quote(peer_address or peer_id)} as a non-voter")
+
+
+@raft.command("promote-peer", ("Give a non-voter a vote", "raftsim operator raft promote-peer -peer-id=127.0.0.1:4677"))
+@_peer_options("Promote")
+@with_client(writes=True)
+def promote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
+    """Give a non-voter a vote.
+
+    The leader refuses this until the server has caught up, and reports how far it is behind: with a slow voter the
+    cluster might be unable to commit anything.
+    """
+    _change_one(client, "voter", "promot", peer_id, peer_address)
+
+
+@raft.command("demote-peer", ("Take a server's vote away", "raftsim operator raft demote-peer -peer-id=127.0.0.1:4677"))
+@_peer_options("Demote")
+@with_client(writes=True)
+def demote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
+    """Turn a voter into a non-voter. It stays a member and receives all entries."""
+    _change_one(client, "non-voter", "demot", peer_id, peer_address)
+
+
+@raft.command(
+    "replace-peers",
+    ("Replace two servers", "raftsim operator raft replace-peers -old=n2 -old=n3 -new=n4 -new=n5"),
+)
+@option("old", value="<peer>", multiple=True, help="Remove this member. May be repeated.")
+@option("new", value="<peer>", multiple=True, help="Give this member a vote. May be repeated.")
+@with_client("Error replacing peers", writes=True)
+def replace_peers(client: Client, *, old: tuple[str, ...], new: tuple[str, ...]) -> None:
+    """Remove members and promote others, all in one step.
+
+    A peer is a name, an ID or an address. Add the new servers first, and wait until they have caught up. If several
+    votes change, the cluster passes through a joint configuration, in which the old and the new majority must both
+    agree. The command ends when the cluster has left it.
+    """
+    if not old and not new:
+        raise Failure("Error replacing peers: nothing to do; give -old and -new")
+    servers = records(record(client.read(_MEMBERS)).get("servers"))
+    removals = [_wish("remove", _id_of(servers, name)) for name in old]
+    promotions = [_wish("voter", _id_of(servers, name)) for name in new]
+    client.write("PUT", _MEMBERS, {"changes": [*promotions, *removals]})
+    print(f"Removed: {', '.join(old) or 'nobody'}. Voters now: {', '.join(new) or 'nobody new'}")
+
+
+def _change_one(client: Client, op: str, doing: str, id: str, address: str) -> None:
+    key, value = _one_peer(id, address, f"Error {doing}ing peer", "the peer")
+    with reported(f"Error {doing}ing peer"):
+        client.write("PUT", _MEMBERS, {"changes": [_wish(op, id, address)]})
+    print(f"{doing.capitalize()}ed peer with {key} {quote(value)}")
+
+
+def _wish(op: str, id: str = "", address: str = "") -> dict[str, str]:
+    return {key: value for key, value in (("op", op), ("id", id), ("address", address)) if value}
+
+
+def _id_of(servers: list[dict[str, Any]], name: str) -> str:
+    exact = [server for server in servers if name in (server.get("id"), server.get("address"), server.get("name"))]
+    short = [server for server in servers if str(server.get("name") or "").partition(".")[0] == name]
+    matches = exact or short
+    if len(matches) != 1:
+        raise Failure(f"Error replacing peers: no member, or more than one, is called {quote(name)}")
+    return str(matches[0].get("id", ""))
+
+
+# `raftsim operator raft transfer-leadership`: makes another voter the leader.
+
+
+@raft.command(
+    "transfer-leadership",
+    ("Make a follower the leader", "raftsim operator raft transfer-leadership -peer-id=127.0.0.1:4657"),
+    ("The same by its address", "raftsim operator raft transfer-leadership -peer-address=127.0.0.1:4657"),
+)
+@_peer_options("Transfer leadership to")
+@document_options("Output the old and the new leader as JSON.")
+@with_client("Error transferring leadership to peer", writes=True)
+def transfer_leadership(client: Client, *, peer_id: str, peer_address: str, form: Form | None) -> None:
+    """Transfer leadership of the cluster to another voter.
+
+    The leader refuses new writes for a moment, sends the other server the missing entries, and tells it to start an
+    election. If that takes longer than an election timeout, the leader continues and this command fails. It says so
+    if the other server may still take over.
+    """
+    key, value = _one_peer(peer_id, peer_address, "Error transferring leadership to peer", "the destination peer")
+    reply = client.write("PUT", "/v1/operator/raft/transfer-leadership", **{key: value})
+    show_answer(reply, form, f"Transferred leadership to peer with {key} {quote(value)}")
+
+
+# `raftsim operator raft compaction`: shows and changes the times at which a server takes snapshots.
+
+_COMPACTION = "/v1/raftsim/compaction"
+_KEYS = {  # by option
+    "threshold_entries": "snapshot_threshold_entries",
+    "threshold_bytes": "snapshot_threshold_bytes",
+    "trailing_entries": "trailing_entries",
+    "trailing_bytes": "trailing_bytes",
+}
+
+
+@raft.command(
+    "compaction",
+    ("See the policy of a server", "raftsim operator raft compaction"),
+    ("Take a snapshot every 100 entries", "raftsim operator raft compaction -threshold-entries=100"),
+)
+@option("threshold-entries", value="<n>", default="", help="Take a snapshot when so many entries were applied.")
+@option("threshold-bytes", value="<n>", default="", help="Or when so many bytes of commands were applied.")
+@option("trailing-entries", value="<n>", default="", help="Keep so many entries before a snapshot for slow followers.")
+@option("trailing-bytes", value="<n>", default="", help="But no more than so many bytes of them.")
+@document_options("Output the policy as JSON.")
+@with_client(writes=True)
+def compaction(client: Client, *, form: Form | None, **words: str) -> None:
+    """Display or change when a server takes snapshots, and how much of its log it keeps.
+
+    The change applies to one server, until it restarts: then it reads its configuration again. Settings without an
+    option keep their values.
+    """
+    given = {_KEYS[name]: _number(name, word) for name, word in words.items() if word}
+    with reported("Error changing the policy" if given else "Error reading the policy"):
+        policy = record(client.write("PUT", _COMPACTION, given) if given else client.read(_COMPACTION))
+    show_answer(
+        policy, form, columnize([("Policy", "Value"), *((name, str(policy.get(name, ""))) for name in _KEYS.values())])
+    )
+
+
+def _number(name: str, word: str) -> int:
+    if not (word.isascii() and word.isdigit()):
+        raise Failure(f"-{name.replace('_', '-')} must be a whole number, got {word}")
+    return int(word)
+
+
+# `raftsim operator raft peers-json`: the members as the file that recovers a cluster without a quorum.
+
+
+class _Member(NamedTuple):
+    id: str
+    address: str
+    voter: bool
+
+
+@raft.command(
+    "peers-json",
+    ("The members of a cluster that runs", "raftsim operator raft peers-json"),
+    ("The members that a stopped server knows", "raftsim operator raft peers-json -data-dir=/var/lib/raftsim"),
+)
+@option("data-dir", value="<path>", default="", help="Read this data directory instead of asking a server.")
+@with_client("Failed to retrieve raft configuration")
+def peers_json(client: Client, *, data_dir: str) -> None:
+    """Print a peers.json file with the present members of the cluster.
+
+    The file recovers a cluster that has lost a majority of its servers for good. Delete the lost servers from it, and
+    put it into the directory server/raft in the data directory of every remaining server before you start it. See
+    'raftsim guide lost-quorum'.
+
+    A running server answers even if there is no leader.
+    """
+    from raftsim.cli.commands.operator_raft_data_dir import inspected, warn
+
+    members = _known(inspected(Path(data_dir))) if data_dir else _asked(client)
+    left_out = []
+    if all(member.id == member.address for member in members):  # raft protocol 2
+        lines = [json.dumps(member.id) for member in members if member.voter]
+        left_out = [member.id for member in members if not member.voter]
+    else:
+        lines = [
+            json.dumps({"id": member.id, "address": member.address, "non_voter": not member.voter})
+            for member in members
+        ]
+    print("[\n" + ",\n".join(f"  {line}" for line in lines) + "\n]")
+    warn([f"{id} has no vote, which a list of addresses cannot say; it is left out" for id in left_out])
+
+
+def _known(inspection: Inspection) -> list[_Member]:
+    from raftsim.raft.config import Config
+
+    restored, snapshot = inspection.restored, inspection.restored.snapshot
+    beyond = restored.entries[snapshot.index - restored.base_index :] if snapshot else restored.entries
+    configs = [snapshot.config] if snapshot else []
+    configs += [entry.data for entry in beyond if isinstance(entry.data, Config)]
+    if not configs:
+        raise Failure(f"{inspection.path}: nothing in it says who the members are")
+    config = configs[-1]
+    return [
+        _Member(server.id, server.address, server.id in config.voters)
+        for server in config.servers
+        if server.id in config.voters + config.learners + config.learners_next
+    ]
+
+
+def _asked(client: Client) -> list[_Member]:
+    servers = records(record(client.read(_CONFIGURATION, stale="true")).get("Servers"))
+    return [_Member(str(one.get("ID", "")), str(one.get("Address", "")), bool(one.get("Voter"))) for one in servers]

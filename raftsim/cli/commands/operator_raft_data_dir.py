@@ -9,19 +9,26 @@ from __future__ import annotations
 import json
 import sys
 from base64 import b64encode
+from dataclasses import asdict
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import click
+import msgpack
 
-from raftsim.cli.arguments.go_style_options import Failure, command, option
-
-if TYPE_CHECKING:
-    from raftsim.machine.replicated_config import ConfigKind
-    from raftsim.raft.config import Config
-    from raftsim.raft.log import Entry, SnapshotMeta
-    from raftsim.server.storage.data_dir import Inspection
-
+from raftsim.cli.arguments.go_style_options import Failure, command, failing, number_option, option
+from raftsim.machine.acl_commands import describe
+from raftsim.machine.acl_machine import WithAcl
+from raftsim.machine.base import at_once
+from raftsim.machine.replicated_config import AUTOPILOT, SCHEDULER, ConfigKind, WithAutopilot
+from raftsim.machine.sessions import Sessions
+from raftsim.machine.variables import Variables
+from raftsim.raft.config import Config
+from raftsim.raft.log import COMMAND, RESTORE_STEP, Entry, SnapshotMeta
+from raftsim.server.compaction import RestoreBuffer
+from raftsim.server.storage.data_dir import SNAPSHOTS, Inspection, inspect
+from raftsim.server.storage.files import OsDirectory, StorageError
+from raftsim.server.storage.snapshots import Snapshots
 
 _LOG_TYPES: Final = ("LogNoop", "LogCommand", "LogConfiguration", "LogRestoreStep")  # by the kind of an entry
 _FIELDS: Final = {
@@ -82,9 +89,7 @@ def logs(*, path: Path, pretty: bool) -> None:
     ("See the state after the whole log", "raftsim operator raft state /var/lib/raftsim"),
     ("See the state after the entry with index 12", "raftsim operator raft state -last-index=12 /var/lib/raftsim"),
 )
-@option(
-    "last-index", value="<index>", type=click.IntRange(min=0), default=0, help="Stop after this entry, 0: the last."
-)
+@number_option("last-index", 0, value="<index>", default=0, help="Stop after this entry, 0: the last.")
 @click.argument("path", metavar="<path>", type=Path)
 def state(*, path: Path, last_index: int) -> None:
     """Display the state in a data directory as JSON: the newest snapshot and all log entries after it.
@@ -98,13 +103,8 @@ def state(*, path: Path, last_index: int) -> None:
 
 def inspected(path: Path) -> Inspection:
     """The log and the snapshots of a data directory, or of a directory in it. Raises Failure."""
-    from raftsim.server.storage.data_dir import inspect
-    from raftsim.server.storage.files import StorageError
-
-    try:
+    with failing(StorageError, "failed to open raft logs"):
         return inspect(_server_directory(path))
-    except StorageError as error:
-        raise Failure(f"failed to open raft logs: {error}") from error
 
 
 def _server_directory(path: Path) -> Path:
@@ -117,10 +117,6 @@ def _server_directory(path: Path) -> Path:
 
 def _contents(entry: Entry) -> dict[str, Any]:
     """The type and the body of an entry, without empty ones. Raises ValueError."""
-    from raftsim.machine.acl_commands import describe
-    from raftsim.machine.replicated_config import AUTOPILOT, SCHEDULER
-    from raftsim.raft.log import RESTORE_STEP
-
     if not isinstance(entry.data, bytes):
         return {"Body": _configuration(entry.data)}
     if not entry.data:
@@ -145,15 +141,11 @@ def _contents(entry: Entry) -> dict[str, Any]:
 
 
 def _told(kind: ConfigKind[Any], command: bytes) -> dict[str, Any]:
-    from dataclasses import asdict
-
     cas, config = kind.decode(command)
     return {**asdict(config), "CheckIndex": cas}
 
 
 def _unpacked(data: bytes) -> Any:
-    import msgpack
-
     try:
         return msgpack.unpackb(data)
     except (ValueError, msgpack.UnpackException):
@@ -183,14 +175,6 @@ def _configuration(config: Config) -> dict[str, Any]:
 
 
 def _state(inspection: Inspection, last_index: int) -> dict[str, Any]:
-    from raftsim.machine.acl_machine import WithAcl
-    from raftsim.machine.base import at_once
-    from raftsim.machine.replicated_config import WithAutopilot
-    from raftsim.machine.sessions import Sessions
-    from raftsim.machine.variables import Variables
-    from raftsim.raft.log import COMMAND, RESTORE_STEP
-    from raftsim.server.compaction import RestoreBuffer
-
     variables = Variables()
     machine = WithAcl(WithAutopilot(Sessions(variables)))
     restored = inspection.restored
@@ -216,10 +200,6 @@ def _state(inspection: Inspection, last_index: int) -> dict[str, Any]:
 
 
 def _snapshot(inspection: Inspection, meta: SnapshotMeta) -> list[bytes]:
-    from raftsim.server.storage.data_dir import SNAPSHOTS
-    from raftsim.server.storage.files import OsDirectory, StorageError
-    from raftsim.server.storage.snapshots import Snapshots
-
     try:
         return list(Snapshots(OsDirectory(Path(inspection.path).parent / SNAPSHOTS, make=False)).load(meta))
     except (StorageError, OSError) as error:

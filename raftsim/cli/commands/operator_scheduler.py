@@ -8,7 +8,7 @@ import click
 
 from raftsim.cli.api_client.client import Client, record, reported, with_client
 from raftsim.cli.arguments.go_style_options import F, Failure, GoGroup, option
-from raftsim.cli.printing.tables import Form, document_options, format_kv
+from raftsim.cli.printing.tables import Form, document_options, fields, format_kv, show_answer
 from raftsim.cli.printing.variable_output import check_index_option
 from raftsim.machine.replicated_config import ALGORITHMS
 
@@ -39,20 +39,17 @@ scheduler = GoGroup(
     ignores_arguments=True,
 )
 @document_options("Output the response as JSON.")
-@with_client()
+@with_client("Error querying scheduler configuration")
 def get_config(client: Client, *, form: Form | None) -> None:
     """Display the stored configuration of the schedulers."""
-    with reported("Error querying scheduler configuration"):
-        reply = record(client.read(_CONFIGURATION))
-        config = record(reply.get("SchedulerConfig"))
-        preemption = record(config.get("PreemptionConfig"))
-    if form:
-        form.show({**reply, "LastIndex": 0, "RequestTime": 0})  # as Nomad's command adds them
-        return
+    reply = record(client.read(_CONFIGURATION))
+    config = record(reply.get("SchedulerConfig"))
+    preemption = record(config.get("PreemptionConfig"))
     rows = [("Scheduler Algorithm", str(config.get("SchedulerAlgorithm", "")))]
     for switches, values in (_SWITCHES, config), (_PREEMPTION, preemption):
         rows += [(title, str(bool(values.get(key))).lower()) for title, key in switches.values()]
-    print(format_kv([*rows, ("Modify Index", str(config.get("ModifyIndex", "")))]))
+    rows += fields(config, "Modify Index")
+    show_answer({**reply, "LastIndex": 0, "RequestTime": 0}, form, format_kv(rows))  # Nomad's command adds the two
 
 
 def _switch_options(function: F) -> F:
@@ -74,7 +71,7 @@ def _switch_options(function: F) -> F:
     help="Scheduler Algorithm. Stored, without effect.",
 )
 @_switch_options
-@with_client(writes=True)
+@with_client("Error setting scheduler configuration", writes=True)
 def set_config(
     client: Client, *, check_index: int | None, scheduler_algorithm: str | None, **switches: bool | None
 ) -> int:
@@ -99,8 +96,7 @@ def set_config(
             **{key: given[name] for name, (_, key) in _PREEMPTION.items() if name in given},
         },
     }
-    with reported("Error setting scheduler configuration"):
-        reply = record(client.write("PUT", _CONFIGURATION, changed, cas=str(index)))
+    reply = record(client.write("PUT", _CONFIGURATION, changed, cas=str(index)))
     if reply.get("Updated"):
         print("Scheduler configuration updated!")
         return 0

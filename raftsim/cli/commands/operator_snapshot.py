@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
+import json
 import time
-from collections.abc import Iterable
+import uuid
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from pathlib import Path
-from typing import Final
+from shutil import copymode
+from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
 import click
 
 from raftsim import system
 from raftsim.cli.api_client.client import Client, reported, with_client
 from raftsim.cli.arguments.file_arguments import owner_only
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, option
-from raftsim.cli.commands.operator_snapshot_file import inspect, open_error, redact, redact_file, state
+from raftsim.cli.arguments.go_style_options import Failure, GoGroup, failing, option
+from raftsim.cli.printing.tables import Form, columnize, document_options, format_kv
 from raftsim.http.query import quote
+
+if TYPE_CHECKING:
+    from raftsim.server.storage.snapshot_archive import Meta
 
 PATH: Final = "/v1/operator/snapshot"
 
@@ -27,8 +34,6 @@ snapshot = GoGroup(
         ("Bring it back", "raftsim operator snapshot restore backup.snap"),
     ],
 )
-for command in (inspect, state, redact):
-    snapshot.add_command(command)
 
 
 @snapshot.command(
@@ -36,10 +41,7 @@ for command in (inspect, state, redact):
     ("Save the state, under a name with the time in it", "raftsim operator snapshot save"),
     ("Save the state of one server, even without a leader", "raftsim operator snapshot save -stale backup.snap"),
 )
-@option(
-    "stale",
-    help="Save the state of this server, which may lack the last writes. Works without a leader.",
-)
+@option("stale", help="Save the state of this server, which may lack the last writes. Works without a leader.")
 @option("redact", dest="without_secrets", help="Take the secrets out of the file before it is there: see redact.")
 @click.argument("file", metavar="<filename>", default="")
 @with_client()
@@ -60,11 +62,11 @@ def save(client: Client, *, file: str, stale: bool, without_secrets: bool) -> No
             first = next(pieces, b"")  # an error comes before the file is created
             _write(aside, first, pieces)
         if without_secrets:
-            redact_file(aside)
+            _redact_file(aside)
         aside.rename(name)
     except OSError as error:
         aside.unlink(missing_ok=True)
-        raise Failure(f"Failed to create file: {open_error(error)}") from error
+        raise Failure(f"Failed to create file: {_open_error(error)}") from error
     except Failure:
         aside.unlink(missing_ok=True)
         raise
@@ -92,7 +94,173 @@ def restore(client: Client, *, file: str) -> None:
     try:
         archive = Path(file).open("rb")  # noqa: SIM115 - an OSError of the upload has another message
     except OSError as error:
-        raise Failure(f"Error opening snapshot file: {quote(open_error(error))}") from error
+        raise Failure(f"Error opening snapshot file: {quote(_open_error(error))}") from error
     with archive, reported("Failed to get restore snapshot"):
         client.upload("PUT", PATH, archive)
     print("Snapshot Restored")
+
+
+# `raftsim operator snapshot inspect|state|redact`: commands for snapshot files, which need no server.
+
+
+_UNITS: Final = ("B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB")
+# The fields that a filter can use. An object without such a field does not match.
+_TEXTS: Final = ("Accessor", "Description", "Name", "Namespace", "Path", "Policies", "Type")
+_NUMBERS: Final = ("CreateIndex", "CreateTime", "ID", "ModifyIndex", "ModifyTime")
+
+
+@snapshot.command(
+    "inspect",
+    ("Check a file and see its content", "raftsim operator snapshot inspect backup.snap"),
+    ("Its index, for a script", "raftsim operator snapshot inspect -t '{{.Meta.Index}}' backup.snap"),
+)
+@document_options("Output the same as JSON.")
+@click.argument("file", metavar="<filename>")
+def inspect(*, file: str, form: Form | None) -> None:
+    """Check a whole snapshot file, and show its index, its term, and the number and size of its parts."""
+    from raftsim.server.storage.archive_content import stats
+    from raftsim.server.storage.snapshot_archive import archived_state
+
+    with _opened(file, "Error opening snapshot file") as archive:
+        meta = _checked(archive, "Error inspecting snapshot")
+        size = sum(map(len, archived_state(archive)))  # of the state alone, as `stats` counts it
+        kinds = stats(archived_state(archive), size)
+    if form:
+        rows = [{"Count": stat.count, "Name": stat.name, "Sum": stat.size} for stat in kinds]
+        form.show({"Meta": meta.document, "Stats": rows})
+        return
+    about = [
+        ("Created", _created(meta.id)),
+        ("ID", meta.id),
+        ("Size", _bytes(size)),
+        ("Index", str(meta.index)),
+        ("Term", str(meta.term)),
+        ("Version", str(meta.version)),
+    ]
+    table = [("Type", "Count", "Size"), *((stat.name, str(stat.count), _bytes(stat.size)) for stat in kinds)]
+    total = ("Total", str(sum(stat.count for stat in kinds)), _bytes(size))
+    lines = columnize([*table, ("", "", ""), total]).splitlines()
+    print(format_kv(about), "", *(line.rstrip() for line in lines), sep="\n")
+
+
+@snapshot.command(
+    "state",
+    ("The paths in a file", "raftsim operator snapshot state backup.snap | jq -r .Variables[].Path"),
+    ("One variable", "raftsim operator snapshot state -filter='Path == \"app/db\"' backup.snap"),
+)
+@option(
+    "filter",
+    value="<expression>",
+    default="",
+    help="Show only things that have the fields in this expression, and of which it is true.",
+)
+@click.argument("file", metavar="<filename>")
+def state(*, file: str, filter: str) -> None:
+    """Show the whole state in a file as JSON, without the secrets of tokens.
+
+    Times are in nanoseconds.
+    """
+    from raftsim.server.storage.archive_content import document
+    from raftsim.server.storage.snapshot_archive import archived_state
+
+    keep = _filter(filter)
+    problem = "Failed to read archive file"
+    with _opened(file, problem) as archive:
+        meta = _checked(archive, problem)
+        with failing(ValueError, problem):
+            whole = document(archived_state(archive), keep)
+    print(json.dumps({**whole, "SnapshotMeta": meta.document}, indent=2, ensure_ascii=False))
+
+
+def _filter(expression: str) -> Callable[[Mapping[str, Any]], bool]:
+    """The test of a filter expression. Raises Failure."""
+    if not expression:
+        return lambda _: True
+    from raftsim.http.params import Fields, parse_filter
+
+    with failing(ValueError, f"Invalid filter expression {quote(expression)}"):
+        test = parse_filter(expression, Fields(_TEXTS, _NUMBERS))
+
+    def keep(thing: Mapping[str, Any]) -> bool:
+        try:
+            return test(thing)
+        except KeyError:
+            return False
+
+    return keep
+
+
+@snapshot.command("redact", ("Take the secrets out of a file", "raftsim operator snapshot redact backup.snap"))
+@click.argument("file", metavar="<file>")
+def redact(*, file: str) -> None:
+    """Remove the secrets from a file, so that you can share it. The file is replaced.
+
+    Keys and paths of variables stay, their values are removed. The tokens in the file give no access.
+    """
+    _redact_file(Path(file))
+    print("Snapshot redacted")
+
+
+def _redact_file(path: Path) -> None:
+    """Replace an archive by one without secrets. Raises Failure, and then leaves the file unchanged."""
+    from raftsim.machine.base import at_once
+    from raftsim.server.storage.archive_content import redacted
+    from raftsim.server.storage.snapshot_archive import archived_state, write_described
+
+    problem = "Failed to redact snapshot"
+    aside = Path(f"{path}.tmp")
+    with _opened(str(path), "Error opening snapshot file") as archive:
+        meta = _checked(archive, problem)
+        try:
+            state = redacted(archived_state(archive), lambda: str(uuid.uuid4()))
+            with owner_only(), aside.open("xb") as file:
+                at_once(write_described(file, meta.of_size, state, time.time_ns()))
+                system.sync(file.fileno())
+            copymode(path, aside)
+            aside.replace(path)
+        except FileExistsError as error:
+            raise Failure(f"{problem}: {_open_error(error)}") from error
+        except (OSError, ValueError) as error:
+            aside.unlink(missing_ok=True)
+            raise Failure(f"{problem}: {_open_error(error) if isinstance(error, OSError) else error}") from error
+
+
+@contextmanager
+def _opened(path: str, problem: str) -> Iterator[BinaryIO]:
+    try:
+        with Path(path).open("rb") as file:
+            yield file
+    except OSError as error:
+        raise Failure(f"{problem}: {_open_error(error)}") from error
+
+
+def _checked(archive: BinaryIO, problem: str) -> Meta:
+    from raftsim.machine.base import at_once
+    from raftsim.server.compaction import MAX_BYTES
+    from raftsim.server.storage.snapshot_archive import ArchiveError, check_archive
+
+    with failing(ArchiveError, problem):
+        return at_once(check_archive(archive, MAX_BYTES))[0]
+
+
+def _created(id: str) -> str:
+    """The time at the end of an id, empty if there is none."""
+    milliseconds = id.rpartition("-")[2]
+    if not (milliseconds.isascii() and milliseconds.isdigit() and len(milliseconds) < 15):
+        return ""
+    from datetime import datetime
+
+    return datetime.fromtimestamp(int(milliseconds) // 1000).astimezone().isoformat().replace("+00:00", "Z")
+
+
+def _bytes(size: int) -> str:
+    """A size with its unit: `9 B`, `1.2 KiB`, `12 KiB`."""
+    if size < 10:
+        return f"{size} B"
+    power = min((size.bit_length() - 1) // 10, len(_UNITS) - 1)
+    value = (size * 10 + (1 << 10 * power) // 2) // (1 << 10 * power) / 10
+    return f"{value:.{0 if value >= 10 else 1}f} {_UNITS[power]}"
+
+
+def _open_error(error: OSError) -> str:
+    return f"open {error.filename}: {(error.strerror or str(error)).lower()}" if error.filename else str(error)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shlex
 import sys
 from functools import partial
@@ -13,7 +12,7 @@ import click
 
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, refuse_input_as_output
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, jobs_option, number_option, option
 from raftsim.cli.printing.tables import Progress, show_json
 from raftsim.cli.runs.compiled_form import use_compiled_form
 from raftsim.cli.runs.scenario_arguments import bad_input
@@ -38,14 +37,8 @@ MAX_SEEDS: Final = 1000
 )
 @click.argument("scenario", metavar="FILE", shell_complete=shell_completion.scenarios)
 @option("do", value="STEPS", default="", help="The plan, such as 'stop n2; remove n2'. Default: the steps of FILE.")
-@option(
-    "seeds",
-    value="N",
-    type=click.IntRange(1, MAX_SEEDS),
-    default=SEEDS,
-    help=f"Play a plan that seems safe with this number of seeds. Default: {SEEDS}.",
-)
-@option("j", value="N", type=click.IntRange(1, 1024), help="Use this many processes. Default: one for each core.")
+@number_option("seeds", 1, MAX_SEEDS, default=SEEDS, help="Play a plan that seems safe with this number of seeds.")
+@jobs_option
 @option("suggest", help="Look for a safe order of the steps, also with additional servers, and show its table.")
 @option("runbook", help="Print the commands of the product, in order, with a check after each step.")
 @option("out", value="FILE", default="", help="Write the shortest scenario to FILE. Default: in $RAFTSIM_HOME.")
@@ -61,7 +54,7 @@ def plan(
     scenario: str,
     do: str,
     seeds: int,
-    j: int | None,
+    j: int,
     suggest: bool,
     runbook: bool,
     out: str,
@@ -105,7 +98,7 @@ def plan(
         play = partial(
             assess,
             seeds=range(seeds),
-            workers=j or os.cpu_count() or 1,
+            workers=j,
             tell=lambda runs: progress.show(f"{runs:,} failures played"),
         )
         assessment = play(chosen)

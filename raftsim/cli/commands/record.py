@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import write_new
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, failing, option
 
 if TYPE_CHECKING:
     from raftsim.agent.cluster.plan import Plan
@@ -51,11 +51,9 @@ def record(*, name: str | None, file: str) -> None:
     from raftsim.agent.cluster.state_folder import ClusterError, existing_cluster
     from raftsim.cli.runs.cluster_history import ScenarioFromLog
 
-    try:
+    with failing(ClusterError, code=UNREACHABLE):
         directory = existing_cluster(name)
         plan = load_plan(directory)
-    except ClusterError as error:
-        raise Failure(str(error), code=UNREACHABLE) from None
     story = ScenarioFromLog(plan, moments(directory, plan))
     if not story.deeds:
         raise Failure(

@@ -30,16 +30,15 @@ server = GoGroup(
 @option("verbose", help="Show the protocol version and the tags of every server too.")
 @option("detailed", help="The same as -verbose.")
 @document_options("Output the members as JSON.")
-@with_client()
+@with_client("Error querying servers")
 def members(client: Client, *, verbose: bool, detailed: bool, form: Form | None) -> None:
     """Display the servers and their status, as one server sees them.
 
     A server is alive if it sent a message within the last seconds, else it has failed. It has left if it is no member
     any more. Without a leader the command still shows the servers, but fails, except with -json or -t.
     """
-    with reported("Error querying servers"):
-        reply = record(client.read("/v1/agent/members"))
-        tagged = [(member, record(member.get("Tags"))) for member in records(reply.get("Members"))]
+    reply = record(client.read("/v1/agent/members"))
+    tagged = [(member, record(member.get("Tags"))) for member in records(reply.get("Members"))]
     tagged.sort(key=lambda pair: (_text(pair[1], "region"), _text(pair[1], "dc"), _text(pair[0], "Name")))
     leaders, errors = _leaders(client, sorted({_text(tags, "region") for _, tags in tagged}))
     if form:
@@ -55,7 +54,7 @@ def members(client: Client, *, verbose: bool, detailed: bool, form: Form | None)
 
 
 @server.command("join", ("Join a cluster by one of its servers", "raftsim server join 127.0.0.1:4657"))
-@with_client(writes=True)
+@with_client("Error joining", writes=True)
 @click.argument("addresses", metavar="<addr>...", nargs=-1, required=True)
 def join(client: Client, *, addresses: tuple[str, ...]) -> None:
     """Connect a server with the servers at these addresses, so that they form one cluster.
@@ -63,8 +62,7 @@ def join(client: Client, *, addresses: tuple[str, ...]) -> None:
     Use the addresses for peers. A server without a cluster joins the cluster of the other one, at first without a vote.
     Servers of two different clusters cannot join.
     """
-    with reported("Error joining"):
-        reply = record(client.write("PUT", "/v1/agent/join", address=list(addresses)))
+    reply = record(client.write("PUT", "/v1/agent/join", address=list(addresses)))
     if reply.get("error"):
         raise Failure(f"Error joining: failed joining: {reply['error']}")
     joined = f"Joined {reply.get('num_joined', 0)} servers successfully"

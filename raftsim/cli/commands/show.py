@@ -10,7 +10,7 @@ from typing import Final
 import click
 
 from raftsim.cli.arguments import shell_completion
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, option
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, number_option
 from raftsim.cli.runs import run_output
 from raftsim.cli.runs.scenario_arguments import MAX_SEED, load_all
 
@@ -24,7 +24,7 @@ _WIDTH: Final = (60, 120)
     usage_code=BAD_INPUT,
 )
 @click.argument("scenario", shell_complete=shell_completion.scenarios)
-@option("seed", value="N", type=click.IntRange(0, MAX_SEED), default=1, help="Draw the run with this seed. Default: 1.")
+@number_option("seed", 0, MAX_SEED, default=1, help="Draw the run with this seed.")
 def show(*, scenario: str, seed: int) -> int:
     """Draw a scenario: the role of every server over time, and the steps.
 

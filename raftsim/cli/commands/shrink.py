@@ -13,7 +13,7 @@ import click
 
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import refuse_input_as_output
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, number_option, option
 from raftsim.cli.commands.sweep import subject_of
 from raftsim.cli.printing.tables import Progress
 from raftsim.cli.runs import scenario_arguments
@@ -40,17 +40,13 @@ MAX_RUNS: Final = 1_000_000
     usage_code=BAD_INPUT,
 )
 @click.argument("subject", metavar="SCENARIO|swarm", shell_complete=shell_completion.subjects)
-@option("seed", value="N", type=click.IntRange(0, MAX_SEED), required=True, help="The seed that fails.")
+@number_option("seed", 0, MAX_SEED, required=True, help="The seed that fails.")
 @option("storm", value="DURATION", help="With swarm: how long its faults last, as the sweep was told. Default: 1m.")
 @mutant_option
 @machine_option
 @option("o", dest="file", value="FILE", default="", help="Write the scenario to FILE instead of standard output.")
-@option(
-    "budget",
-    value="RUNS",
-    type=click.IntRange(1, MAX_RUNS),
-    default=2000,
-    help="Stop after so many runs, with the smallest found. Default: 2000.",
+@number_option(
+    "budget", 1, MAX_RUNS, value="RUNS", default=2000, help="Stop after so many runs, with the smallest found."
 )
 @option("json", dest="as_json", help="Output the result as JSON.")
 def shrink(

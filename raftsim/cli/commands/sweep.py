@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import re
 import sys
 import time
@@ -16,7 +15,7 @@ import click
 
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, refuse_input_as_output
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, failing, jobs_option, option
 from raftsim.cli.printing.tables import Progress, columnize, show_json
 from raftsim.cli.runs import play_scenarios, scenario_arguments
 from raftsim.cli.runs.compiled_form import use_compiled_form
@@ -52,16 +51,11 @@ KEEP: Final = ("failures", "all", "none")
     usage_code=BAD_INPUT,
 )
 @click.argument("subject", metavar="SCENARIO|swarm", shell_complete=shell_completion.subjects)
-@option(
-    "seeds",
-    value="A..B",
-    default="0..99",
-    help="The first and the last seed; a number alone is that one seed. Default: 0..99.",
-)
+@option("seeds", value="A..B", default="0..99", help="The first and the last seed; a number alone is that one seed.")
 @option("storm", value="DURATION", help="With swarm: how long the faults last in virtual time. Default: 1m.")
 @mutant_option
 @machine_option
-@option("j", value="N", type=click.IntRange(1, 256), help="Processes to work in. Default: one for each core.")
+@jobs_option
 @option(
     "executor",
     value="NAME",
@@ -75,7 +69,7 @@ KEEP: Final = ("failures", "all", "none")
     value="WHICH",
     type=click.Choice(KEEP),
     default="failures",
-    help="Keep the results of 'failures', 'all' or 'none' of the seeds as files in -dir. Default: failures.",
+    help="Keep the results of 'failures', 'all' or 'none' of the seeds as files in -dir.",
 )
 @option(
     "dir", dest="folder", value="DIR", default="", help="Where the sweep keeps its files. Default: in $RAFTSIM_HOME."
@@ -96,7 +90,7 @@ def sweep(
     storm: str | None,
     mutant: str,
     machine: str,
-    j: int | None,
+    j: int,
     executor: str,
     resume: bool,
     keep: str,
@@ -128,7 +122,7 @@ def sweep(
     job.hint = COMPILE if is_slow else ""
     began = time.perf_counter()
     job.prepare(resume=resume)
-    code = job.run(executor, j or os.cpu_count() or 1)
+    code = job.run(executor, j)
     wall_s = time.perf_counter() - began
     if junit:
         from raftsim.experiments.sweep import sweep_output
@@ -169,10 +163,8 @@ class _Sweep:
                 reason = f"{self.folder.path} cannot be written: {error.strerror}"
                 raise Failure(f"{reason}. -dir chooses another folder", code=BAD_INPUT) from None
             return
-        try:
+        with failing(BadState, code=BAD_INPUT):
             self.tally = self.folder.load()
-        except BadState as bad:
-            raise Failure(str(bad), code=BAD_INPUT) from None
         self._before = len(self.tally.done)
 
     def run(self, executor: str, workers: int) -> int:
@@ -290,11 +282,8 @@ def _executor(name: str, workers: int) -> Iterator[Executor]:
         with Inline() if workers == 1 else processes(workers) as executor:
             yield executor
         return
-    try:
-        with executor_of(name) as executor:
-            yield executor
-    except BadExecutor as bad:
-        raise Failure(f"-executor: {bad}", code=BAD_INPUT) from None
+    with failing(BadExecutor, "-executor", code=BAD_INPUT), executor_of(name) as executor:
+        yield executor
 
 
 def _lines(job: _Sweep, wall_s: float) -> list[str]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.cli.api_client.client import Client, reported, with_client
+from raftsim.cli.api_client.client import Client, with_client
 from raftsim.cli.arguments.go_style_options import GoGroup
 from raftsim.cli.printing.tables import show_hint
 
@@ -22,18 +22,16 @@ system.add_command(reconcile)
 
 
 @system.command("gc", ("Collect the garbage of jobs", "raftsim system gc"), ignores_arguments=True)
-@with_client(writes=True)
+@with_client("Error running system garbage-collection", writes=True)
 def collect_garbage(client: Client) -> None:
     """Collect the garbage of jobs: there is none."""
-    with reported("Error running system garbage-collection"):
-        client.write("PUT", "/v1/system/gc")
+    client.write("PUT", "/v1/system/gc")
     show_hint(_NO_JOBS)
 
 
 @reconcile.command("summaries", ("Repair the summaries", "raftsim system reconcile summaries"))
-@with_client(writes=True)
+@with_client("Error running system summary reconciliation", writes=True)
 def summaries(client: Client) -> None:
     """Repair the summaries of jobs: there are none."""
-    with reported("Error running system summary reconciliation"):
-        client.write("PUT", "/v1/system/reconcile/summaries")
+    client.write("PUT", "/v1/system/reconcile/summaries")
     show_hint(_NO_JOBS)

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
 import click
 
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, option
+from raftsim.cli.arguments.go_style_options import Failure, GoGroup, failing, option
 from raftsim.cli.printing.tables import columnize
+from raftsim.network.tls import files
+from raftsim.network.tls.contexts import TlsError
 
 _DOMAIN: Final = "nomad"
 _ANY_DOMAIN: Final = "#DOMAIN#"
@@ -52,7 +52,7 @@ tls.add_command(cert)
 )
 @option("common-name", value="<name>", default="", help='The name of the CA. Default: "Nomad Agent CA" and a number.')
 @option("country", value="<code>", default="", help="The country in the name of the CA.")
-@option("days", value="<days>", type=int, default=1825, help="How long it is valid. Default: 1825.")
+@option("days", value="<days>", type=int, default=1825, help="How long it is valid.")
 @option("domain", value="<domain>", default=_DOMAIN, help="The domain of the cluster, with -name-constraint.")
 @option("locality", value="<name>", default="", help="The locality in the name of the CA.")
 @option(
@@ -83,12 +83,11 @@ def create_ca(
         raise Failure("Please provide the -domain flag if you want to enable custom domain constraints")
     if additional_domain and not name_constraint:
         raise Failure("Please provide the -name-constraint flag to use additional domains")
-    from raftsim.network.tls import files
 
     certificate_path, key_path = (Path(_plain(name)) for name in files.ca_files(domain))
     _refuse_existing(("CA certificate", certificate_path), ("CA key", key_path))
     permitted = [domain, "localhost", _DOMAIN, *additional_domain] if name_constraint else []
-    with _failures():
+    with failing(TlsError):
         issued = files.issuing().create_ca(common_name=common_name, days=days, permitted=permitted, subject=subject)
         files.write(issued, certificate_path, key_path)
     print(f"==> CA certificate saved to: {certificate_path}")
@@ -111,7 +110,7 @@ def create_ca(
 @option("ca", value="<path>", default=f"{_ANY_DOMAIN}-agent-ca.pem", help="The CA. Default: <domain>-agent-ca.pem.")
 @option("cli", help="Make a certificate for the command line.")
 @option("client", help="Make a certificate for a client.")
-@option("days", value="<days>", type=int, default=365, help="How long it is valid. Default: 365.")
+@option("days", value="<days>", type=int, default=365, help="How long it is valid.")
 @option("domain", value="<domain>", default=_DOMAIN, help="The domain of the cluster. Default: nomad.")
 @option(
     "key",
@@ -150,17 +149,16 @@ def create_cert(
     roles = [role for role, wanted in (("server", server), ("client", client), ("cli", cli)) if wanted]
     if len(roles) != 1:
         raise Failure("Please provide either -server, -client, or -cli")
-    from raftsim.network.tls import files
 
     role = roles[0]
     certificate_path, key_path = (Path(_plain(name)) for name in files.certificate_files(role, region, domain))
     _refuse_existing(("Certificate", certificate_path), ("Key", key_path))
     ca, key = (path.replace(_ANY_DOMAIN, domain) for path in (ca, key))
-    with _failures("Error reading CA: "):
+    with failing(TlsError, "Error reading CA"):
         ca_pem = files.read(Path(ca))
-    with _failures("Error reading CA key: "):
+    with failing(TlsError, "Error reading CA key"):
         key_pem = files.read(Path(key))
-    with _failures():
+    with failing(TlsError):
         issue = files.issuing()
         names = issue.names_of(role, region, domain, dns=additional_dnsname, ips=additional_ipaddress)
         issued = issue.create_certificate(ca_pem, key_pem, names, days=days)
@@ -187,9 +185,7 @@ def cert_info(*, path: Path) -> None:
 
 
 def _show(what: str, path: Path, describe: str) -> None:
-    from raftsim.network.tls import files
-
-    with _failures(f"Error reading {what} file: "):
+    with failing(TlsError, f"Error reading {what} file"):
         pem = files.read(path)
         files.issuing()
         from raftsim.network.tls import certificates as describing
@@ -208,13 +204,3 @@ def _refuse_existing(*files: tuple[str, Path]) -> None:
     for what, path in files:
         if path.exists():
             raise Failure(f"{what} file '{path}' already exists")
-
-
-@contextmanager
-def _failures(prefix: str = "") -> Iterator[None]:
-    from raftsim.network.tls.contexts import TlsError
-
-    try:
-        yield
-    except TlsError as error:
-        raise Failure(f"{prefix}{error}") from None

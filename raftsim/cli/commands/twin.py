@@ -8,16 +8,18 @@ import sys
 from collections.abc import Sequence
 from contextlib import nullcontext
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import click
 
 from raftsim.cli.api_client.client import Client, reported, with_client
 from raftsim.cli.arguments.file_arguments import write_new
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
-
-if TYPE_CHECKING:
-    from raftsim.experiments.twin.observed_cluster import Observed
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, failing, option
+from raftsim.cli.runs.ask_cluster import ask_cluster
+from raftsim.cli.runs.find_cluster import find_cluster, identified
+from raftsim.experiments.twin.observed_cluster import Observed, Unreadable, merge
+from raftsim.experiments.twin.read_output import decode, read_output
+from raftsim.experiments.twin.twin_scenario import summary, twin_of
 
 MAX_BYTES: Final = 4 << 20
 
@@ -48,16 +50,12 @@ def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str) -> None:
     The scenario has the names, ids, addresses, votes and zones of the servers, the leader, and the latencies. Comments
     name the facts that are not known, and have default values. The exit code is 2 for a file that cannot be read.
     """
-    from raftsim.experiments.twin.observed_cluster import Unreadable, merge
-    from raftsim.experiments.twin.twin_scenario import summary, twin_of
     from raftsim.scenario.language.load import parse
 
     outputs, source = ([_read(name) for name in file], ", ".join(file)) if file else _ask(clients)
-    try:
+    with failing(Unreadable, source, code=BAD_INPUT):
         cluster = merge(outputs)
         text = twin_of(cluster, _name(out), source)
-    except Unreadable as error:
-        raise Failure(f"{source}: {error}", code=BAD_INPUT) from None
     first = parse(text, "").cluster.names[0]  # a text with a mistake is not written
     if not out:
         print(text, end="")
@@ -75,9 +73,6 @@ def _name(file: str) -> str:
 
 def _read(file: str) -> Observed:
     """The cluster that a file, or standard input for `-`, describes. Raises Failure with the name of the file."""
-    from raftsim.experiments.twin.observed_cluster import Unreadable
-    from raftsim.experiments.twin.read_output import decode, read_output
-
     try:
         with nullcontext(sys.stdin.buffer) if file == "-" else Path(file).open("rb") as opened:
             data = opened.read(MAX_BYTES + 1)
@@ -92,10 +87,6 @@ def _read(file: str) -> Observed:
 
 def _ask(clients: Sequence[Client]) -> tuple[list[Observed], str]:
     """The cluster that its servers describe, and their addresses. Raises Failure."""
-    from raftsim.cli.runs.ask_cluster import ask_cluster
-    from raftsim.cli.runs.find_cluster import find_cluster, identified
-    from raftsim.experiments.twin.observed_cluster import Unreadable
-
     servers = find_cluster(clients)
     servers = servers if servers.product else identified(servers)
     with reported("Error reading the cluster"):

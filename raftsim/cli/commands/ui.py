@@ -7,7 +7,7 @@ from threading import Event
 
 import click
 
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, number_option
 
 
 @command(
@@ -20,7 +20,7 @@ from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, 
     usage_code=BAD_INPUT,
 )
 @click.argument("files", metavar="[TRACE [OTHER] | LOG...]", nargs=-1, type=click.Path(allow_dash=True))
-@option("port", value="PORT", type=click.IntRange(0, 65535), default=0, help="The port to listen on. Default: any.")
+@number_option("port", 0, 65535, value="PORT", default=0, help="The port to listen on. Default: any.")
 def ui(*, files: tuple[str, ...], port: int) -> None:
     """Look at a recorded run in the browser: servers, messages and logs at any moment.
 

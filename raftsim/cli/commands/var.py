@@ -10,7 +10,7 @@ from typing import Any
 import click
 
 from raftsim.cli.api_client.client import ApiError, Client, records, reported, with_client
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, option
+from raftsim.cli.arguments.go_style_options import Failure, GoGroup, failing, number_option, option
 from raftsim.cli.commands.var_put import init, put
 from raftsim.cli.printing import variable_output
 from raftsim.cli.printing.tables import Form, format_list, show_json
@@ -43,17 +43,16 @@ var.add_command(init)
 @click.argument("path", metavar="<path>")
 @option("item", value="<key>", default="", help="Print the value of this key alone, without a newline after it.")
 @variable_output.output_options("table", variable_output.HCL, variable_output.NONE)
-@with_client(namespace=True)
+@with_client("Error retrieving variable", namespace=True)
 def get(client: Client, *, path: str, item: str, out: str | Form) -> None:
     """Read a variable."""
     variable_output.require_one_namespace(client)
-    with reported("Error retrieving variable"):
-        try:
-            variable = variable_output.variable_in(client.read(f"/v1/var/{path.strip(' /')}"))
-        except ApiError as error:
-            if error.status == variable_output.NOT_FOUND and error.body == "variable not found":
-                raise Failure("Variable not found") from error
-            raise
+    try:
+        variable = variable_output.variable_in(client.read(f"/v1/var/{path.strip(' /')}"))
+    except ApiError as error:
+        if error.status == variable_output.NOT_FOUND and error.body == "variable not found":
+            raise Failure("Variable not found") from error
+        raise
     if not item:
         variable_output.show_variable(variable, out)
         return
@@ -71,10 +70,10 @@ def get(client: Client, *, path: str, item: str, out: str | Form) -> None:
 )
 @click.argument("prefix", metavar="[<prefix>]", default="")
 @option("filter", value="<expression>", default="", help="List only those of which this expression is true.")
-@option("per-page", value="<n>", type=click.IntRange(0), default=0, help="List at most so many; 0, the default: all.")
+@number_option("per-page", 0, value="<n>", default=0, help="List at most so many; 0, the default: all.")
 @option("page-token", value="<token>", default="", help="The next page: the token that the page before ended with.")
 @variable_output.output_options("table", TERSE)
-@with_client(namespace=True)
+@with_client("Error retrieving vars", namespace=True)
 def list_variables(
     client: Client, *, prefix: str, filter: str, per_page: int, page_token: str, out: str | Form
 ) -> None:
@@ -85,10 +84,9 @@ def list_variables(
     With -per-page, -out=json prints an object: Data is the list, QueryMeta.NextToken the token of the next page. -json
     prints only the list.
     """
-    with reported("Error retrieving vars"):
-        size = str(per_page or "")
-        answer, next_token = client.page("/v1/vars", prefix=prefix, filter=filter, per_page=size, next_token=page_token)
-        variables = records(answer)
+    size = str(per_page or "")
+    answer, next_token = client.page("/v1/vars", prefix=prefix, filter=filter, per_page=size, next_token=page_token)
+    variables = records(answer)
     if out == variable_output.JSON:
         Form().show({"Data": variables, "QueryMeta": {"NextToken": next_token}} if per_page else variables)
         return
@@ -146,24 +144,13 @@ def purge(client: Client, *, path: str, check_index: int | None, as_json: bool) 
 )
 @click.argument("path", metavar="<path>")
 @click.argument("command", metavar="<command>...", nargs=-1)
-@option("ttl", value="<duration>", default="15s", help="How long the lock lives without a renewal. Default: 15s.")
-@option(
-    "delay",
-    value="<duration>",
-    default="15s",
-    help="How long no client can get a lock after its holder lost it. Default: 15s.",
-)
-@option(
-    "max-retry",
-    value="<n>",
-    type=click.IntRange(0),
-    default=5,
-    help="Give up after so many errors in a row. Default: 5.",
-)
+@option("ttl", value="<duration>", default="15s", help="How long the lock lives without a renewal.")
+@option("delay", value="<duration>", default="15s", help="How long no client can get a lock after its holder lost it.")
+@number_option("max-retry", 0, value="<n>", default=5, help="Give up after so many errors in a row.")
 @option("early-return", help="Succeed at once, without the command, if another client has the lock.")
 @option("shell", default=True, help="Give the command to $SHELL, or to /bin/sh. Default: true.")
 @option("verbose", help="Say when the lock is waited for, and when it is acquired.")
-@with_client(namespace=True, writes=True)
+@with_client("Error acquiring the lock", namespace=True, writes=True)
 def lock(
     client: Client,
     *,
@@ -189,12 +176,9 @@ def lock(
     variable_output.require_one_namespace(client)
     if not command:
         click.get_current_context().fail("Must supply a command to run")
-    try:
+    with failing(ValueError, "Invalid -ttl"):
         ttl_s = parse_duration(ttl)
-    except ValueError as error:
-        raise Failure(f"Invalid -ttl: {error}") from error
     words = [os.environ.get("SHELL") or "/bin/sh", "-c", " ".join(command)] if shell else list(command)
     held = Lock(client, path.strip(" /"), ttl_s, ttl=ttl, delay=delay)
-    with reported("Error acquiring the lock"):
-        say = partial(print, flush=True) if verbose else lambda _: None  # flushed before the output of the command
-        return run_locked(held, words, max_retry, say, waits=not early_return)
+    say = partial(print, flush=True) if verbose else lambda _: None  # flushed before the output of the command
+    return run_locked(held, words, max_retry, say, waits=not early_return)

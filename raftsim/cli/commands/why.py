@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from raftsim.cli.api_client.client import ApiError, Client, reported, with_client
+from raftsim.cli.api_client.client import ApiError, Client, with_client
 from raftsim.cli.arguments.go_style_options import Failure, command
 from raftsim.cli.printing.tables import Form, document_options, is_terminal, show_hint
 from raftsim.cli.runs import explain_status as reasons
@@ -39,7 +39,7 @@ _NO_STATUS: Final = (HTTPStatus.NOT_FOUND, HTTPStatus.FORBIDDEN, HTTPStatus.BAD_
 )
 @click.argument("subject", metavar="[leader|commit|change|autopilot|NODE]", default="")
 @document_options("Output the server, the subject and the sentences as JSON.")
-@with_client(several=True)
+@with_client("Error reading the status", several=True)
 def why(clients: Sequence[Client], *, subject: str, form: Form | None) -> None:
     """Tell in one line what is wrong with the cluster, and the command that helps; then the reasons.
 
@@ -58,9 +58,8 @@ def why(clients: Sequence[Client], *, subject: str, form: Form | None) -> None:
     """
     refuse_log(subject)
     servers = find_cluster(clients)
-    with reported("Error reading the status"):
-        explain = _of_raftsim if servers.product in ("", RAFTSIM) else _of_others
-        explanation = explain(servers, subject)
+    explain = _of_raftsim if servers.product in ("", RAFTSIM) else _of_others
+    explanation = explain(servers, subject)
     if form:
         form.show(explanation)
     else:

@@ -5,14 +5,14 @@ from __future__ import annotations
 import os
 import sys
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Any, Final, TextIO
 
 import click
 
-from raftsim.cli.arguments.go_style_options import F, Failure, option
+from raftsim.cli.arguments.go_style_options import F, Failure, failing, option
 
 
 def columnize(rows: Sequence[Sequence[str]], *, glue: str = "  ", empty: str = "") -> str:
@@ -49,6 +49,16 @@ def format_list(rows: Sequence[Sequence[str]]) -> str:
 def format_kv(rows: Sequence[tuple[str, str]]) -> str:
     """A block of `key = value` lines."""
     return columnize(rows, glue=" = ", empty="<none>")
+
+
+def fields(document: Mapping[str, Any], *titles: str) -> list[tuple[str, str]]:
+    """Each title with the value of its field, as Go prints it. The field of `Create Index` is `CreateIndex`."""
+    values = ((title, document.get(title.replace(" ", ""))) for title in titles)
+    return [(title, "" if value is None else go_text(value)) for title, value in values]
+
+
+def go_text(value: object) -> str:
+    return str(value).lower() if isinstance(value, bool) else str(value)
 
 
 def show_json(document: Any, indent: int = 4) -> None:
@@ -118,10 +128,16 @@ class Form:
         from raftsim.cli.printing.go_template import TemplateError, render
         from raftsim.cli.printing.go_template_functions import with_structs
 
-        try:
+        with failing(TemplateError, "Error formatting the data"):
             print(render(self.template, with_structs(document)))
-        except TemplateError as error:
-            raise Failure(f"Error formatting the data: {error}") from error
+
+
+def show_answer(document: Any, form: Form | None, text: str) -> None:
+    """Print the document in `form`, or without one the text for people."""
+    if form:
+        form.show(document)
+    else:
+        print(text)
 
 
 def show_list(
@@ -135,13 +151,8 @@ def show_list(
 
     `cells` returns the row of an entry; by default it has the fields with the names in `titles`.
     """
-    if form:
-        form.show(entries)
-    elif entries:
-        rows = [cells(entry) if cells else [entry.get(title, "") for title in titles] for entry in entries]
-        print(format_list([titles, *([str(cell) for cell in row] for row in rows)]))
-    else:
-        print(none)
+    rows = [cells(entry) if cells else [entry.get(title, "") for title in titles] for entry in entries]
+    show_answer(entries, form, format_list([titles, *([str(cell) for cell in row] for row in rows)]) if rows else none)
 
 
 def form_of(template: str | None, *, as_json: bool) -> Form | None:

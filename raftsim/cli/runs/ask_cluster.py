@@ -8,8 +8,8 @@ import socket
 import time
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from copy import copy
 from dataclasses import replace
+from functools import partial
 from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException
 from typing import Any, Final, TypeVar
@@ -92,9 +92,7 @@ def _described(client: Client, product: str) -> list[Observed]:
 
 def _hasty(client: Client) -> Client:
     """A client that does not wait for a frozen leader, or for the end of an election."""
-    other = copy(client)
-    other.timeout_s = min(client.timeout_s, _FORWARDED_S)
-    return other
+    return client.within(_FORWARDED_S)
 
 
 def _configuration(client: Client, product: str) -> tuple[Observed, bool]:
@@ -353,9 +351,8 @@ def _at(client: Client, url: str) -> Client | None:
 
 def _status(client: Client) -> Answer | None:
     """The answer of a member; None without one."""
-    client.timeout_s = _ETCD_TIMEOUT_S
     try:
-        return client.ask(_ETCD_STATUS, {})
+        return client.within(_ETCD_TIMEOUT_S).ask(_ETCD_STATUS, {})
     except ApiError:
         return None
 
@@ -379,14 +376,9 @@ def reach_members(client: Client, own: Status) -> tuple[list[Status], dict[str, 
     servers = own["configuration"]["servers"]
     if not servers:
         return [], {}
+    addresses = {server["id"]: server["address"] for server in servers}
     with ThreadPoolExecutor(max_workers=len(servers)) as pool:
-        replies = dict(
-            zip(
-                [server["id"] for server in servers],
-                pool.map(lambda server: _ask(client, server["id"], server["address"]), servers),
-                strict=True,
-            )
-        )
+        replies = dict(zip(addresses, pool.map(partial(_ask, client), addresses, addresses.values()), strict=True))
     if isinstance(replies.get(own["id"]), str | None):
         return [], {}
     statuses = [reply for reply in replies.values() if reply is not None and not isinstance(reply, str)]
@@ -415,9 +407,8 @@ def _ask(client: Client, id: str, address: str) -> Status | str | None:
         return None
     member = Client(api[1], tls=client.tls)
     member.headers = {}  # no login of NOMAD_HTTP_AUTH for an address that another server names
-    member.timeout_s = _TIMEOUT_S
     try:
-        status = record(member.read(STATUS))
+        status = record(member.within(_TIMEOUT_S).read(STATUS))
     except ApiError:
         return None
     return status if status.get("id") == id else None

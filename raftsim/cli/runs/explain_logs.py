@@ -7,7 +7,7 @@ import zlib
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, failing
 from raftsim.cli.printing.tables import Progress
 
 if TYPE_CHECKING:
@@ -65,11 +65,8 @@ def explain_logs(paths: Sequence[str], *, anonymous: bool = False) -> tuple[Logs
         bar = f"[{'#' * (_BAR * done // size):{_BAR}}] " if size >= done else ""
         progress.show(f"{bar}{done / 1e6:,.0f} MB of log {paths.index(path) + 1} of {len(paths)}")
 
-    try:
-        with Progress() as progress:
-            logs = read_logs(paths, show)
-    except Unreadable as error:
-        raise Failure(str(error), code=BAD_INPUT) from None
+    with failing(Unreadable, code=BAD_INPUT), Progress() as progress:
+        logs = read_logs(paths, show)
     if not (logs.events or logs.is_log):
         what = "neither a trace of raftsim nor a log of Nomad, Consul, Vault or etcd" if logs.lines else "empty"
         raise Failure(f"{', '.join(paths)}: this is {what}", code=BAD_INPUT)

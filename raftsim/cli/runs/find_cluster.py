@@ -105,10 +105,8 @@ def identified(servers: Servers) -> Servers:
     """The servers with their product and its token, one that answers first. If none does, they get no token."""
     for owner, clients in _with_certificates(servers.clients):
         for client in clients:
-            stranger = client.without_nomad({})
-            stranger.timeout_s = min(client.timeout_s, _TIMEOUT_S)
             try:
-                product = _product(stranger)
+                product = _product(client.without_nomad({}).within(_TIMEOUT_S))
             except ApiError:
                 continue
             if owner in ("", product):
@@ -173,10 +171,8 @@ def _of_variables(product: str) -> Servers:
 
 
 def _is_raftsim(client: Client) -> bool:
-    stranger = client.without_nomad({})
-    stranger.timeout_s = min(client.timeout_s, _TIMEOUT_S)
     try:
-        return stranger.ask(STATUS).raftsim
+        return client.without_nomad({}).within(_TIMEOUT_S).ask(STATUS).raftsim
     except ApiError:
         return False
 

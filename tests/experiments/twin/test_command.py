@@ -111,7 +111,7 @@ def test_an_unreadable_file_is_named_with_the_cause(tmp_path: Path, capsys: Capt
 def test_a_text_that_is_no_scenario_is_not_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     peers, file = tmp_path / "peers.txt", tmp_path / "mine.yaml"
     peers.write_text(samples.NOMAD_TABLE)
-    monkeypatch.setattr("raftsim.experiments.twin.twin_scenario.twin_of", lambda *_: "name: mine\n")
+    monkeypatch.setattr("raftsim.cli.commands.twin.twin_of", lambda *_: "name: mine\n")
     assert main(["twin", str(peers), f"-out={file}"]) == 70
     assert not file.exists()
 
