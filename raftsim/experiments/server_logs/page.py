@@ -73,7 +73,7 @@ def _axis(times: Sequence[float], y: float, *, date: bool = False) -> tuple[Call
 def _chapter(number: int, answer: Answer) -> Html:
     events = answer.incident.events
     chosen = {*events[: MARKS // 2], *events[-MARKS // 2 :], *answer.proof}
-    lines = {(event.file, event.number): event for event in [*answer.proof, *events] if event in chosen}
+    lines = {(event.file, event.number): event for event in [*events, *answer.proof] if event in chosen}
     ids = {event: f"line-{number}-{n}" for n, event in enumerate(sorted(lines.values(), key=lambda event: event.time))}
     return tag(
         "section",
