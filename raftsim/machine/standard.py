@@ -10,4 +10,6 @@ from raftsim.machine.variables import Variables
 def standard_machine() -> Machine:
     """Nomad's variables, with sessions around them."""
     variables = Variables()
-    return Sessions(variables, apply=variables.apply_in_order)
+    machine = Sessions(variables, apply=variables.apply_in_order)
+    machine.replay = variables.replay
+    return machine

@@ -47,40 +47,38 @@ class Variable:
     lock: Lease | None = None
 
     def metadata(self) -> dict[str, Any]:
-        view = self._created()
-        self._add_modified(view)
-        self._add_lock(view)
+        view: dict[str, Any] = {
+            "CreateIndex": self.create_index,
+            "CreateTime": self.create_time,
+            "ModifyIndex": self.modify_index,
+            "ModifyTime": self.modify_time,
+            "Namespace": self.namespace,
+            "Path": self.path,
+        }
+        if self.lock is not None:
+            view["Lock"] = _lock_view(self.lock)
         return view
 
     def full(self) -> dict[str, Any]:
         view = self.metadata()
-        self._add_items(view)
+        if self.items:
+            view["Items"] = dict(self.items)
         return view
 
     def in_order(self) -> dict[str, Any]:
         """As `full`, with the keys in order."""
-        view = self._created()
-        self._add_items(view)
-        self._add_lock(view)
-        self._add_modified(view)
-        return view
-
-    def _created(self) -> dict[str, Any]:
-        return {"CreateIndex": self.create_index, "CreateTime": self.create_time}
-
-    def _add_items(self, view: dict[str, Any]) -> None:
+        view: dict[str, Any] = {"CreateIndex": self.create_index, "CreateTime": self.create_time}
         if self.items:
             view["Items"] = dict(self.items)
-
-    def _add_lock(self, view: dict[str, Any]) -> None:
         if self.lock is not None:
-            view["Lock"] = {"ID": self.lock.id, "LockDelay": self.lock.delay_ns, "TTL": self.lock.ttl_ns}
+            view["Lock"] = _lock_view(self.lock)
+        view["ModifyIndex"], view["ModifyTime"] = self.modify_index, self.modify_time
+        view["Namespace"], view["Path"] = self.namespace, self.path
+        return view
 
-    def _add_modified(self, view: dict[str, Any]) -> None:
-        view["ModifyIndex"] = self.modify_index
-        view["ModifyTime"] = self.modify_time
-        view["Namespace"] = self.namespace
-        view["Path"] = self.path
+
+def _lock_view(lock: Lease) -> dict[str, Any]:
+    return {"ID": lock.id, "LockDelay": lock.delay_ns, "TTL": lock.ttl_ns}
 
 
 def pack_state(index: int, count: int, variables: Iterable[Variable]) -> Iterator[bytes]:

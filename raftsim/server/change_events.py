@@ -2,7 +2,8 @@
 
 All followers read from one ring buffer, and each is only a position in it. A follower gets the exception `Gap` if the
 buffer has overwritten its position, or if the whole state was replaced, so it never misses a change unnoticed. The
-buffer is in memory; after a restart it holds the entries that the server applies again.
+buffer is in memory; after a restart it holds the entries that the server applies again. A server that is far
+behind (server/node.py) reports only the last of them.
 """
 
 from __future__ import annotations

@@ -14,8 +14,9 @@ from typing import Final
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.base import Listener, Machine, leasing
 from raftsim.machine.replicated_config import WithAutopilot
+from raftsim.machine.sessions import Sessions
 from raftsim.raft.config import Config
-from raftsim.raft.log import RESTORE_STEP, Restored, SnapshotMeta
+from raftsim.raft.log import COMMAND, RESTORE_STEP, Entry, Restored, SnapshotMeta
 from raftsim.raft.messages import (
     LEADER,
     AppendReply,
@@ -37,7 +38,7 @@ from raftsim.server.known_servers import FailureDetector, OldProtocolMachine, Ro
 from raftsim.server.lock_expiry import LockExpiry, TokenExpiry
 from raftsim.server.membership import MembershipCleanup
 from raftsim.server.node_view import LatencySamples, NodeView
-from raftsim.server.pending_requests import PendingRequests
+from raftsim.server.pending_requests import PROPOSED, PendingRequests
 from raftsim.server.ports import Clock, Disk, MemberInfo, Network, Observer, PeerInfo, PeerMessage, Ping
 from raftsim.server.read_requests import AtOnce
 from raftsim.server.request_router import RequestRouter
@@ -71,6 +72,7 @@ class PeerLinks:
 
 
 KINDS: Final = {RoleChanged: ROLE, ConfigChanged: CONFIG, Committed: COMMIT, DiskLost: MEMORY}
+FAR_BEHIND: Final = 16_384  # entries: more than default settings leave after a snapshot, or the event stream keeps
 
 
 class Node:
@@ -106,12 +108,13 @@ class Node:
         self.messages_after_sync: deque[tuple[int, list[Message]]] = deque()  # with the write that each list waits for
         self.links = PeerLinks(self.raft, network)
         locks = leasing(machine)
+        self.replay = machine.replay if isinstance(machine, Sessions) else None
         governed = WithAutopilot(machine)
         machine = guarded = WithAcl(governed)
         if listener is not None:
             guarded.listen(listener)
         if info.peer_protocol < ports.PEER_PROTOCOL:
-            machine = OldProtocolMachine(machine, locks, info.peer_protocol)
+            machine, self.replay = OldProtocolMachine(machine, locks, info.peer_protocol), None  # it checks each entry
         self.restore_buffer = RestoreBuffer(machine)
         self.snapshot_restore = SnapshotRestore(machine, disk)
         self.compaction = Compaction(self.raft, machine, self.restore_buffer, disk, node_settings)
@@ -315,6 +318,7 @@ class Node:
     def _apply(self) -> None:
         lo, hi = self.applied_index, min(self.apply_to, self.applied_index + self.apply_batch)
         entries = self.raft.log.slice(lo, hi)
+        replayed = self._replay(lo + 1, entries) if self.apply_to - hi > FAR_BEHIND else 0
         for place, entry in enumerate(entries):
             index = lo + place + 1
             if entry.kind == RESTORE_STEP and not self.restore_buffer.go_on(index, entry):
@@ -324,10 +328,18 @@ class Node:
                 self.observer(APPLY, (index, entry))
             self.applied_index = index
             self.compaction.applied_bytes += entry.size
-            self.router.applied(index, entry)
+            if place >= replayed:
+                self.router.applied(index, entry)
         if hi < self.apply_to:
             self.clock.schedule_turn()
         self.compaction.consider(hi, self.clock.now())
+
+    def _replay(self, first: int, entries: list[Entry]) -> int:
+        """Apply the leading commands in the faster way, if no request can wait for their results. Returns how many."""
+        if self.replay is None or (entries[-1].term == self.raft.term and self.router.jobs.at(PROPOSED)):
+            return 0
+        commands = [entry.data for entry in entries if entry.kind == COMMAND and isinstance(entry.data, bytes)]
+        return self.replay(first, commands) if len(commands) == len(entries) else 0
 
     def _begin_to_restore(self, meta: SnapshotMeta) -> None:
         self.apply_to = max(self.apply_to, meta.index)
