@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Callable
+from functools import partial
 from html import escape
 from typing import TYPE_CHECKING, Final, NamedTuple
 from urllib.parse import quote
@@ -25,15 +26,12 @@ from raftsim.http.params import require_method
 from raftsim.http.query import unescape
 from raftsim.http.request_response import (
     Answer,
-    Attempt,
     BackgroundResponse,
     HttpError,
     HttpRequest,
     HttpResponse,
     NodeRequest,
     ResponseHead,
-    Steps,
-    asks,
     failure,
     rendered,
     text_response,
@@ -52,21 +50,20 @@ if TYPE_CHECKING:
 def with_cors(handler: Handler, *methods: str) -> Handler:
     """`handler` with CORS headers that allow `methods` to pages of all sites."""
 
-    @asks
-    def answer(request: HttpRequest, facts: ServerInfo) -> Steps:
-        wanted = request.headers.get("access-control-request-method", "")
-        if request.method == "OPTIONS" and wanted:
+    def begin(request: HttpRequest, facts: ServerInfo) -> Answer:
+        if request.method == "OPTIONS" and (wanted := request.headers.get("access-control-request-method")):
             return _preflight(request, wanted, methods)
-        asked = False
+        return go_on(request, handler, request, facts)
+
+    def go_on(request: HttpRequest, step: Callable[..., Answer], *args: object) -> Answer:
         try:
-            answer = handler(request, facts)
-            while isinstance(answer, NodeRequest):
-                asked = True
-                answer = rendered(answer, (yield Attempt(answer.request)))
+            answer = step(*args)
         except HttpError as error:  # errors get the headers, too
             answer = text_response(error.status, error.text)
+        if isinstance(answer, NodeRequest):
+            return NodeRequest(answer.request, partial(go_on, request, rendered, answer), renders_failures=True)
         assert not isinstance(answer, BackgroundResponse), "what browsers may read is made at once"
-        writes = asked and request.method != "GET" and variables.RENEW not in request.query
+        writes = step is rendered and request.method != "GET" and variables.RENEW not in request.query
         if writes and isinstance(answer, HttpResponse) and answer.status >= 400 and answer.status != 409:
             answer.headers["X-Nomad-Index"] = "0"  # as with every write that Nomad's leader refuses
         answer.headers["Vary"] = "Origin"
@@ -74,7 +71,7 @@ def with_cors(handler: Handler, *methods: str) -> Handler:
             answer.headers |= {"Access-Control-Allow-Origin": "*", "Access-Control-Allow-Credentials": "true"}
         return answer
 
-    return answer
+    return begin
 
 
 def _preflight(request: HttpRequest, wanted: str, methods: tuple[str, ...]) -> HttpResponse:
@@ -282,7 +279,7 @@ def handle(request: HttpRequest, facts: ServerInfo) -> Answer:
     if handler is None:
         return HttpResponse(404)
     try:
-        return forwarded(request, facts) or handler(request, facts)
+        return (forwarded(request, facts) if request.query else None) or handler(request, facts)
     except HttpError as error:
         return text_response(error.status, error.text)
 
@@ -300,7 +297,10 @@ def _at_once(path: str) -> Handler | None:
     handler = _GUARDED_EXACT.get(path)
     if handler is not None:
         return handler
-    return next((handler for prefix, handler in _GUARDED_SUBTREES if path.startswith(prefix)), None)
+    for prefix, handler in _GUARDED_SUBTREES:
+        if path.startswith(prefix):
+            return handler
+    return None
 
 
 def clean_path(path: str) -> str:

@@ -35,6 +35,8 @@ _LOCK: Final = re.compile(
 def decode_variable(request: HttpRequest) -> dict[str, Any]:
     """The variable in the body, with lower-case keys, also in its `lock`. Raises HttpError 400 with Go's message."""
     body = decode_body(request, _TYPE)
+    if len(body) == 1 and type(body.get("items")) is dict:  # the usual body
+        return body
     check_fields(body, _TYPE, **_KINDS)
     lock = body.get("lock")
     if lock is not None:
