@@ -51,6 +51,11 @@ class Raftsim:
         return cluster
 
 
+def put_variable(server: Server, number: int) -> bytes:
+    body = json.dumps({"Items": {"value": value(number)}}, separators=(",", ":")).encode()
+    return http_request("PUT", f"/v1/var/bench/{number}", server.port, body)
+
+
 class RaftsimCluster:
     def __init__(self, local: LocalCluster, protocol: str) -> None:
         self.local = local
@@ -70,8 +75,7 @@ class RaftsimCluster:
         if self.protocol == FRAMES:
             put = put_command("default", f"bench/{number}", {"value": value(number)}, None, time.time_ns())
             return encode_request(number, Command(put))
-        body = json.dumps({"Items": {"value": value(number)}}, separators=(",", ":")).encode()
-        return http_request("PUT", f"/v1/var/bench/{number}", server.port, body)
+        return put_variable(server, number)
 
     def pid(self, server: Server) -> int:
         process = self.local.nodes[server.name].process()

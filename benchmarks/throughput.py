@@ -14,6 +14,7 @@ from statistics import mean, median
 
 from benchmarks.etcd_system import Etcd
 from benchmarks.load import generate
+from benchmarks.nomad_system import Nomad
 from benchmarks.options import count, counts, duration, parser, present, run, running, sizes
 from benchmarks.pysyncobj_system import PySyncObj
 from benchmarks.raftsim_system import Raftsim
@@ -25,6 +26,7 @@ SYSTEMS: list[System] = [
     Raftsim("raftsim client", protocol=FRAMES),
     Etcd("etcd JSON"),
     Etcd("etcd gRPC", protocol=GRPC),
+    Nomad(),
     PySyncObj("PySyncObj msync", sync=True),
     PySyncObj("PySyncObj unsynced", sync=False),
 ]

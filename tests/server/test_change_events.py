@@ -6,13 +6,19 @@ from typing import Any
 
 import pytest
 
-from raftsim.machine.base import Change, EventSource, Machine
+from raftsim.machine.base import Change, EventSource, Machine, UnreadableState
+from raftsim.machine.replicated_config import AutopilotConfig, set_command
+from raftsim.machine.sessions import register_command, session_command
 from raftsim.machine.standard import standard_machine
-from raftsim.machine.variables import put_command
+from raftsim.machine.variables import acquire_command, delete_command, put_command
+from raftsim.raft.log import COMMAND, NOOP, Entry
+from raftsim.raft.messages import Append
+from raftsim.server import node
 from raftsim.server.change_events import ANY, AT_ONCE, MAX_BATCHES, Events, Follower, Gap, Wanted
 from raftsim.server.ports import NodeSettings
 from raftsim.server.requests import OK, Command
 from raftsim.sim.world import World
+from tests.server import harness
 
 ALL = Wanted({ANY: frozenset({ANY})}, ANY)
 
@@ -138,6 +144,68 @@ def test_filters(topics: dict[str, list[str]], namespace: str, taken: str) -> No
     wanted = Wanted({topic: frozenset(keys) for topic, keys in topics.items()}, namespace)
     found = [each.key for batch in follow(events, wanted=wanted).take() for each in batch.changes]
     assert "".join(found) == taken
+
+
+# A server that is far behind.
+
+
+@pytest.fixture
+def events(monkeypatch: pytest.MonkeyPatch) -> Events:
+    """Of the stations in this test, which have the standard machine, and are far behind with more than 8 entries."""
+    events = Events()
+
+    def machine() -> Machine:
+        made = standard_machine()
+        made.listen(events)
+        return made
+
+    monkeypatch.setattr(harness, "Recorder", machine)
+    monkeypatch.setattr(node, "FAR_BEHIND", 8)
+    return events
+
+
+def put(number: int, cas: int | None = None) -> bytes:
+    return put_command("default", f"a/{number % 5}", {"b": "x", "a": str(number)}, cas, number)
+
+
+def after(commands: list[bytes]) -> harness.Station:
+    """A follower that gets these commands at once, all committed. An empty one is a new leader's entry."""
+    station = harness.follower_of_b(apply_batch_entries=4)
+    entries = [Entry(1, COMMAND if data else NOOP, data) for data in commands]
+    station.receive(Append(1, "b", "a", 1, 0, entries, 1 + len(entries), 1))
+    return station
+
+
+def test_far_behind_the_state_is_the_same_and_followers_learn_of_the_gap(events: Events) -> None:
+    lock = acquire_command("default", "a/1", None, 5, "id", 10**10, 0)
+    commands = [put(0), put(1), put(2), put(0, cas=9), lock, put(1), delete_command("default", "a/2", None), put(3)]
+    commands += [register_command(1), put(4), session_command(10, 1, put(7)), put(8), b"", put(9), put(10), put(3)]
+    commands += [set_command(AutopilotConfig(min_quorum=3), None), *(put(5 * number) for number in range(14))]
+    follower = follow(events)
+    fast = after(commands)
+    with pytest.raises(Gap):
+        follower.take()
+    assert indexes(follow(events)) == list(range(19, 33))
+    node.FAR_BEHIND = len(commands)
+    slow = after(commands)
+    assert fast.told == slow.told
+    states = [b"".join(station.node.router._machine.snapshot()) for station in (fast, slow)]
+    assert states[0] == states[1]
+
+
+@pytest.mark.usefixtures("events")
+def test_far_behind_an_entry_of_another_machine_stops_the_server() -> None:
+    with pytest.raises(UnreadableState, match="index 7 is no command"):
+        after([*map(put, range(5)), b"other", *map(put, range(20))])
+
+
+@pytest.mark.usefixtures("events")
+def test_far_behind_waiting_clients_get_their_results() -> None:
+    station = harness.leader_of_three(apply_batch_entries=4)
+    outcomes = station.ask(*(Command(put(number)) for number in range(30)))
+    station.sync()
+    harness.acknowledge(station)
+    assert [outcome.value["index"] for outcome in outcomes] == list(range(3, 33))
 
 
 # A cluster: the same events on every server, however its machine got its state, or a reported gap.

@@ -1,0 +1,69 @@
+"""Servers of a real Nomad, which get the same requests as raftsim's. They talk only to each other."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from dataclasses import dataclass
+from pathlib import Path
+
+from benchmarks.etcd_system import EtcdCluster
+from benchmarks.processes import Processes, ask
+from benchmarks.raftsim_system import put_variable
+from benchmarks.systems import HTTP, SERVERS, Server, wait_for
+from raftsim.agent.addresses import free_ports
+
+_HOST = "127.0.0.1"
+
+
+@dataclass(frozen=True, slots=True)
+class Nomad:
+    name: str = "Nomad"
+
+    def missing(self) -> str | None:
+        return None if shutil.which("nomad") else "there is no nomad in PATH"
+
+    def start(self, directory: Path, servers: int = SERVERS) -> NomadCluster:
+        free = iter(free_ports(_HOST, 3 * servers))
+        ports = {f"n{n + 1}": {kind: next(free) for kind in ("http", "rpc", "serf")} for n in range(servers)}
+        join = {"retry_join": [f"{_HOST}:{its['serf']}" for its in ports.values()], "retry_interval": "1s"}
+        for name, its in ports.items():
+            config = {
+                "name": name,
+                "data_dir": str(directory / name),
+                "bind_addr": _HOST,
+                "advertise": dict.fromkeys(its, _HOST),
+                "ports": its,
+                "log_level": "ERROR",
+                "disable_update_check": True,
+                "consul": {"auto_advertise": False, "server_auto_join": False, "client_auto_join": False},
+                "server": {"enabled": True, "bootstrap_expect": servers, "server_join": join},
+            }
+            (directory / f"{name}.json").write_text(json.dumps(config))
+        commands = {name: ["nomad", "agent", f"-config={directory / name}.json"] for name in ports}
+        made = [Server(name, its["http"]) for name, its in ports.items()]
+        cluster = NomadCluster(made, Processes(directory, commands), HTTP)
+        try:
+            cluster.processes.start_all()
+            cluster.leader()
+        except BaseException:
+            cluster.stop()
+            raise
+        return cluster
+
+
+class NomadCluster(EtcdCluster):
+    def leader(self) -> Server:
+        return wait_for(self._find_leader, "Nomad: no leader that takes writes")
+
+    def _find_leader(self) -> Server | None:
+        """A new leader takes no variable before it has made its key."""
+        for server in self.servers:
+            said = ask(server.port, "GET", "/v1/agent/self")
+            leads = said and said["stats"]["nomad"]["leader"] == "true"
+            if leads and ask(server.port, "PUT", "/v1/var/ready", '{"Items": {"k": "v"}}'):
+                return server
+        return None
+
+    def put_request(self, server: Server, number: int) -> bytes:
+        return put_variable(server, number)
