@@ -18,11 +18,9 @@ from raftsim.http import query
 from raftsim.network.settings import CIPHER_SUITES, OLD_VERSIONS, VERSIONS, WEAK_SUITES
 from raftsim.network.wire.frames import RPC_PORT, endpoint, host_of
 
-# Expands `~` in paths. Shells do so for `-config ~/a.hcl`, but not for `-config=~/a.hcl`, nor in files.
-
 
 def expand_home(path: str) -> str:
-    """`path` with the home directory in place of `~`.
+    """Expands `~` in paths. Shells do so for `-config ~/a.hcl`, but not for `-config=~/a.hcl`, nor in files.
 
     A path that exists as it is written stays: earlier versions made directories with the name `~`.
     """

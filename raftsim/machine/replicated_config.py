@@ -164,9 +164,6 @@ class SchedulerConfig:
 SCHEDULER: Final = ConfigKind("scheduler", SchedulerConfig(), ("node_limit_for_feasibility_checks",), ALGORITHMS)
 
 
-# The configuration of the autopilot, as replicated state.
-
-
 @dataclass(frozen=True, slots=True)
 class AutopilotConfig:
     """Nomad's autopilot configuration, with Nomad's defaults. The last three flags are stored and have no effect.

@@ -27,15 +27,14 @@ from raftsim.network.wire.handshake import ClusterKey, Hello, KeyMismatch, Quest
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.ports import PeerInfo
 
-# The open connections at the RPC port, and the limits for their number.
-#
-# A connection counts as a stranger until its first frame, a peer's or a client's Hello, is accepted. When too many
-# connections are open, the oldest stranger is closed, so that idle connections cannot keep a peer out. Clients are
-# counted apart from peers.
-
 
 class OpenConnections:
-    """The connections call its methods when they open, are accepted and end."""
+    """The open connections at the RPC port, and the limits for their number.
+
+    A connection counts as a stranger until its first frame, a peer's or a client's Hello, is accepted. When too many
+    connections are open, the oldest stranger is closed, so that idle connections cannot keep a peer out. Clients are
+    counted apart from peers. The connections call its methods when they open, are accepted and end.
+    """
 
     def __init__(self) -> None:
         self.strangers: dict[Inbound, None] = {}  # connections without a Hello, the oldest first
@@ -345,11 +344,8 @@ class Inbound(Connection):
             self._deadline.cancel()
 
 
-# The listening side of the RPC port: opens the port, and accepts the connections of peers and clients.
-
-
 class Listener:
-    """Accepts connections with the settings of `port`."""
+    """Opens the RPC port, and accepts the connections of peers and clients with the settings of `port`."""
 
     def __init__(self, port: RpcPort) -> None:
         self.port = port

@@ -51,9 +51,6 @@ class ConnectionWarnings:
             self._kept_back += 1
 
 
-# Closes a listening port without losing connections that are being accepted.
-
-
 def stop_listening(server: asyncio.Server) -> None:
     """Stop accepting connections, and close `server` in the next iteration of the event loop.
 

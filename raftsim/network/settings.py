@@ -90,11 +90,10 @@ class TlsSettings:
         return ""
 
 
-# Configurable limits and timeouts of the operator API. A reload may replace them while the server runs.
-
-
 @dataclass(frozen=True, slots=True)
 class HttpLimits:
+    """Configurable limits and timeouts of the operator API. A reload may replace them while the server runs."""
+
     max_conns: int = 4096  # open connections; a new one replaces the longest idle one, or is refused if none is idle
     max_conns_per_client: int = 100  # open connections of one address; 0: unlimited
     max_head_bytes: int = 16 << 10  # request line and headers

@@ -135,15 +135,13 @@ class SimSnapshots:
         return (state[place : place + PART_BYTES] for place in range(0, len(state), PART_BYTES))
 
 
-# The content of a simulated disk as records: fast, with the rules of the real log in fewer words.
-#
-# A crash keeps every synced write and a random prefix of the others: the log is one file, written in order. A restart
-# combines log and snapshot as the real disk does: the log is kept if it holds the last entry that the snapshot covers;
-# otherwise none of it can be trusted.
-
-
 class RecordStore(Store):
-    """`held` is the first content of the disk."""
+    """The content of a simulated disk as records: fast, with the rules of the real log in fewer words.
+
+    A crash keeps every synced write and a random prefix of the others: the log is one file, written in order. A restart
+    combines log and snapshot as the real disk does: the log is kept if it holds the last entry that the snapshot
+    covers; otherwise none of it can be trusted. `held` is the first content of the disk.
+    """
 
     __slots__ = ("_bases", "_compacting", "_durable_seq", "_held", "_kept", "_refusal", "_rng", "_snapshots")
 

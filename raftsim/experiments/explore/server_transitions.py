@@ -21,15 +21,16 @@ from raftsim.raft.messages import LEADER, Committed, Message, Output
 from raftsim.raft.raft import Raft
 from raftsim.raft.settings import Settings
 
-# Symmetry reduction: states that differ only in the names of the servers get the same number.
-#
-# Every component of a state (a server, a message on its way, the history) is hashed to 64 bits for each renaming of the
-# servers. The print of a state is the exclusive-or of these hashes, with all renamings side by side in one integer. So
-# a step only hashes the components that it changes. The number of a state is the lowest of the hashes in its print.
-# Among a million states, two get the same number with a probability of one in thirty million.
-
 
 class Prints:
+    """Symmetry reduction: states that differ only in the names of the servers get the same number.
+
+    Every component of a state (a server, a message on its way, the history) is hashed to 64 bits for each renaming of
+    the servers. The print of a state is the exclusive-or of these hashes, with all renamings side by side in one
+    integer. So a step only hashes the components that it changes. The number of a state is the lowest of the hashes in
+    its print. Among a million states, two get the same number with a probability of one in thirty million.
+    """
+
     def __init__(self, names: Sequence[str]) -> None:
         self._orders = list(permutations(range(len(names))))
         self._renamings = [{names[old]: names[new] for old, new in enumerate(order)} for order in self._orders]

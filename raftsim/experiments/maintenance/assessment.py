@@ -327,13 +327,10 @@ def suggest(plan: Plan, assess: Callable[[Plan], Assessment], most_added: int) -
     return Suggestion(None, reason=reason)
 
 
-# Finds the fewest steps of a plan that show why it is not safe.
-
-
 def shortest_scenario(plan: Plan, number: int, problem: Problem) -> str:
-    """The text of a scenario that fails after step `number` of the plan, counted from 1, or at it if it is refused.
+    """The text of a scenario with the fewest steps of a plan that show why it is not safe.
 
-    0: before the first step.
+    It fails after step `number` of the plan, counted from 1, or at it if it is refused. 0: before the first step.
     """
     begin = plan.acts[number - 1] if number else 0
     before, last = plan.steps[:begin], plan.taken(number)[begin:]

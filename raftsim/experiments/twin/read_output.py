@@ -227,11 +227,11 @@ def _id(number: Any) -> str:
         raise Unreadable(f"has the id {number!r}, which is no number") from None
 
 
-# Reads /v1/raftsim/status of a leader: the members that are alive, and the measured latencies.
-
-
 def read_status(status: Mapping[str, Any]) -> Observed:
-    """Raises Unreadable."""
+    """Reads /v1/raftsim/status of a leader: the members that are alive, and the measured latencies.
+
+    Raises Unreadable.
+    """
     try:
         contacts = {one["id"]: f"{one['last_contact_s']:.3f}s" for one in status["followers"]}
         servers = tuple(

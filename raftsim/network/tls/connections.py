@@ -270,9 +270,6 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
             self._timer.cancel()
 
 
-# The TLS settings of a client connection.
-
-
 class ClientTls:
     """Certificates of a client. Files are paths, "" for none.
 

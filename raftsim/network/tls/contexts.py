@@ -8,8 +8,6 @@ from typing import Final, NoReturn
 
 from raftsim.network.settings import CIPHER_SUITES, TlsSettings
 
-# The error of the package `tls`.
-
 
 class TlsError(OSError):
     """A certificate, a key or a handshake failed. The message is one sentence, in which "it" is the other side."""

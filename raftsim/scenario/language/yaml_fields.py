@@ -15,8 +15,6 @@ from typing import Any, Final, TypeVar
 
 from raftsim.agent.file_formats import Unreadable, compose_yaml, yaml_scalar
 
-# Mistakes in scenario files, with file, line and column.
-
 
 @dataclass(frozen=True, slots=True)
 class Problem:

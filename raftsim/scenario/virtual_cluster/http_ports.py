@@ -29,14 +29,13 @@ from raftsim.trace.events import Event
 from raftsim.trace.server_event_buffer import ServerEventBuffer
 
 # The agent of a simulated server with a real port: its log, metrics and trace, for the operator API.
-#
-# The observers of one life of a simulated server: log, metrics and events, as a real agent has, in virtual time.
 
 
 class Life:
-    """`now` returns the virtual time in seconds since 1970.
+    """The observers of one life of a simulated server: log, metrics and events, as a real agent has, in virtual time.
 
-    `observe` gets the events. The log and the metrics need only those of the kinds `logged`, the `tape` needs all.
+    `now` returns the virtual time in seconds since 1970. `observe` gets the events. The log and the metrics need only
+    those of the kinds `logged`, the `tape` needs all.
     """
 
     def __init__(self, name: str, now: Callable[[], float]) -> None:
