@@ -9,7 +9,6 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 
 from aiohttp import web
-from aiohttp.http import HttpProcessingError
 
 from raftsim.http.client_connection import TOO_MANY, TOO_MANY_OF_ONE, ClientConnection
 from raftsim.http.request_response import HttpError
@@ -19,7 +18,7 @@ from raftsim.network.peer_streams import ConnectionWarnings, stop_listening
 from raftsim.network.settings import HttpLimits
 from raftsim.network.tls.connections import TlsPorts
 from raftsim.network.tls.contexts import TLS_REQUIRED
-from raftsim.web.page_server import foreign_header
+from raftsim.web.page_server import foreign_header, is_own_error
 
 STOP_TIMEOUT_S: Final = 1.0  # aiohttp takes up to half of it for each of its two steps
 LINGER_S: Final = 1.0  # the rest of a refused body is read for this long, so that the client gets the response
@@ -28,17 +27,7 @@ NO_CLEARTEXT: Final = b"HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP requ
 _TICK_S: Final = 1.0
 _ALLOW: Final = "Access-Control-Allow-Origin"
 _AIOHTTP: Final = logging.getLogger("raftsim.http.aiohttp")
-
-
-class _NoClientErrors(logging.Filter):
-    """Drops aiohttp's messages about malformed requests, which are no errors of this server."""
-
-    def filter(self, record: logging.LogRecord) -> bool:
-        error = record.exc_info[1] if record.exc_info else None
-        return not isinstance(error, HttpProcessingError)
-
-
-_AIOHTTP.addFilter(_NoClientErrors())
+_AIOHTTP.addFilter(is_own_error)
 
 
 class HttpServer:

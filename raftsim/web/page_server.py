@@ -57,8 +57,14 @@ Tour = Callable[[str], bytes | None]  # returns the trace of a run of the guided
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
 LOGGER: Final = logging.getLogger(__name__)
-# A malformed request is no error of this program.
-LOGGER.addFilter(lambda record: not record.exc_info or not isinstance(record.exc_info[1], HttpProcessingError))
+
+
+def is_own_error(record: logging.LogRecord) -> bool:
+    """A filter for the messages of aiohttp: a malformed request is no error of this program."""
+    return not record.exc_info or not isinstance(record.exc_info[1], HttpProcessingError)
+
+
+LOGGER.addFilter(is_own_error)
 
 
 class PageServer:

@@ -124,6 +124,9 @@ def _lines(text: str, known: Mapping[str, Path], width: int) -> Iterator[str]:
             else:
                 yield _INDENT + line if line else ""
             continue
+        if line.startswith(_INDENT) and not paragraph:  # code, such as the options in the reference of commands
+            yield line
+            continue
         if line and not line.startswith(("#", "|", "```")) and not (paragraph and re.match(r"- |\d+\. ", line)):
             paragraph.append(line)
             continue

@@ -83,10 +83,6 @@ class RunStory:
             faults=tuple(self._faults.spans),
             elections=elections,
             traffic=Traffic({}, {}, 0, 0, 0),
-            invariants=(),
-            configurations=(),
-            scenes=(),
-            scenes_left_out=0,
         )
         text = summary(trace, standstill(calls_of(report.histories), self._now))
         return text.replace("\N{NO-BREAK SPACE}", " ")

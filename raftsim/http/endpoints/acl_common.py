@@ -114,14 +114,21 @@ def token_response(
 
 
 def whole(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:
-    """A token with its secret. `roles`: the names of the roles that exist, by id."""
+    """A token with its secret. The keys have Nomad's order."""
+    ttl = duration(token["ttl_ns"]) if token["ttl_ns"] else ""
+    return {"ExpirationTTL": ttl, "AccessorID": token["accessor"], "SecretID": token["secret"], **stub(token, roles)}
+
+
+def stub(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:
+    """A token without its secret, for lists. `roles`: the names of the roles that exist, by id; None if not known."""
+    ids = role_ids(token["policies"])
+    links = [{"ID": id, "Name": roles[id] if roles else ""} for id in ids if roles is None or id in roles]
     return {
-        "ExpirationTTL": duration(token["ttl_ns"]) if token["ttl_ns"] else "",
         "AccessorID": token["accessor"],
-        "SecretID": token["secret"],
         "Name": token["name"],
         "Type": token["type"],
-        **_permissions(token, roles),
+        "Policies": plain_policies(token["policies"]) or None,
+        "Roles": links or None,
         "Global": token["is_global"],
         "Hash": _hash(token),
         "CreateTime": time(token["create_ns"]) or ZERO_TIME,
@@ -129,29 +136,6 @@ def whole(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str
         "CreateIndex": token["create_index"],
         "ModifyIndex": token["modify_index"],
     }
-
-
-def stub(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:
-    """A token without its secret, for lists."""
-    return {
-        "AccessorID": token["accessor"],
-        "CreateIndex": token["create_index"],
-        "CreateTime": time(token["create_ns"]),
-        "ExpirationTime": time(token["expires_ns"]),
-        "Global": token["is_global"],
-        "Hash": _hash(token),
-        "ModifyIndex": token["modify_index"],
-        "Name": token["name"],
-        **_permissions(token, roles),
-        "Type": token["type"],
-    }
-
-
-def _permissions(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:
-    """The policies and the roles of a token, without deleted roles. If `roles` is None, the names are not known."""
-    ids = role_ids(token["policies"])
-    links = [{"ID": id, "Name": roles[id] if roles else ""} for id in ids if roles is None or id in roles]
-    return {"Policies": plain_policies(token["policies"]) or None, "Roles": links or None}
 
 
 def whole_policy(policy: Mapping[str, Any]) -> dict[str, Any]:

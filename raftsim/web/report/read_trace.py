@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Container, Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from math import isfinite
 from typing import Any
@@ -11,7 +11,7 @@ from typing import Any
 from raftsim.check.all_checkers import INVARIANTS, MESSAGES, Judges
 from raftsim.check.violation import Violation as Found
 from raftsim.trace import events
-from raftsim.trace.events import COMMIT, CONFIG, CRASH, DELIVER, DROP, ERROR, HALT, ROLE, SEND, START, SYNCED, compact
+from raftsim.trace.events import COMMIT, CONFIG, DROP, SEND, SYNCED, compact
 from raftsim.trace.export.histories import Decode
 from raftsim.trace.file import Record, TraceReader
 from raftsim.trace.highlights import Chain, pick
@@ -113,28 +113,36 @@ class Roles:
 
     def __init__(self) -> None:
         self.spans: list[Span] = []
-        self._servers: dict[str, _Server] = {}
+        self._servers: defaultdict[str, _Server] = defaultdict(_Server)
         self._won: list[tuple[Election, list[str]]] = []
         self._stood: dict[str, None] = {}  # candidates since the last election
 
     def note(self, record: Record) -> None:
-        rule = _RULES.get(record.kind)
-        if rule is not None:
-            rule(self, self._servers.setdefault(record.node, _Server()), record)
+        name, now, fields = record.node, record.time, record.fields
+        match record.kind:
+            case events.START:
+                self._change(name, FOLLOWER, fields["hard"]["term"], now)
+            case events.ROLE:
+                self._change(name, fields["role"], fields["term"], now)
+            case events.CRASH | events.HALT | events.ERROR:
+                self._end(name, now)
+                self._servers[name].role = ""
+            case events.DELIVER if fields["type"] == "VoteReply" and fields["granted"] and not fields["pre"]:
+                server = self._servers[name]
+                if fields["term"] == server.term and fields["src"] not in server.votes:
+                    server.votes.append(fields["src"])
 
     def finish(self) -> None:
-        for name, server in self._servers.items():
-            self._end(name, server, None)
+        for name in self._servers:
+            self._end(name, None)
         self.spans.sort(key=lambda span: span.from_s)
 
     def elections(self, names: Names) -> tuple[Election, ...]:
         """`names` must know all servers."""
-        return tuple(
-            Election(won.time_s, won.term, won.leader, won.stood_s, (won.leader, *map(names, votes)), won.rivals)
-            for won, votes in self._won
-        )
+        return tuple(replace(won, votes=(won.leader, *map(names, votes))) for won, votes in self._won)
 
-    def _change(self, name: str, server: _Server, role: str, term: int, now: float) -> None:
+    def _change(self, name: str, role: str, term: int, now: float) -> None:
+        server = self._servers[name]
         if term != server.term:
             server.votes = []
         if role == LEADER:
@@ -146,40 +154,15 @@ class Roles:
             if server.role in (FOLLOWER, LEADER):
                 server.stood = now
         if role != server.role or (role == LEADER and term != server.term):
-            self._end(name, server, now)
+            self._end(name, now)
             server.since = now
         server.role, server.term = role, term
 
-    def _end(self, name: str, server: _Server, now: float | None) -> None:
+    def _end(self, name: str, now: float | None) -> None:
+        server = self._servers[name]
         if server.role and now != server.since:
             detail = "" if server.role == FOLLOWER else f"term {server.term}"
             self.spans.append(Span(name, server.role, detail, server.since, now))
-
-    def _start(self, server: _Server, record: Record) -> None:
-        self._change(record.node, server, FOLLOWER, record.fields["hard"]["term"], record.time)
-
-    def _role(self, server: _Server, record: Record) -> None:
-        self._change(record.node, server, record.fields["role"], record.fields["term"], record.time)
-
-    def _gone(self, server: _Server, record: Record) -> None:
-        self._end(record.node, server, record.time)
-        server.role = ""
-
-    def _deliver(self, server: _Server, record: Record) -> None:
-        message = record.fields
-        granted = message["type"] == "VoteReply" and message["granted"] and not message["pre"]
-        if granted and message["term"] == server.term and message["src"] not in server.votes:
-            server.votes.append(message["src"])
-
-
-_RULES: dict[str, Callable[[Roles, _Server, Record], None]] = {
-    START: Roles._start,
-    ROLE: Roles._role,
-    CRASH: Roles._gone,
-    HALT: Roles._gone,
-    ERROR: Roles._gone,
-    DELIVER: Roles._deliver,
-}
 
 
 # The configurations of the cluster over time.

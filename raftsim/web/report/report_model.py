@@ -9,6 +9,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any
 
+from raftsim import __version__
+
 SCHEMA = "raftsim.report/1"
 
 
@@ -32,29 +34,29 @@ class Step:
     told: tuple[Told, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Facts:
     """Facts that need no trace. `word` is the verdict as the terminal shows it, `summary` its line of counts."""
 
     name: str
     file: str
     about: str
-    paper: str
+    paper: str = ""
     scenario: str
     verdict: str
     word: str
     exit_code: int
     reason: str
     judge: str
-    line: int
+    line: int = 0
     seed: int
-    mutant: str
-    live: bool
-    version: str
-    digest: str | None
+    mutant: str = ""
+    live: bool = False
+    version: str = __version__
+    digest: str | None = None
     replay: str
     summary: str
-    steps: tuple[Step, ...]
+    steps: tuple[Step, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -239,10 +241,10 @@ class Trace:
     faults: tuple[Span, ...]
     elections: tuple[Election, ...]
     traffic: Traffic
-    invariants: tuple[Invariant, ...]
-    configurations: tuple[Configuration, ...]
-    scenes: tuple[Scene, ...]
-    scenes_left_out: int
+    invariants: tuple[Invariant, ...] = ()
+    configurations: tuple[Configuration, ...] = ()
+    scenes: tuple[Scene, ...] = ()
+    scenes_left_out: int = 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -199,3 +199,8 @@ def test_hints_name_topics_that_exist() -> None:
     assert "lost-quorum" in named
     for name in named:
         assert guide.search(name), name
+
+
+def test_indented_code_keeps_its_lines() -> None:
+    page = "Options:\n\n    -a=N  One.\n    -b    Two.\n"
+    assert guide.rendered(page, {}, 80) == page
