@@ -15,6 +15,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, fields, is_dataclass
 from functools import cache
 from hashlib import blake2b
+from json.encoder import encode_basestring
 from math import isfinite
 from typing import Any, Final
 
@@ -135,12 +136,12 @@ def _items(value: Any) -> str:
 
 
 def _keys(value: Any) -> str:
-    pairs = [f"{_encode(key)}:{as_json(item)}" for key, item in value.items() if type(key) is str]
+    pairs = [f"{encode_basestring(key)}:{as_json(item)}" for key, item in value.items() if type(key) is str]
     return f"{{{','.join(pairs)}}}" if len(pairs) == len(value) else _by_plain(value)
 
 
 _WRITERS: Final[Mapping[type, Callable[[Any], str]]] = {
-    str: _encode,
+    str: encode_basestring,
     int: repr,
     float: lambda value: repr(value) if isfinite(value) else _encode(value),
     bool: lambda value: "true" if value else "false",
@@ -187,7 +188,7 @@ class Digest:
         self._hash = blake2b(digest_size=16)
 
     def __call__(self, event: Event) -> None:
-        self.add(as_json(event.time), _encode(event.node), event.kind, as_json(event.subject))
+        self.add(as_json(event.time), encode_basestring(event.node), event.kind, as_json(event.subject))
 
     def add(self, time: str, node: str, kind: str, subject: str) -> None:
         """Add the line of an event whose time, node and subject are JSON already."""

@@ -8,7 +8,7 @@ const MAX_LINE = 64 << 20; // characters
 const MAX_BYTES = 2 ** 30; // after decompression
 const SLICE_MS = 30; // then the browser gets time to draw
 const FIRST_MS = 100; // until the first progress report
-const LATER = 1.3; // the next report comes after this factor of the time so far
+const LATER = 2; // the next report comes after this factor of the time so far: each one draws the whole page
 
 /**
  * Reads a whole trace. Throws BadTrace with the number of the line.

@@ -46,7 +46,11 @@ export function valueText(name, value = "nothing") {
 }
 
 /** @param {string} data in hexadecimal */
-const bytes = (data) => Uint8Array.from(data.match(/../g) ?? [], (byte) => parseInt(byte, 16));
+function bytes(data) {
+  const all = new Uint8Array(data.length >> 1);
+  for (let place = 0; place < all.length; place++) all[place] = parseInt(data.slice(2 * place, 2 * place + 2), 16);
+  return all;
+}
 
 /** Returns an empty string, or throws, for bytes that are no known command. @param {Uint8Array} data */
 function commandWords(data) {
