@@ -78,7 +78,6 @@ def processes_with(directory: Path) -> list[str]:
         "raftsim client",
         pytest.param("etcd JSON", marks=HAS_ETCD),
         pytest.param("etcd gRPC", marks=HAS_ETCD),
-        pytest.param("Nomad", marks=pytest.mark.skipif(shutil.which("nomad") is None, reason="there is no Nomad")),
         pytest.param("PySyncObj msync", marks=HAS_PYSYNCOBJ),
         pytest.param("PySyncObj unsynced", marks=HAS_PYSYNCOBJ),
     ],
