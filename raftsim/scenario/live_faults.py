@@ -244,6 +244,10 @@ class LiveFaults:
         # Isolated servers first: each learns all of its cuts in one request.
         self.fault_state.tell(sorted(self._desired, key=lambda name: -len(self._desired[name].cuts)), "links")
 
+    def usual_link(self, src: str, dst: str) -> NetworkModel:
+        usual = self._network.model if self._network.given else PERFECT
+        return zoned(self.zone_of, self._network.zones).get((src, dst), usual)
+
     def clog(self, pairs: Pairs, for_s: float) -> None:
         """A link that was clogged for longer stays so."""
         until = time.monotonic() + min(for_s, FOREVER_S)
@@ -373,12 +377,8 @@ class LiveFaults:
 
     def _models(self, name: str) -> dict[str, NetworkModel]:
         """The models of the links from this server that differ from perfect ones, by the id of the peer."""
-        zones = zoned(self.zone_of, self._network.zones)
-        usual = self._network.model if self._network.given else PERFECT
         peers = [peer for peer in self._desired if peer != name]
-        models = {
-            peer: replace(zones.get((name, peer), usual), **self._changes.get((name, peer), {})) for peer in peers
-        }
+        models = {peer: replace(self.usual_link(name, peer), **self._changes.get((name, peer), {})) for peer in peers}
         return {self._id(peer): model for peer, model in models.items() if model != PERFECT}
 
     def _usual_disk(self) -> dict[str, Any]:

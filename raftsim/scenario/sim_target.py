@@ -55,7 +55,7 @@ class SimFaults:
         return self._world.hold(Match(kinds, self._ids(src), self._ids(dst), *fits), limit)
 
     def set_links(self, cuts: Pairs, changes: Mapping[tuple[str, str], Mapping[str, Any]]) -> None:
-        world, network = self._world, self._world.network
+        world = self._world
         if not set(cuts).issuperset(self._cuts):
             world.heal(but=cuts)
         for src, dst in sorted(set(cuts).difference(self._cuts)):
@@ -63,9 +63,11 @@ class SimFaults:
         for src, dst in sorted(changes.keys() | self._changes.keys()):
             change = changes.get((src, dst))
             if change != self._changes.get((src, dst)):
-                usual = network.usual.get(self._link(src, dst), network.model)
-                world.link(src, dst, None if change is None else replace(usual, **change))
+                world.link(src, dst, None if change is None else replace(self.usual_link(src, dst), **change))
         self._cuts, self._changes = cuts, changes
+
+    def usual_link(self, src: str, dst: str) -> NetworkModel:
+        return self._world.network.usual.get(self._link(src, dst), self._world.network.model)
 
     def clog(self, pairs: Pairs, for_s: float) -> None:
         """A link that was clogged for longer stays so."""

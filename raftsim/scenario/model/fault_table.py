@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from itertools import permutations
+from functools import partial
+from itertools import permutations, product
 from math import prod
 from typing import Any, Final, Literal
 
@@ -85,9 +86,9 @@ Kind = Literal[
 class Fault:
     """A row of the table.
 
-    `server`: "" for a fault of links between several servers. `changes` of the models of `links`; None cuts them.
-    `level`: the rate of a clock, or the slowness of a disk. At the end of the fault, `report` gets `text`, the number
-    of effects that `felt` counts, and `unfelt`, the message for a fault without effect.
+    `server`: "" for a fault of links between several servers. `changes` of the models of `links`, where None cuts
+    them, or of the server. `level`: the rate of a clock, or the slowness of a disk. At the end of the fault, `report`
+    gets `text`, the number of effects that `felt` counts, and `unfelt`, the message for a fault without effect.
     """
 
     kind: Kind
@@ -119,13 +120,45 @@ class FaultTable:
         return [fault for fault in self.rows if fault.kind == kind and server in ("", fault.server)]
 
     def begin(self, fault: Fault) -> Fault:
-        """Add a fault. `links` change now; for any other fault the caller has changed the server."""
-        if fault.links is not None:
-            fault.felt = self.effects_on(fault.links, {CUT} if fault.changes is None else effects_of(fault.changes))
+        """Add a fault. `links` change now; for any other fault the caller has changed the server.
+
+        Only the changes that are new count as its effects. A fault whose changes it replaces has no more effects.
+        """
+        before = self._in_force(fault)
         self.rows.append(fault)
+        after = self._in_force(fault)
+        for replaced in (one for one in before if one not in after):
+            replaced.felt = partial(int, replaced.felt())
+        if fault.changes is not None and fault.links != set() and fault not in after:
+            fault.felt, fault.unfelt = lambda: 0, "it changes nothing"
+        elif fault.links is not None and fault.changes is not None:
+            new = after.get(fault, [])
+            changes = {name: fault.changes[name] for _, name in new}
+            fault.felt = self.effects_on({link for link, _ in new}, effects_of(changes))
+        elif fault.links is not None:
+            fault.felt = self.effects_on(fault.links, {CUT})
         if fault.links is not None:
             self._restore("links", "")
         return fault
+
+    def _in_force(self, like: Fault) -> dict[Fault, list[tuple[Any, str]]]:
+        """The faults that have given a setting its present value, each with the links or the server, and the names.
+
+        Only faults with the kind and the `report` of this one count: others can end at any time.
+        """
+        rows = [one for one in self.of(like.kind) if one.report == like.report]
+        cut = {link for one in rows if one.changes is None for link in one.links or ()}
+        setters: dict[tuple[Any, str], tuple[Fault, Any]] = {}
+        for one in rows:
+            places: Iterable[Any] = [one.server] if one.links is None else set(one.links) - cut
+            for place, (name, value) in product(places, (one.changes or {}).items()):
+                usual = None if one.links is None else getattr(self.target.faults.usual_link(*place), name)
+                if setters.get((place, name), (None, usual))[1] != value:
+                    setters[place, name] = one, value
+        in_force: dict[Fault, list[tuple[Any, str]]] = {}
+        for key, (setter, _) in setters.items():
+            in_force.setdefault(setter, []).append(key)
+        return in_force
 
     def adds_nothing(self, fault: Fault) -> bool:
         """Whether earlier faults with the same `report` cut all these links. Steps repair all links together.

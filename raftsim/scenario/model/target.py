@@ -14,6 +14,7 @@ from raftsim.check import Operation
 from raftsim.check.violation import Violation
 from raftsim.machine.variables import put_command
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
+from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import OK, REFUSED, UNKNOWN, Command, Outcome, Query
 from raftsim.sim.clients import Choose, Load, Mix
 from raftsim.sim.reference_machine import Samples
@@ -241,6 +242,9 @@ class Faults(Protocol):
 
     def set_links(self, cuts: Pairs, changes: Mapping[tuple[str, str], Mapping[str, Any]]) -> None:
         """Cut these links, and change the models of those: fields of `NetworkModel`. All other links work as usual."""
+
+    def usual_link(self, src: str, dst: str) -> NetworkModel:
+        """The model of a link without faults."""
 
     def clog(self, pairs: Pairs, for_s: float) -> None:
         """Hold back all messages for this time, then deliver them."""

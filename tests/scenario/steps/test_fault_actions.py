@@ -149,6 +149,41 @@ def test_a_fault_without_effect_makes_the_run_vacuous(steps: str, reason: str) -
     assert reason in report.reason
 
 
+LOSS = "link: {from: all, to: all, loss: 10%}"
+SLOW_DISK = "disk: {node: all, slow: 9}"
+
+
+@pytest.mark.parametrize(
+    ("steps", "unfelt"),
+    [
+        ([LOSS, "run: 2s", LOSS], "it changes nothing"),
+        (["isolate: n1", "link: {from: n1, to: all, loss: 50%}"], "it changes nothing"),
+        (["link: {from: all, to: all, loss: 0%}"], "it changes nothing"),
+        ([SLOW_DISK, "put: 3", SLOW_DISK], "it changes nothing"),
+        (["disk: {node: n1, lie: true}", "put: 3", "disk: {node: n1, lie: true}"], "it changes nothing"),
+        (["slow: {node: n1, apply: 1ms}", "put: 3", "slow: {node: n1, apply: 1ms}"], "it changes nothing"),
+        # Followers send nothing to each other, and the other links had this loss.
+        (["link: {from: first, to: all, loss: 9%}", "link: {from: all, to: follower:1, loss: 9%}"], "no message felt"),
+        # The first step is replaced before anything feels it.
+        ([LOSS, "link: {from: all, to: all, loss: 5%}"], "10%}: no message felt it"),
+        (["link: {from: n1, to: all, loss: 50%}", "isolate: n1"], "50%}: no message felt it"),
+        ([SLOW_DISK, "disk: {node: all, slow: 5}"], "9}: n1 did not feel it"),
+        (["disk: {node: n1, stall: 1s}"] * 2, "n1 did not feel it"),
+        (["clock: {node: n1, rate: 1.1}", "clock: {node: n1, rate: 1.2}"], "1.1}: n1 did not look at it"),
+        # Each of these steps has an effect.
+        ([LOSS, "run: 2s", "link: {from: all, to: all, loss: 5%}", "run: 2s", LOSS], ""),
+        ([LOSS, "link: {from: all, to: all, loss: 10%, delay: 3ms}"], ""),
+        ([LOSS, "run: 2s", "heal: all", LOSS], ""),
+        (["link: {from: follower:1, to: all, cut: true}", LOSS], ""),
+        ([SLOW_DISK, "put: 3", "disk: {node: all, mend: true}", SLOW_DISK], ""),
+        (["disk: {node: n1, stall: 50ms}", "put: 3", "run: 1s", "disk: {node: n1, stall: 50ms}", "put: 3"], ""),
+    ],
+)
+def test_a_fault_is_felt_only_for_its_own_changes(steps: list[str], unfelt: str) -> None:
+    report = ends("".join(f"  - {step}\n" for step in [*steps, "run: 2s", "put: 3", "run: 1s"]))
+    assert (report.verdict, unfelt in report.reason) == (VACUOUS if unfelt else PASS, True), report.reason
+
+
 def test_the_last_of_all_servers_is_isolated_too() -> None:
     report = ends("  - isolate: all\n  - run: 2s\n  - heal: all\n")
     assert report.verdict == PASS, report.reason
