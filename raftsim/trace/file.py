@@ -14,7 +14,7 @@ import zlib
 from codecs import getincrementaldecoder
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from io import BufferedReader, BufferedWriter, RawIOBase
 from itertools import zip_longest
 from math import isfinite
@@ -46,7 +46,7 @@ _HEADER: Final = {
     "servers": dict,
     "mutant": str,
 }
-_RARE: Final = {"lease_s": float, "uncommitted_bytes": int}  # keys of a header that are missing if they are 0
+_RARE: Final = {"lease_s": float, "uncommitted_bytes": int, "rules": list}  # keys of a header that can be missing
 _ENDING: Final = {"events": int, "digest": str, "verdict": str, "reason": str, "judged": dict}
 _RECORD: Final = ("time", "seq", "node", "kind", "cause", "fields")
 _values: Final = itemgetter(*_RECORD)
@@ -59,7 +59,7 @@ class Header:
 
     `version` is that of raftsim: another version may play the same scenario differently. `mutant` is the planted bug,
     or "". `lease_s` is the duration of a leader's lease by its own clock; 0: no leases. `uncommitted_bytes`: the limit
-    of a leader's uncommitted entries; 0: the usual one.
+    of a leader's uncommitted entries; 0: the usual one. `rules`: those for which a user's Raft shows the facts.
     """
 
     file: str
@@ -70,6 +70,7 @@ class Header:
     mutant: str = ""
     lease_s: float = 0.0
     uncommitted_bytes: int = 0
+    rules: list[str] = field(default_factory=list)
 
     def line(self) -> str:
         """The first line of the file."""

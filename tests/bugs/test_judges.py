@@ -1,8 +1,9 @@
-"""The table of the judges: every command that judges fails a broken run of each rule that it checks, and passes a right
-run. A new rule has its rows as soon as tests/check has a trace that breaks it, which a test there demands.
+"""The table of the judges. For each command that judges and each of its rules, a broken run fails, and a right run
+passes in which the rule had something to check. The rows follow from the lists of rules: a new rule fails here until it
+has a broken and a right run.
 
-A broken run is an ordinary one whose first events are those of such a trace. `raftsim explore` has rules of its own,
-for states: there a broken state is the first one that is judged.
+A broken run is an ordinary one with a planted part: its first events are a trace of tests/check, or its clients have a
+wrong history. `raftsim explore` has rules of its own, for states: there a broken state is the first one that is judged.
 """
 
 from __future__ import annotations
@@ -12,21 +13,26 @@ import json
 import re
 from dataclasses import replace
 from inspect import getsource
+from pathlib import Path
 from weakref import WeakSet
 
 import pytest
 
 from raftsim import __version__
-from raftsim.check.all_checkers import INVARIANTS
+from raftsim.check import Operation
+from raftsim.check.all_checkers import INVARIANTS, Judges
+from raftsim.check.client_history import client_guarantees
+from raftsim.check.client_history.client_guarantees import HISTORY_RULES
 from raftsim.check.expected_state import Limits
 from raftsim.cli.main import main
 from raftsim.experiments.explore import cluster_states
 from raftsim.experiments.explore.cluster_states import History
 from raftsim.experiments.explore.server_transitions import Step, View
 from raftsim.experiments.swarm.swarm_run import play_traced
-from raftsim.experiments.user_raft.implementation import RULES
+from raftsim.experiments.user_raft.implementation import RULES, SAYS, SERVICE
 from raftsim.experiments.user_raft.judgement import UserRaft
 from raftsim.experiments.user_raft.user_run import Options
+from raftsim.sim.clients import Clients
 from raftsim.sim.simulation import Simulation
 from raftsim.testing import simulate
 from raftsim.trace.events import APPLY
@@ -37,8 +43,26 @@ from tests.check.test_all_checkers import TALES
 from tests.experiments.user_raft.planted_bugs import MY_RAFT
 
 ROOM, REQUESTS = 10, 2  # the limits in the traces of tests/check
-USER_RAFT = str(MY_RAFT.with_name("other_forms.py"))  # shows all that a rule may need
+USER_RAFT = str(MY_RAFT)  # shows all that a rule may need
 QUIET = "name: quiet\nsteps:\n  - until: {leader: one}\n    within: 5s\n  - put: 1\n"
+CLIENTS = QUIET + "  - run: 200ms\nclients: [{name: app, count: 1}]\nexpect: [{exactly_once: true}, {acked: present}]\n"
+READS = QUIET + "  - put: x=old\n  - get: x=old\n  - put: x=new\n  - get: x=new\n"
+BUSY = """name: busy
+cluster: {snapshot: {threshold: 10, trailing: 2}}
+steps:
+  - until: {leader: one}
+  - put: 30
+  - put: x=1
+  - get: x=1
+  - transfer: follower:1
+  - until: {leader: one, converged: true}
+  - crash: follower:1
+    as: down
+  - restart: down
+  - join: 1
+  - put: 3
+  - until: {converged: true}
+"""
 
 
 def applies_2_first(story: Story) -> None:
@@ -61,22 +85,74 @@ STATES = {
     "state machine safety": (History((), (1,), (1,)), (2,), (1,), 1, {}),
     "log matching": (History(), (1, 2), (2, 2), 1, {}),
 }
-# For each command: its rules, its arguments, and its exit codes for a broken and a right run. `shrink` succeeds if it
-# has a failure to shrink.
-COMMANDS = {
-    "run": (OF_SERVERS, ["run", "quiet.yaml", "-seed=1"], 1, 0),
-    "sweep": (OF_SERVERS, ["sweep", "quiet.yaml", "-seeds=1..1", "-j=1"], 1, 0),
-    "judge": (OF_SERVERS, ["judge", "trace.jsonl"], 1, 0),
-    "shrink": (OF_SERVERS, ["shrink", "quiet.yaml", "-seed=1"], 0, 3),
-    "test": (OF_USERS, ["test", USER_RAFT, "-seeds=1", "-servers=5", "-j=1"], 1, 0),
-    "explore": (STATES, ["explore", "-nodes=2", "-terms=1"], 1, 0),
+# Whether a step could have broken the rule: by the history before it, the new states, the step, and the old state.
+AT_STAKE = {
+    "no exception": lambda *_: True,
+    "ordering": lambda _, __, ___, old: old.commit > 1,
+    "election safety": lambda history, _, step, __: step.led and history.leaders,
+    "leader completeness": lambda history, _, step, __: step.led and len(history.committed) > 1,
+    "commit of the own term": lambda _, __, step, ___: step.committed,
+    "commit on a quorum": lambda _, __, step, ___: step.committed,
+    "state machine safety": lambda _, views, __, ___: all(view.commit > 1 for view in views),
+    "log matching": lambda _, views, __, ___: len({view.log for view in views}) > 1,
 }
-SLOW = {"shrink"}  # half a second each
-TABLE = [
-    pytest.param(name, rule, id=f"{name}-{rule}", marks=[pytest.mark.slow] * (name in SLOW))
-    for name, (rules, *_) in COMMANDS.items()
-    for rule in rules
-]
+
+
+def history(*operations):
+    """Operations on one key, each (client, function, value, index), one after the other unless it has its times."""
+    return [
+        Operation(client, function, "planted", *((None, value) if function == "get" else (value, None)), *times, index)
+        for place, (client, function, value, index, *given) in enumerate(operations)
+        for times in [[time / 1e6 for time in given or (2 * place, 2 * place + 1)]]
+    ]
+
+
+OLD, NEW, GONE = ("a", "put", "old", 901), ("a", "put", "new", 902), ("a", "delete", None, 909, 98, 99)
+SLOW_NEW = (*NEW, 2, 90)  # lasts as long as all reads
+# For each rule of histories: a history that breaks it, and the same with right answers.
+HISTORIES = {
+    "linearizability": [  # the other rules know only values that are written once
+        history(*[(*put[:3], 0) for put in (OLD, OLD, NEW)], ("b", "get", value, 0), GONE) for value in ("old", "new")
+    ],
+    "no phantoms": [history(OLD, ("b", "get", value, 0), GONE) for value in ("never", "old")],
+    "read your writes": [history(OLD, NEW, ("a", "get", value, 0), GONE) for value in ("old", "new")],
+    "monotonic reads": [
+        history(OLD, SLOW_NEW, ("b", "get", "new", 0), ("b", "get", value, 0), GONE) for value in ("old", "new")
+    ],
+    "fresh reads": [history(OLD, NEW, ("b", "get", value, 0), GONE) for value in ("old", "new")],
+    "durability": [history(OLD), history(OLD, GONE)],  # no server has the key
+    "exactly once": [history(OLD, ("b", "get", "old", index), GONE) for index in (902, 901)],
+}
+# The same for the trace of READS, which names no clients: the wrong answer to its last read, by the two right ones.
+ANSWERS = dict.fromkeys(("linearizability", "read your writes", "monotonic reads", "fresh reads"), lambda old, _: old)
+ANSWERS["no phantoms"] = lambda _, new: new | {"Items": {"value": "never"}}
+ANSWERS["durability"] = lambda *_: None
+ANSWERS["exactly once"] = lambda old, new: new | {"Items": old["Items"]}
+IN_SCENARIOS = {"durability": "acknowledged", "exactly once": "exactly once"}  # the others break "linearizability"
+
+# For each command: its rules of servers, its arguments, and its exit codes for a broken and a right run. `shrink`
+# succeeds if it has a failure to shrink.
+COMMANDS = {
+    "run": (OF_SERVERS, ["run", "run.yaml", "-seed=1", "-json"], 1, 0),
+    "sweep": (OF_SERVERS, ["sweep", "run.yaml", "-seeds=1..1", "-j=1"], 1, 0),
+    "swarm": ([], ["sweep", "swarm", "-seeds=1..1", "-storm=1s", "-j=1"], 1, 0),  # has its own check of histories
+    "judge": (OF_SERVERS, ["judge", "trace.jsonl"], 1, 0),
+    "judge-test": (OF_USERS, ["judge", "trace.jsonl"], 1, 0),  # a trace of `raftsim test`
+    "shrink": (OF_SERVERS, ["shrink", "run.yaml", "-seed=1"], 0, 3),
+    "test": (OF_USERS, ["test", USER_RAFT, "-seeds=1", "-only=snapshots", "-servers=5", "-j=1"], 1, 0),
+    "explore": (STATES, ["explore", "-nodes=2", "-terms=2"], 1, 0),
+}
+SLOW = {"shrink", "swarm", "test"}  # half a second each
+
+
+def rows(pairs):
+    return [pytest.param(*pair, id="-".join(pair), marks=[pytest.mark.slow] * (pair[0] in SLOW)) for pair in pairs]
+
+
+TABLE = rows((name, rule) for name, (rules, *_) in COMMANDS.items() for rule in rules)
+OF_CLIENTS = rows(
+    (name, rule) for name in COMMANDS for rule in HISTORY_RULES if name not in ("explore", "judge", "judge-test")
+)
 
 
 @pytest.fixture(autouse=True)
@@ -84,6 +160,7 @@ def _folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     (tmp_path / "quiet.yaml").write_text(QUIET)
+    (tmp_path / "run.yaml").write_text(QUIET)
     UserRaft(USER_RAFT, Options()).load()  # by runs that are not judged
 
 
@@ -111,12 +188,21 @@ def judge_first(state, patch):
     patch.setattr(cluster_states, "judge", lambda *_: verdict)
 
 
-def write_trace(events):
+def write_trace(events, *, of_user):
     ids = {name: name for name in ("n1", "n2", "n3")}
-    with TraceWriter("trace.jsonl", Header("quiet.yaml", "", 1, ids, __version__, uncommitted_bytes=ROOM)) as trace:
+    kind = {"rules": OF_USERS} if of_user else {"uncommitted_bytes": ROOM}
+    with TraceWriter("trace.jsonl", Header("quiet.yaml", "", 1, ids, __version__, **kind)) as trace:
         for event in events:
             trace(event)
         trace.end("pass", "")
+
+
+def judges(name, capsys, *, broken, rule=""):
+    """Run the command, which must give its verdict, and name the rule."""
+    _, arguments, *codes = COMMANDS[name]
+    code = main(arguments)
+    told = "".join(capsys.readouterr())
+    assert (code, rule in told) == (codes[not broken], True), told
 
 
 @pytest.mark.parametrize(("name", "rule"), TABLE)
@@ -127,19 +213,78 @@ def test_a_broken_run_fails(name, rule, monkeypatch, capsys):
         story = Story()
         TRACES[rule](story)
         events = [replace(event, time=0.0) for event in story.events]
-        write_trace(events)
+        write_trace(events, of_user=name == "judge-test")
         begin_with(events, monkeypatch)
-    _, arguments, broken, _ = COMMANDS[name]
-    code = main(arguments)
-    told = "".join(capsys.readouterr())
-    assert (code, rule in told) == (broken, True), told
+    judges(name, capsys, broken=True, rule=rule)
 
 
-@pytest.mark.parametrize("name", COMMANDS)
-def test_a_right_run_passes(name, capsys):
-    _, arguments, _, right = COMMANDS[name]
-    assert main(["run", "quiet.yaml", "-seed=1", "-trace=trace.jsonl"]) == 0
-    assert main(arguments) == right, capsys.readouterr()
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [name for name, (rules, *_) in COMMANDS.items() if rules])
+def test_a_right_run_passes_and_each_rule_had_something_to_check(name, monkeypatch, capsys):
+    Path("run.yaml").write_text(BUSY)
+    if name.startswith("judge"):
+        writer = ["run", "run.yaml"] if name == "judge" else ["test", USER_RAFT, "-only=snapshots"]
+        assert main([*writer, "-seed=1", "-trace=trace.jsonl"]) == 0
+    checked, observe, judge = set(), Judges.observe, cluster_states.judge
+
+    def observe_and_note(self, event):
+        observe(self, event)
+        checked.update(self.judged)
+
+    def judge_and_note(history, views, place, step, old):
+        checked.update(rule for rule in STATES if AT_STAKE[rule](history, views, step, old))
+        return judge(history, views, place, step, old)
+
+    monkeypatch.setattr(Judges, "observe", observe_and_note)
+    monkeypatch.setattr(cluster_states, "judge", judge_and_note)
+    judges(name, capsys, broken=False)
+    assert {*COMMANDS[name][0]} - checked == set()
+
+
+@pytest.mark.parametrize("broken", [True, False], ids=["broken", "right"])
+@pytest.mark.parametrize(("name", "rule"), OF_CLIENTS)
+def test_a_history_is_judged(name, rule, broken, monkeypatch, capsys):
+    Path("run.yaml").write_text(CLIENTS)
+    real = Clients.history
+    planted = HISTORIES[rule][not broken]
+    monkeypatch.setattr(Clients, "history", lambda clients: planted * is_first(clients) + real(clients))
+    named = rule if name in ("swarm", "test") else IN_SCENARIOS.get(rule, "linearizability")
+    judges(name, capsys, broken=broken, rule=named * broken)
+
+
+def is_first(clients):
+    """Whether these clients began the run. A scenario starts others after a check that stops them."""
+    return vars(clients.world).setdefault("first_clients", clients) is clients
+
+
+@pytest.mark.parametrize("broken", [True, False], ids=["broken", "right"])
+@pytest.mark.parametrize("rule", HISTORY_RULES)
+def test_the_history_in_a_trace_is_judged(rule, broken, capsys):
+    Path("run.yaml").write_text(READS)
+    assert main(["run", "run.yaml", "-seed=1", "-trace=trace.jsonl"]) == 0
+    lines = [json.loads(line) for line in Path("trace.jsonl").read_text().splitlines()]
+    answers = [line["fields"][1]["value"] for line in lines if line.get("kind") == "outcome"]
+    reads = [answer for answer in answers if isinstance(answer, dict) and "result" not in answer]
+    old, *_, new = [read for read in reads if read["variable"]["Path"] == "x"]
+    if broken:
+        new["variable"] = ANSWERS[rule](old["variable"], new["variable"])
+    Path("trace.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+    judges("judge", capsys, broken=broken, rule="Not linearizable" if broken else "Linearizable")
+
+
+@pytest.mark.slow
+def test_a_raft_that_takes_no_request_gives_no_service(capsys):
+    Path("idle.py").write_text(f"{MY_RAFT.read_text()}\n\nRaft.request = lambda *_: False\n")
+    assert main(["test", "idle.py", "-seeds=1"]) == 1
+    assert f"({SERVICE})" in capsys.readouterr().out
+    assert main(["test", USER_RAFT, "-seeds=1", "-json"]) == 0
+    assert {SERVICE, "linearizability"} <= {*json.loads(capsys.readouterr().out)["checked"]}
+
+
+def test_every_rule_of_clients_is_listed():
+    names = re.findall(r'^\w+: Final = "(.+)"', getsource(client_guarantees), re.MULTILINE)
+    assert {*names} == HISTORY_RULES.keys()
+    assert SAYS.keys() == {*OF_USERS, *HISTORY_RULES, SERVICE}
 
 
 def test_every_rule_of_explore_has_a_row():
@@ -194,11 +339,13 @@ def test_a_trace_is_judged_to_its_end(write, tmp_path, capsys):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("hidden", ["self.log", "commitIndex", "self.role", "currentTerm"])
-def test_a_right_raft_that_shows_less_has_a_right_trace(hidden, tmp_path, capsys):
+def test_the_rules_that_a_raft_shows_no_facts_for_are_not_checked(hidden, tmp_path, capsys):
     (tmp_path / "shy.py").write_text(MY_RAFT.read_text().replace(hidden, f"{hidden}_unknown"))
     assert main(["test", "shy.py", "-seed=1", "-trace=trace.jsonl"]) == 0
     assert "not checked" in capsys.readouterr().out.lower()
-    assert main(["judge", "trace.jsonl"]) == 0, capsys.readouterr().out
+    assert main(["judge", "trace.jsonl"]) == 3
+    names = capsys.readouterr().out.splitlines()[-1]
+    assert ("log matching" in names, "state machine safety" in names) == (True, False)
 
 
 def rewritten(path, keeps, **header):

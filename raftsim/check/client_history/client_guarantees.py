@@ -10,17 +10,36 @@ from raftsim.check.client_history.models import Fact, Model, Value
 from raftsim.check.client_history.operation import Operation, checked, shown
 from raftsim.check.violation import Violation
 
+LINEARIZABILITY: Final = "linearizability"
+PHANTOM: Final = "no phantoms"
+READ_YOUR_WRITES: Final = "read your writes"
+MONOTONIC_READS: Final = "monotonic reads"
+FRESH_READS: Final = "fresh reads"
+DURABILITY: Final = "durability"
+EXACTLY_ONCE: Final = "exactly once"
+# All rules of histories. linearizable.py checks the first one.
+HISTORY_RULES: Final[Mapping[str, str]] = {
+    LINEARIZABILITY: "clients see the cluster as one server that handles one request after another",
+    PHANTOM: "a client reads only values that were written",
+    READ_YOUR_WRITES: "a client reads no value that is older than its own last write",
+    MONOTONIC_READS: "a client reads no value that is older than one that it has read",
+    FRESH_READS: "a client reads no value that is older than one that another client has written or read before",
+    DURABILITY: "no acknowledged command is lost",
+    EXACTLY_ONCE: "every write takes effect once, at an index of its own",
+}
+
+
+def broken_guarantees(history: list[Operation], final: Mapping[str, Value], at: float, model: Model) -> list[Violation]:
+    """The violations of all rules in this file. `final`: the values of the keys at time `at`, after all operations."""
+    return [*freshness(history, model), *exactly_once(history, model), *lost_writes(history, final, at, model)]
+
+
 # Checks reads as they return, O(1) for each: a weak form of linearizability that needs no search and names the read.
 #
 # A value is over once a newer one was there: another value was written, or found by a read, in an operation that was
 # called after the first value was known. An operation that is called after the *answer* to that one must not find the
 # old value again: neither for the client that wrote or read the newer value (read your writes, monotonic reads) nor for
 # any other. Only values that one operation sets are checked: they cannot come back.
-
-PHANTOM: Final = "no phantoms"
-READ_YOUR_WRITES: Final = "read your writes"
-MONOTONIC_READS: Final = "monotonic reads"
-FRESH_READS: Final = "fresh reads"
 
 Seen = tuple[Fact, Operation]  # a value, and the operation that set or found it
 
@@ -118,8 +137,6 @@ def _broken(operation: Operation, newer: Operation, model: Model) -> str:
 
 # No acknowledged write is lost: every write that was answered, or read, is there at the end, or was replaced.
 
-DURABILITY: Final = "durability"
-
 
 @dataclass(slots=True)
 class _Write:
@@ -188,8 +205,6 @@ def _lost(key: str, value: Value, write: _Write, at: float) -> Violation:
 # Exactly once: every write has one place in the system's order, and every place has one write. O(1) for each operation.
 #
 # For values that one operation alone sets, and operations that report the index of the value that they set or read.
-
-EXACTLY_ONCE: Final = "exactly once"
 
 
 def exactly_once(history: Iterable[Operation], model: Model) -> list[Violation]:

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 
 PASS, VIOLATED, UNCHECKED = 0, 1, 3
 EXIT_CODES = {"ok": PASS, "nobody": PASS, "violated": VIOLATED, "unknown": UNCHECKED}
+LACKS_FACTS: Final = "at all: this Raft does not show their facts, which 'raftsim test' names"
 MAX_BYTES: Final = 64 << 20
 _HEAD_BYTES: Final = 4096
 _PORCUPINE: Final = re.compile(rb'\s*\{[^\n]*"ClientId"')
@@ -48,7 +49,7 @@ def judge(*, file: str, as_json: bool) -> int:
     FILE may also be a history of registers as Jepsen writes it, in EDN, or as 'raftsim export porcupine' does.
 
     The exit code is 0 when the history is linearizable and no rule is broken, 1 when it is not or one is, 2 for an
-    incomplete or damaged file, 3 when the history is too complex to decide or the rules were not checked to the end.
+    incomplete or damaged file, 3 when the history is too complex to decide or a rule was not checked to the end.
     """
     from raftsim.trace.sentences import printable
     from raftsim.web.report.linearizability import plain
@@ -70,14 +71,13 @@ def judge(*, file: str, as_json: bool) -> int:
 
 
 def _in_words(rules: Rules) -> str:
-    from raftsim.check.all_checkers import INVARIANTS
     from raftsim.trace.sentences import printable
 
     broken, held, untested, unknown = rules["broken"], rules["held"], rules["untested"], rules["unchecked"]
     if broken:
         return f"Broken at {broken['time']:.3f} s: {broken['rule']}. {printable(broken['says'])}."
     sentence = f"{len(held)} rules of Raft held, {len(untested)} had nothing to check."
-    others = ", ".join(rule.name for rule in INVARIANTS if rule.name not in held + untested)
+    others = ", ".join(rules["unchecked_rules"])
     return (
         f"{sentence} The others were not checked {printable(unknown)}.\nThese are: {others}." if unknown else sentence
     )
@@ -126,8 +126,9 @@ def _judged_history(file: str, data: bytes, *, edn: bool) -> Clients | None:
 
 
 def _judged_trace(file: str) -> tuple[Clients | None, Rules]:
+    from raftsim.check.all_checkers import INVARIANTS
     from raftsim.check.expected_state import Limits
-    from raftsim.check.recorded_events import RecordedRun
+    from raftsim.check.recorded_events import WITHOUT_PAST, RecordedRun
     from raftsim.cli.arguments.file_arguments import bad_traces
     from raftsim.machine.variables import decode_command
     from raftsim.raft.settings import Settings
@@ -143,13 +144,21 @@ def _judged_trace(file: str) -> tuple[Clients | None, Rules]:
             node = NodeSettings()
             limits = Limits(room, node.max_command_bytes, node.max_pending_requests)
         merged = bool(header.version) and not header.file
-        run = RecordedRun(file, header.servers, limits, merged=merged)
+        known = INVARIANTS
+        if header.rules:
+            from raftsim.experiments.user_raft.implementation import RULES
+
+            known = tuple(rule.invariant for rule in RULES)
+        # `raftsim test` fills in the facts that a user's Raft does not show, so other rules would break for no reason.
+        shown = [rule for rule in known if rule.name in header.rules]
+        run = RecordedRun(file, header.servers, limits, merged=merged, rules=shown)
         for record in trace:
             requests.note(record)
             run.note(record)
             end_s = record.time
-    # `raftsim test` fills in the facts that a user's Raft does not show, so other rules would break for no reason.
-    first, held, untested = run.result(trace.ending.judged if limits is None else ())
+    first, held, untested = run.result(() if limits or header.rules else trace.ending.judged)
+    others = [rule.name for rule in known if rule not in (WITHOUT_PAST if run.unknown else shown or known)]
+    why = run.unknown or (LACKS_FACTS if others else "")
     broken = first and {"rule": first.invariant, "time": first.time, "node": first.node, "says": first.sentence}
-    rules = {"broken": broken, "held": held, "untested": untested, "unchecked": run.unknown}
+    rules = {"broken": broken, "held": held, "untested": untested, "unchecked": why, "unchecked_rules": others}
     return requests.result(end_s, decode_command), rules

@@ -9,7 +9,8 @@ from itertools import combinations, permutations
 from math import isinf
 from typing import Any, Final
 
-from raftsim.check.client_history import client_guarantees
+from raftsim.check.client_history.client_guarantees import DURABILITY as LOST
+from raftsim.check.client_history.client_guarantees import HISTORY_RULES
 from raftsim.check.ddmin import ddmin
 from raftsim.experiments.shrink.play_candidate import Played
 from raftsim.experiments.shrink.shrinker import TRIES, Budget, CandidateRunner, DoesNotFail, Run, Spent, Tell
@@ -24,7 +25,6 @@ from raftsim.experiments.shrink.swarm_replay import (
     Replayed,
 )
 from raftsim.experiments.swarm.final_repair import SERVICE
-from raftsim.experiments.swarm.swarm_run import LINEARIZABILITY
 from raftsim.experiments.sweep.seed_result import signature
 from raftsim.scenario.language.read_scenario import MAX_STEPS
 from raftsim.scenario.language.yaml_output import Document, Step, duration, write
@@ -105,15 +105,7 @@ _STEPS: Final[Mapping[str, Callable[..., list[Step]]]] = {
 
 
 SEEDS: Final = 50  # are tried if a recording does not fail with its own seed
-OF_CLIENTS: Final = (
-    SERVICE,
-    LINEARIZABILITY,
-    client_guarantees.EXACTLY_ONCE,
-    client_guarantees.PHANTOM,
-    client_guarantees.READ_YOUR_WRITES,
-    client_guarantees.MONOTONIC_READS,
-    client_guarantees.FRESH_READS,
-)
+OF_CLIENTS: Final = {SERVICE, *HISTORY_RULES} - {LOST}
 
 
 class NoScenario(Exception):

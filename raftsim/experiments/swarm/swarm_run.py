@@ -15,7 +15,7 @@ from typing import Any, Final, Literal
 
 from raftsim import __version__
 from raftsim.check import UNKNOWN, Map, linearizable
-from raftsim.check.client_history.client_guarantees import exactly_once, freshness, lost_writes
+from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, broken_guarantees
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.experiments.swarm import final_repair
 from raftsim.experiments.swarm.fault_schedule import Steadiness, Storm
@@ -37,7 +37,6 @@ MOST_EVENTS_PER_S: Final = 30_000
 IDLE_S: Final = 20.0  # until the last call has ended: more than any client's patience and any server's
 
 TRACE_NAME: Final = "swarm"  # stands in the header of a trace, in place of a scenario's name
-LINEARIZABILITY: Final = "linearizability"
 
 Verdict = Literal["pass", "violated", "undecided", "unrecoverable"]
 
@@ -236,13 +235,8 @@ class Run:
         Returns the name of a check that could not decide, and its reason, or two empty strings.
         """
         history, model, world = self.clients.history(), Map(), self.world
-        violations = [
-            *freshness(history, model),
-            *exactly_once(history, model),
-            *lost_writes(history, final, world.now, model),
-        ]
-        if violations:
-            raise InvariantViolated(violations[0])
+        for violation in broken_guarantees(history, final, world.now, model):
+            raise InvariantViolated(violation)
         judgement = linearizable(history, model)
         demand(world, judgement.verdict != "violated", LINEARIZABILITY, str(judgement))
         return (LINEARIZABILITY, str(judgement)) if judgement.verdict == UNKNOWN else ("", "")

@@ -20,6 +20,7 @@ from typing import Any, ClassVar, Final, NamedTuple, Protocol
 
 from raftsim import system
 from raftsim.check import logs
+from raftsim.check.client_history.client_guarantees import HISTORY_RULES
 from raftsim.check.commitment import CommitQuorum, CommittedImmutable, CommittedIsDurable, Durability, DurableBeforeSend
 from raftsim.check.elections import ElectionSafety, LeaderCompleteness, OneVotePerTerm, UpToDateVotes, VotersOnly
 from raftsim.check.expected_state import ExpectedServer, ExpectedState
@@ -311,7 +312,6 @@ def _module(path: str) -> ModuleType:
 # The rules that an implementation is checked for, and the facts that each of them needs.
 
 SERVICE: Final = "service"
-LINEARIZABILITY: Final = "linearizability"
 
 
 class ApplyOrder:
@@ -377,12 +377,11 @@ RULES: Final = (
     Rule(DurableBeforeSend, _ALL),
     Rule(MessageSanity, _ALL),
 )
-# Rules that are checked in the end of a run, by what clients saw
-OF_CLIENTS: Final[Mapping[str, str]] = {
+SAYS: Final[Mapping[str, str]] = {
+    **HISTORY_RULES,
+    **{rule.invariant.name: rule.invariant.says for rule in RULES},
     SERVICE: "when all faults are over, a leader is elected and requests are answered",
-    LINEARIZABILITY: "clients see the cluster as one server that handles one request after another",
 }
-SAYS: Final[Mapping[str, str]] = {**{rule.invariant.name: rule.invariant.says for rule in RULES}, **OF_CLIENTS}
 # What enables a rule, in the order in which an implementation usually gets it
 ENABLED_BY: Final[Mapping[str, str]] = {
     TERM: "the attribute currentTerm",

@@ -19,7 +19,7 @@ from typing import Any, Final, TextIO
 from raftsim import __version__
 from raftsim.check.ddmin import ddmin
 from raftsim.experiments.user_raft.cluster import Places
-from raftsim.experiments.user_raft.implementation import Implementation, Raft
+from raftsim.experiments.user_raft.implementation import Implementation, Raft, invariants
 from raftsim.experiments.user_raft.state_facts import NAMES
 from raftsim.experiments.user_raft.user_run import Ending, Options, Plan, Run, server_names
 from raftsim.trace.events import FAULT, PAUSE, RESUME, Event, plain
@@ -109,8 +109,8 @@ def record(
     """
     names, witness, places = server_names(options.servers), _Witness(), _KnownPlaces(user)
     with ExitStack() as stack:
-        ids = {name: name for name in names}
-        writer = stack.enter_context(TraceWriter(trace, Header(source, "", seed, ids, __version__)))
+        ids, rules = {name: name for name in names}, [rule.name for rule in invariants(user.facts)]
+        writer = stack.enter_context(TraceWriter(trace, Header(source, "", seed, ids, __version__, rules=rules)))
         run = witness.run = Run(places.user, seed, options, plan, [writer, witness.observe], places)
         ending = run.play(None if output is None else _Prefixed(output, run))
         violation = ending.violation

@@ -14,9 +14,9 @@ from io import StringIO
 from random import Random
 from typing import Any, Final, TextIO
 
-from raftsim.check import VIOLATED, Map, linearizable
+from raftsim.check import UNKNOWN, VIOLATED, Map, linearizable
 from raftsim.check.all_checkers import Judges
-from raftsim.check.client_history.client_guarantees import exactly_once, freshness, lost_writes
+from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, broken_guarantees
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.experiments.user_raft import implementation
 from raftsim.experiments.user_raft.cluster import Cluster, NeverRests, Places
@@ -313,7 +313,6 @@ class Run:
         world.run_until(lambda: clients.idle, 2 * PATIENCE * unit_s)  # the last values are read after all writes
         final = self._read(unit_s, clients.load.mix)
         self._judge(clients, final)
-        self._of_clients = frozenset(implementation.OF_CLIENTS)
 
     def _election_timeout(self, timer_s: float) -> float:
         """The first timer, or the time until the first election if a server looks at its clock more often."""
@@ -365,12 +364,12 @@ class Run:
 
     def _judge(self, clients: Clients, final: dict[str, Any]) -> None:
         history, model, now = clients.history(), Map(), self.world.now
-        for found in (freshness(history, model), exactly_once(history, model), lost_writes(history, final, now, model)):
-            for violation in found:
-                raise InvariantViolated(violation)
+        for violation in broken_guarantees(history, final, now, model):
+            raise InvariantViolated(violation)
         judgement = linearizable(history, model)
         if judgement.verdict == VIOLATED:
-            raise InvariantViolated(Violation(implementation.LINEARIZABILITY, now, "", str(judgement)))
+            raise InvariantViolated(Violation(LINEARIZABILITY, now, "", str(judgement)))
+        self._of_clients = frozenset([implementation.SERVICE] + [LINEARIZABILITY] * (judgement.verdict != UNKNOWN))
 
     def _late(self, missing: str) -> InvariantViolated:
         silent = "" if self.cluster.texts else "; no server has sent a message"
