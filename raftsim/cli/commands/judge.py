@@ -5,16 +5,26 @@ from __future__ import annotations
 import json
 import re
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import click
 
+from raftsim.check.all_checkers import INVARIANTS
+from raftsim.check.client_history.history_files import BadHistory, read_jepsen, read_porcupine
+from raftsim.check.client_history.linearizable import linearizable
+from raftsim.check.client_history.models import Map
+from raftsim.check.expected_state import Limits
+from raftsim.check.recorded_events import WITHOUT_PAST, RecordedRun
+from raftsim.cli.arguments.file_arguments import bad_traces
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.machine.variables import decode_command
+from raftsim.trace.file import TraceReader, unpacked
+from raftsim.trace.sentences import printable
+from raftsim.web.report.report_model import Clients
+from raftsim.web.report.requests import MAX_JUDGED, Requests, judged
+from raftsim.web.report.sections import plain_verdict
 
-if TYPE_CHECKING:
-    from raftsim.web.report.report_model import Clients
-
-    Rules = dict[str, Any]
+Rules = dict[str, Any]
 
 PASS, VIOLATED, UNCHECKED = 0, 1, 3
 EXIT_CODES = {"ok": PASS, "nobody": PASS, "violated": VIOLATED, "unknown": UNCHECKED}
@@ -51,11 +61,8 @@ def judge(*, file: str, as_json: bool) -> int:
     The exit code is 0 when the history is linearizable and no rule is broken, 1 when it is not or one is, 2 for an
     incomplete or damaged file, 3 when the history is too complex to decide or a rule was not checked to the end.
     """
-    from raftsim.trace.sentences import printable
-    from raftsim.web.report.linearizability import plain
-
     clients, rules = _judged(file)
-    judgement = plain(clients)
+    judgement = plain_verdict(clients)
     if as_json:
         print(json.dumps(judgement | ({} if rules is None else {"rules": rules})))
     else:
@@ -71,8 +78,6 @@ def judge(*, file: str, as_json: bool) -> int:
 
 
 def _in_words(rules: Rules) -> str:
-    from raftsim.trace.sentences import printable
-
     broken, held, untested, unknown = rules["broken"], rules["held"], rules["untested"], rules["unchecked"]
     if broken:
         return f"Broken at {broken['time']:.3f} s: {broken['rule']}. {printable(broken['says'])}."
@@ -85,8 +90,6 @@ def _in_words(rules: Rules) -> str:
 
 def _judged(file: str) -> tuple[Clients | None, Rules | None]:
     """The client history, and the rules if the file is a trace."""
-    from raftsim.trace.file import unpacked
-
     try:
         if Path(file).is_file():  # a pipe can be read only once, and has a trace
             with unpacked(file) as data:
@@ -104,12 +107,6 @@ def _judged(file: str) -> tuple[Clients | None, Rules | None]:
 
 
 def _judged_history(file: str, data: bytes, *, edn: bool) -> Clients | None:
-    from raftsim.check.client_history.history_files import BadHistory, read_jepsen, read_porcupine
-    from raftsim.check.client_history.linearizable import linearizable
-    from raftsim.check.client_history.models import Map
-    from raftsim.web.report.report_model import Clients
-    from raftsim.web.report.requests import MAX_JUDGED, judged
-
     if len(data) > MAX_BYTES:
         raise Failure(f"{file}: larger than {MAX_BYTES >> 20} MiB", code=BAD_INPUT)
     try:
@@ -126,15 +123,8 @@ def _judged_history(file: str, data: bytes, *, edn: bool) -> Clients | None:
 
 
 def _judged_trace(file: str) -> tuple[Clients | None, Rules]:
-    from raftsim.check.all_checkers import INVARIANTS
-    from raftsim.check.expected_state import Limits
-    from raftsim.check.recorded_events import WITHOUT_PAST, RecordedRun
-    from raftsim.cli.arguments.file_arguments import bad_traces
-    from raftsim.machine.variables import decode_command
     from raftsim.raft.settings import Settings
     from raftsim.server.ports import NodeSettings
-    from raftsim.trace.file import TraceReader
-    from raftsim.web.report.requests import Requests
 
     requests, end_s = Requests(), 0.0
     with bad_traces(), TraceReader(file) as trace:

@@ -17,10 +17,9 @@ from raftsim.trace.highlights import excerpt
 from raftsim.web.bundle import bundle
 from raftsim.web.report import sections as parts
 from raftsim.web.report.html import Html, clock, count, frame, join, kind, sign, tag
-from raftsim.web.report.linearizability import plain
 from raftsim.web.report.messages import messages
 from raftsim.web.report.report_model import Facts, Recording, Run, Told
-from raftsim.web.report.sections import PlanRun, plan_section
+from raftsim.web.report.sections import PlanRun, plain_verdict, plan_section
 from raftsim.web.report.story import more, steps_told, story, strip, summary
 
 MANY: Final = 20  # with more runs, the messages of passed ones are not drawn
@@ -199,7 +198,7 @@ def player(runs: Mapping[int, Run], plan: Sequence[PlanRun] = ()) -> tuple[Html,
             b64encode(run.recording.packed).decode(),
             type="application/gzip",
             id=f"trace-{number}",
-            data_seen=json.dumps(plain(run.clients)),
+            data_seen=json.dumps(plain_verdict(run.clients)),
             data_lecture=run.recording.lecture or None,
             data_plan=json.dumps([asdict(run) for run in plan]) if plan else None,
         )

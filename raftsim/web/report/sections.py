@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from math import inf
+from typing import Any, Final
 
 from raftsim.trace.sentences import loss_text
 from raftsim.web.report.html import Child, Html, clock, count, join, kind, lasted, listed, sign, tag
-from raftsim.web.report.linearizability import NOBODY, history, says, verdict
 from raftsim.web.report.report_model import (
     Client,
     Clients,
@@ -24,7 +25,6 @@ from raftsim.web.report.report_model import (
 
 MAX_ROWS, MAX_OPEN = 500, 15  # rows of a table; larger tables are cut, or folded
 MAX_TOLD = 40  # lines of one step's output; the middle is left out
-_SEEN = {"ok": "\N{CHECK MARK}", "violated": "\N{MULTIPLICATION X}", "unknown": "?", NOBODY: "\N{EN DASH}"}
 
 
 def table(caption: str, heads: Iterable[str], rows: Iterable[Iterable[Child]], *, fold: bool = True) -> Html:
@@ -192,29 +192,6 @@ def _evidence(invariant: Invariant, violation: Violation) -> Html:
     )
 
 
-def seen(clients: Clients | None) -> Html:
-    """The verdict on linearizability, and the smallest part of the history that is illegal."""
-    sign = _SEEN[verdict(clients)]
-    return join(tag("p", f"{sign} {says(clients)}"), *_illegal(clients.illegal if clients else ()))
-
-
-def _illegal(operations: Sequence[Operation]) -> tuple[Html, ...]:
-    if not operations:
-        return ()
-    rows = (
-        (
-            f"{operation.function} {operation.key}",
-            operation.value,
-            operation.client,
-            clock(operation.called_s),
-            "no answer" if operation.returned_s is None else clock(operation.returned_s),
-        )
-        for operation in operations
-    )
-    heads = ("Operation", "Value", "Client", "Asked", "Answered")
-    return scroll(history(operations), "The history as a picture"), table("The last one cannot be", heads, rows)
-
-
 def configurations(trace: Trace) -> Html:
     def members(config: Configuration) -> str:
         parts = [listed(config.voters)]
@@ -232,6 +209,119 @@ def configurations(trace: Trace) -> Html:
         for config in trace.configurations
     )
     return table("Who had a vote", ("Configuration", "Voters", "In force", "Committed"), rows)
+
+
+# The verdict on linearizability in words, for reports, the page and the terminal.
+
+NOBODY: Final = "nobody"  # the verdict without clients
+_SEEN = {"ok": "\N{CHECK MARK}", "violated": "\N{MULTIPLICATION X}", "unknown": "?", NOBODY: "\N{EN DASH}"}
+_DEEDS: Final = {
+    "get": "{0.client} reads {0.key}: {0.value}",
+    "put": "{0.client} writes {0.key}: {0.value}",
+    "cas": "{0.client} changes {0.key}: {0.value}",
+    "delete": "{0.client} deletes {0.key}",
+}
+_OTHER: Final = "{0.client} asks for {0.function} {0.key}: {0.value}"
+
+
+def seen(clients: Clients | None) -> Html:
+    """The verdict on linearizability, and the smallest part of the history that is illegal."""
+    sign = _SEEN[_verdict(clients)]
+    return join(tag("p", f"{sign} {_says(clients)}"), *_illegal(clients.illegal if clients else ()))
+
+
+def _illegal(operations: Sequence[Operation]) -> tuple[Html, ...]:
+    if not operations:
+        return ()
+    rows = (
+        (
+            f"{operation.function} {operation.key}",
+            operation.value,
+            operation.client,
+            clock(operation.called_s),
+            "no answer" if operation.returned_s is None else clock(operation.returned_s),
+        )
+        for operation in operations
+    )
+    heads = ("Operation", "Value", "Client", "Asked", "Answered")
+    return scroll(_history(operations), "The history as a picture"), table("The last one cannot be", heads, rows)
+
+
+def _verdict(clients: Clients | None) -> str:
+    """ok, violated, unknown or NOBODY. Unknown also stands for a history that was not checked."""
+    if clients is None:
+        return NOBODY
+    return clients.verdict if clients.verdict in ("ok", "violated") else "unknown"
+
+
+def _says(clients: Clients | None) -> str:
+    """The verdict in a sentence."""
+    if clients is None:
+        return "No client asked for anything."
+    alone = len(clients.illegal) == 1
+    what = "Nobody did what would explain this:" if alone else f"No order explains these {clients.reason}:"
+    return {
+        "ok": f"Linearizable: clients could not tell the cluster from one machine ({clients.reason}).",
+        "violated": f"Not linearizable. {what}",
+        "unknown": "Undecided: too much was under way at once.",
+    }.get(clients.verdict, f"{clients.reason[:1].upper()}{clients.reason[1:]}.")
+
+
+def _deed(one: Operation) -> str:
+    """An operation in a sentence."""
+    return _DEEDS.get(one.function, _OTHER).format(one) + (", and has no answer yet" if one.returned_s is None else "")
+
+
+def plain_verdict(clients: Clients | None) -> dict[str, Any]:
+    """The verdict and its operations in sentences, as plain data."""
+    operations = [
+        {"says": _deed(one), "called_s": one.called_s, "returned_s": one.returned_s}
+        for one in (clients.illegal if clients else ())
+    ]
+    return {"verdict": _verdict(clients), "says": _says(clients), "operations": operations}
+
+
+# Draws a client history: a row for each client, and a box from the call to the return of each operation.
+
+LEFT, STEP, ROW, LETTER = 96, 76, 40, 6.4
+MAX_LABEL: Final = 30  # letters
+
+
+def _history(operations: Sequence[Operation]) -> Html:
+    """The last of `operations` is the one that contradicts the others. Boxes show the order of times, not their
+    distance.
+    """
+    ends = {inf if one.returned_s is None else one.returned_s for one in operations}
+    times = sorted({one.called_s for one in operations} | ends)
+    places = {time_s: LEFT + STEP * number for number, time_s in enumerate(times)}
+    rows = {client: ROW * number + 4 for number, client in enumerate(dict.fromkeys(one.client for one in operations))}
+    last = operations[-1]
+    boxes = [_box(one, places, rows[one.client], illegal=one is last) for one in operations]
+    width = max(places.values()) + STEP + MAX_LABEL * 2
+    return tag(
+        "svg",
+        *(tag("text", client, x=LEFT - 10, y=top + 19, class_="server") for client, top in rows.items()),
+        *boxes,
+        width=width,
+        height=ROW * len(rows) + 8,
+        class_="history",
+        role="img",
+        aria_label="The same operations, each from its question to its answer",
+    )
+
+
+def _box(one: Operation, places: Mapping[float, float], top: float, *, illegal: bool) -> Html:
+    left, right = places[one.called_s], places[inf if one.returned_s is None else one.returned_s]
+    sign = "\N{MULTIPLICATION X} " if illegal else ""
+    label = f"{sign}{one.function} {one.value}"
+    if len(label) > MAX_LABEL:
+        label = label[: MAX_LABEL - 1] + "\N{HORIZONTAL ELLIPSIS}"
+    kind = "illegal" if illegal else "open-end" if one.returned_s is None else "asked"
+    width = max(right - left - 8, len(label) * LETTER + 12)
+    return join(
+        tag("rect", x=left, y=top, width=width, height=28, rx=3, class_=kind),
+        tag("text", label, x=left + 6, y=top + 18),
+    )
 
 
 # The steps of a scenario as they are in its file, with their time and their output.
