@@ -43,6 +43,7 @@ else:
 
 POLLIN: Final = 1  # of `poll`, on every system that has it
 POLLOUT: Final = 4
+POLLERR: Final = 8
 SIOCGIFADDR, SIOCGIFFLAGS = (0x8915, 0x8913) if IS_LINUX else (0xC0206921, 0xC0206911)  # of `ioctl`: netdevice(7)
 _PR_SET_PDEATHSIG: Final = 1
 _PARENT_POLL_S: Final = 0.1

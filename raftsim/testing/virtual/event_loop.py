@@ -10,8 +10,8 @@ from selectors import EVENT_READ, EVENT_WRITE, SelectorKey, SelectSelector
 from typing import Any, NoReturn, Protocol, Self, TypeVar
 from weakref import WeakValueDictionary
 
-from raftsim.system import POLLIN, POLLOUT
-from raftsim.testing.virtual.refusals import OutsideSimulation, is_simulated
+from raftsim.system import POLLERR, POLLIN, POLLOUT
+from raftsim.testing.virtual.refusals import OutsideSimulation, is_simulated, refusal
 from raftsim.testing.virtual.sockets import Network, TcpSocket
 from raftsim.testing.virtual.threads import wait
 
@@ -36,7 +36,7 @@ class Selector(SelectSelector):
             self.notice(key.fd)
         elif is_simulated():
             self.unregister(fileobj)
-            raise OutsideSimulation(f"the file {fileobj} cannot be watched in virtual time: use asyncio's streams")
+            raise refusal(f"waiting for the file {fileobj}", "only TCP sockets are simulated, no pipes or socket pairs")
         return key
 
     def unregister(self, fileobj: Any) -> SelectorKey:
@@ -76,6 +76,7 @@ class Poll:
     """`select.poll()`."""
 
     def __init__(self, sockets: WeakValueDictionary[int, TcpSocket]) -> None:
+        self._sockets = sockets
         self._selector = Selector(sockets)
         self.unregister = self._selector.unregister
 
@@ -89,10 +90,11 @@ class Poll:
 
     def poll(self, milliseconds: float | None = None) -> list[tuple[int, int]]:
         timeout = None if milliseconds is None or milliseconds < 0 else milliseconds / 1000
-        return [
-            (key.fd, POLLIN * bool(events & EVENT_READ) | POLLOUT * bool(events & EVENT_WRITE))
-            for key, events in self._selector.select(timeout)
-        ]
+        return [(key.fd, self._mask(key.fd, events)) for key, events in self._selector.select(timeout)]
+
+    def _mask(self, file: int, events: int) -> int:
+        failed = POLLERR * self._sockets[file].has_error
+        return POLLIN * bool(events & EVENT_READ) | POLLOUT * bool(events & EVENT_WRITE) | failed
 
 
 def select_among(sockets: WeakValueDictionary[int, TcpSocket]) -> Callable[..., tuple[list[Any], list[Any], list[Any]]]:

@@ -188,6 +188,8 @@ class TcpSocket(socket.socket):
         return accepted, accepted.getpeername()
 
     def connect(self, address: Any) -> None:
+        if self._end is not None or self._error:  # a program without `select` asks in this way how far it is
+            raise _os_error(self._take_error() or (errno.EALREADY if self._is_connecting else errno.EISCONN))
         self._peer = self._network.resolve(address[0]), address[1]
         self._address = _LOCAL, self._network.free_port()
         self._is_connecting = True
@@ -254,6 +256,8 @@ class TcpSocket(socket.socket):
 
     def shutdown(self, how: int) -> None:
         end = self._connected()
+        if how != socket.SHUT_WR:
+            self.receive_end()  # which wakes a thread that waits in `recv`
         if how != socket.SHUT_RD:
             self._is_shut = True
             end.finish()
@@ -289,6 +293,8 @@ class TcpSocket(socket.socket):
 
     def _wait(self, ready: Callable[[], bool], error: int = errno.EAGAIN) -> None:
         """Wait until `ready()`, for the socket's timeout at most."""
+        if self._file < 0:
+            raise _os_error(errno.EBADF)
         if ready():
             return
         if self._timeout == 0:
@@ -297,6 +303,10 @@ class TcpSocket(socket.socket):
             raise TimeoutError("timed out")
 
     # for selectors
+
+    @property
+    def has_error(self) -> bool:
+        return bool(self._error)
 
     @property
     def is_readable(self) -> bool:

@@ -9,6 +9,7 @@ import gc
 import os
 import random
 import secrets
+import select
 import socket
 import subprocess
 import sys
@@ -70,6 +71,26 @@ def test_threads_take_the_same_turns_in_each_run() -> None:
         return simulate(main, seed)
 
     assert turns(1) == turns(1) != turns(2)
+
+
+def test_a_lock_renews_its_session_in_a_thread_of_its_own() -> None:
+    def hold() -> list[int]:
+        renewed, stop, began = list[int](), threading.Event(), time.monotonic()
+
+        def renew() -> None:
+            while not stop.wait(5):
+                renewed.append(round(time.monotonic() - began))
+
+        threading.Timer(17, stop.set).start()
+        threading.Thread(target=threading.Event().wait).start()  # ends with the program
+        thread = threading.Thread(target=renew, daemon=True)
+        thread.start()
+        thread.join()
+        return renewed
+
+    before = {*threading.enumerate()}
+    assert simulate(lambda _: asyncio.to_thread(hold)) == [5, 10, 15]
+    assert {*threading.enumerate()} <= before
 
 
 def test_a_module_that_is_imported_again_has_the_simulated_clock(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -205,6 +226,11 @@ async def subprocess_shell() -> None:
     await asyncio.create_subprocess_shell("true")
 
 
+async def wait_for_a_real_file() -> None:
+    with socket.socket(type=socket.SOCK_DGRAM) as real:
+        select.select([real], [], [], 1)
+
+
 async def process_pool() -> None:
     with ProcessPoolExecutor(1) as pool:
         await asyncio.get_running_loop().run_in_executor(pool, int)
@@ -228,6 +254,8 @@ def in_loop(act: Callable[[], object]) -> Callable[[], Coroutine[Any, Any, objec
         (in_loop(lambda: subprocess.run(["true"], check=True)), "subprocess.Popen is refused"),
         (subprocess_shell, "refused"),
         (in_loop(lambda: os.system("true")), "os.system is refused"),
+        (wait_for_a_real_file, "only TCP sockets are simulated"),
+        *[(in_loop(lambda: select.epoll()), "select.epoll is refused")] * (sys.platform == "linux"),  # noqa: PLW0108
         (process_pool, "ProcessPoolExecutor is refused"),
         (uvloop_in_a_thread, "it would run in real time: use that of asyncio"),
     ],

@@ -13,6 +13,7 @@ import queue
 import select
 import socket
 import socketserver
+import sys
 import threading
 import time
 import urllib.request
@@ -622,3 +623,47 @@ async def blocking_client_and_server() -> object:
         server.shutdown()
         serving.join()
     return pages
+
+
+@program
+async def closed_sockets_end_their_threads() -> object:
+    notes = []
+
+    def accept() -> None:
+        while len(notes) < 2:
+            try:
+                with suppress(TimeoutError):
+                    listener.accept()
+            except OSError as error:
+                notes.append(error.errno == errno.EBADF)
+
+    listener = socket.create_server(("127.0.0.1", 0))
+    with socket.create_connection(listener.getsockname()) as client, listener.accept()[0]:
+        reading = threading.Thread(target=lambda: notes.append(client.recv(1)))
+        reading.start()
+        await asyncio.sleep(0.01)
+        client.shutdown(socket.SHUT_RDWR)
+        reading.join()
+    listener.settimeout(0.01)
+    listener.close()
+    await asyncio.to_thread(accept)
+    return notes
+
+
+@program
+async def connections_that_do_not_block() -> object:
+    """As in a library with a loop of its own: one connection is accepted, and one is refused."""
+    if sys.platform != "linux":  # other systems report other events
+        return True
+    notes: list[object] = []
+    with socket.create_server(("127.0.0.1", 0)) as listener, socket.socket() as deaf:
+        deaf.bind(("127.0.0.1", 0))
+        for server in (listener, deaf):
+            with socket.socket() as client:
+                client.settimeout(0)
+                notes.append(client.connect_ex(server.getsockname()))
+                poll = select.poll()
+                poll.register(client, select.POLLOUT | select.POLLERR)
+                notes += [events & (select.POLLOUT | select.POLLERR) for _, events in poll.poll(30_000)]
+                notes.append(client.connect_ex(server.getsockname()) or errno.EISCONN)
+    return notes
