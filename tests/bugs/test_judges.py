@@ -28,10 +28,12 @@ from raftsim.cli.main import main
 from raftsim.experiments.explore import cluster_states
 from raftsim.experiments.explore.cluster_states import History
 from raftsim.experiments.explore.server_transitions import Step, View
+from raftsim.experiments.swarm import final_repair
 from raftsim.experiments.swarm.swarm_run import play_traced
 from raftsim.experiments.user_raft.implementation import RULES, SAYS, SERVICE
 from raftsim.experiments.user_raft.judgement import UserRaft
 from raftsim.experiments.user_raft.user_run import Options
+from raftsim.server.requests import REFUSED, Outcome
 from raftsim.sim.clients import Clients
 from raftsim.sim.simulation import Simulation
 from raftsim.testing import simulate
@@ -279,6 +281,27 @@ def test_a_raft_that_takes_no_request_gives_no_service(capsys):
     assert f"({SERVICE})" in capsys.readouterr().out
     assert main(["test", USER_RAFT, "-seeds=1", "-json"]) == 0
     assert {SERVICE, "linearizability"} <= {*json.loads(capsys.readouterr().out)["checked"]}
+
+
+def crash_all(world, *_):
+    for name in list(world.alive):
+        world.crash(name)
+
+
+# For each rule of the swarm's end: a function that it calls, and a replacement that breaks the rule.
+ENDS = {
+    "convergence": ("raftsim.experiments.swarm.final_repair.mend", crash_all),
+    "service": ("raftsim.sim.world.World.ask", lambda *_: Outcome(REFUSED)),
+    "durability": ("raftsim.check.commitment.Durability.lost", lambda *_: [b"a write"]),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("rule", re.findall(r'^\w+: Final = "(.+)"', getsource(final_repair), re.MULTILINE))
+def test_a_swarm_that_does_not_recover_fails(rule, monkeypatch, capsys):
+    """Every right run of the swarm has this end."""
+    monkeypatch.setattr(*ENDS[rule])
+    judges("swarm", capsys, broken=True, rule=rule)
 
 
 def test_every_rule_of_clients_is_listed():
