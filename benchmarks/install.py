@@ -21,7 +21,8 @@ from benchmarks.processes import forget_peak, memory_mb
 from benchmarks.raftsim_system import DEFAULTS
 from benchmarks.report import Cells, Row, progress
 from benchmarks.systems import START_TIMEOUT_S, BenchmarkError
-from raftsim.agent.cluster.cluster_status import NodeStatus, fetch_status
+from raftsim.agent.cluster.cluster_status import NodeStatus
+from raftsim.agent.cluster.credentials import NO_CREDENTIALS
 from raftsim.agent.cluster.local_cluster import LocalCluster
 from raftsim.agent.cluster.local_node import ClusterNode
 from raftsim.agent.cluster.state_folder import ClusterError
@@ -105,7 +106,7 @@ def _install(local: LocalCluster, first: Sequence[ClusterNode], third: ClusterNo
         serves_s = time.monotonic() - began
         _await(lambda: _has_snapshot(third), "the third server has no snapshot")
         received_s = time.monotonic() - began
-        _await(lambda: _has_caught_up(http_port, third), "the third server does not catch up")
+        _await(lambda: _has_caught_up(local.nodes[leader.name], third), "the third server does not catch up")
         caught_up_s = time.monotonic() - began
     process = third.process()
     assert process is not None
@@ -137,10 +138,9 @@ def _has_snapshot(node: ClusterNode) -> bool:
     return any(place_of(path.name) for path in directory.iterdir())
 
 
-def _has_caught_up(leader_port: int, node: ClusterNode) -> bool:
+def _has_caught_up(leader: ClusterNode, node: ClusterNode) -> bool:
     """Whether the server has applied every entry that the leader had committed at the time of the call."""
-    leads = fetch_status(leader_port)
-    follows = fetch_status(node.plan.http_port)
+    leads, follows = leader.status(NO_CREDENTIALS), node.status(NO_CREDENTIALS)
     return bool(leads and follows and follows["applied_index"] >= leads["commit_index"])
 
 

@@ -9,6 +9,7 @@ import os
 import re
 from collections.abc import Generator, Iterator
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -28,6 +29,11 @@ _MARK: Final = (
 )
 _OPTIONS: Final = {"nodes", "raft_protocol", "autopilot", "machine", "in_process", "reuse"}
 _REPORT: Final[pytest.StashKey[FailureReport]] = pytest.StashKey()
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    words = "raftsim_cluster has the real servers of nomad, consul, vault or etcd: a program on the PATH, or its path"
+    parser.addoption("--raftsim-on", default="", metavar="PRODUCT", help=words)
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -69,6 +75,8 @@ def raftsim_cluster(
     from raftsim.testing.failure_report import recorded
 
     spec, how = _cluster_options(request.node.get_closest_marker("raftsim"), request.path.parent)
+    if on := request.config.getoption("raftsim_on"):
+        spec = _on_product(spec, on, in_process=how["in_process"])
     cluster = _raftsim_pool.take(spec, **how)
     name = re.sub(r"\W+", "-", request.node.name).strip("-")[:80]
     with pytest.MonkeyPatch.context() as environment:
@@ -79,6 +87,18 @@ def raftsim_cluster(
             yield cluster
     with suppress(ClusterError):  # from a broken server; the next test gets a new cluster
         cluster.heal()
+
+
+def _on_product(spec: ClusterSpec, on: str, *, in_process: bool) -> ClusterSpec:
+    from raftsim.agent.cluster.products import find_program
+    from raftsim.agent.cluster.state_folder import ClusterError
+
+    if spec.machine or in_process:
+        pytest.skip(f"{'an own machine' if spec.machine else 'in_process'} needs raftsim's own servers, not {on}")
+    try:
+        return replace(spec, program=find_program(on), raft_protocol=3)
+    except ClusterError as error:
+        pytest.exit(f"--raftsim-on: {error}", pytest.ExitCode.USAGE_ERROR)
 
 
 def _cluster_options(mark: pytest.Mark | None, folder: Path) -> tuple[ClusterSpec, dict[str, bool]]:

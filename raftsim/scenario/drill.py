@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
 from http.client import HTTPConnection, HTTPException
 from pathlib import Path
@@ -13,7 +13,10 @@ from random import Random
 from threading import Event, Thread
 from typing import Any, Final
 
+from raftsim.agent.cluster.credentials import NO_CREDENTIALS
 from raftsim.agent.cluster.local_cluster import LocalCluster, entry_point, remove_abandoned
+from raftsim.agent.cluster.local_node import ClusterNode
+from raftsim.agent.cluster.products import ProductNode
 from raftsim.agent.cluster.state_folder import ClusterError
 from raftsim.agent.process import RUNNING
 from raftsim.scenario import runner
@@ -21,8 +24,9 @@ from raftsim.scenario.language.load import load, only_simulated
 from raftsim.scenario.language.yaml_fields import BadScenario
 from raftsim.scenario.library import names
 from raftsim.scenario.live_faults import LiveFaults
-from raftsim.scenario.live_target import LiveTarget, spec_of
+from raftsim.scenario.live_target import LiveTarget, removed_after_kill, spec_of
 from raftsim.scenario.model.scenario_model import Scenario, Step
+from raftsim.scenario.on_product import impossible, on_product
 from raftsim.scenario.steps.actions import Run
 from raftsim.scenario.steps.run_report import PASS, VACUOUS
 from raftsim.web.report.story import HARMLESS
@@ -67,15 +71,17 @@ def broken_by(scenario: Scenario, calm_s: float) -> Scenario:
     left = replace(scenario, steps=steps, clients=(), clocks=(), background=None, always=(), expect=())
     if keys := only_simulated(left):
         raise NoDrill(f"{scenario.file} needs virtual time, and a drill has real servers: {', '.join(keys)}")
+    if keys := impossible(left):
+        raise NoDrill(f"{scenario.file}: {', '.join(keys)} cannot be done on {scenario.cluster.product.name}")
     return left
 
 
-def suited() -> list[str]:
+def suited(on: str = "") -> list[str]:
     """The names of all scenarios that can be a drill. It reads their files, which takes a moment."""
     found = []
     for name, path in names().items():
         with suppress(BadScenario, NoDrill):
-            broken_by(load(str(path)), 0.0)
+            broken_by(on_product(load(str(path)), on), 0.0)
             found.append(name)
     return found
 
@@ -120,10 +126,8 @@ class Drill:
         deadline = time.monotonic() + limit_s
         while time.monotonic() < deadline:
             self.cluster.serve_requests()
-            ports = {
-                node.plan.id: node.plan.http_port for node in self.cluster.nodes.values() if node.state() == RUNNING
-            }
-            statuses = {id: _request(port, "GET", _STATUS, None) for id, port in ports.items()}
+            running = [node for node in self.cluster.nodes.values() if node.state() == RUNNING]
+            statuses = {node.plan.id: _status(node) for node in running}
             if is_well(statuses, self._answers, since=max(course.broken, time.time() - 2 * _PATIENCE_S)):
                 course.mended = time.time()
                 return
@@ -137,13 +141,12 @@ class Drill:
     def _ask(self) -> None:
         """Write a variable all the time: to the server that accepted the last write, then to any other."""
         last = ""
-        body = json.dumps({"Items": {"alive": "yes"}})
         while not self._over.wait(_ASK_EVERY_S):
             for name in sorted(self.cluster.nodes, key=last.__ne__):
                 if self._over.is_set():
                     return
                 node = self.cluster.nodes[name]
-                if node.state() == RUNNING and _request(node.plan.http_port, "PUT", _VARIABLE, body) is not None:
+                if node.state() == RUNNING and _takes_write(node):
                     self._answers.append(time.time())
                     last = name
                     break
@@ -155,19 +158,20 @@ def drill(scenario: Scenario, seed: int, directory: Path, http_port: int, rpc_po
     broken_by(scenario, 0.0)
     remove_abandoned(directory)
     spec = spec_of(scenario)
-    config = {**spec.config, "log_level": "DEBUG"}  # logs the requests of the trainee
+    config = {} if scenario.on else {**spec.config, "log_level": "DEBUG"}  # logs the requests of the trainee
     cluster = LocalCluster.create(
         directory, replace(spec, http_port=http_port, rpc_port=rpc_port, config=config), tied=True
     )
     try:
         faults = LiveFaults(cluster, scenario)
-        cluster.start()
-        cluster.await_leader(30.0)
-        with (
-            closing(LiveTarget(cluster, faults, seed, 3.0)) as target,
-            closing(Drill(scenario, seed, cluster, target)) as made,
-        ):
-            yield made
+        with removed_after_kill(str(directory)) if scenario.on else nullcontext():
+            cluster.start()
+            cluster.await_leader(30.0)
+            with (
+                closing(LiveTarget(cluster, faults, seed, 3.0)) as target,
+                closing(Drill(scenario, seed, cluster, target)) as made,
+            ):
+                yield made
     finally:
         cluster.destroy()
 
@@ -181,7 +185,7 @@ def is_well(statuses: Mapping[str, Mapping[str, Any] | None], answers: Sequence[
     said = statuses[leader]
     assert said is not None
     members = [statuses.get(server["id"]) for server in said["configuration"]["servers"]]
-    return all(
+    return bool(members) and all(
         status is not None and status["leader"] == leader and status["commit_index"] >= said["commit_index"] - 2
         for status in members
     )
@@ -190,6 +194,18 @@ def is_well(statuses: Mapping[str, Mapping[str, Any] | None], answers: Sequence[
 def first_address(cluster: LocalCluster) -> str:
     """The HTTP address that a trainee uses first."""
     return entry_point(cluster.status()).http_address
+
+
+def _status(node: ClusterNode) -> dict[str, Any] | None:
+    if isinstance(node, ProductNode):
+        return node.status(NO_CREDENTIALS, _PATIENCE_S)
+    return _request(node.plan.http_port, "GET", _STATUS, None)
+
+
+def _takes_write(node: ClusterNode) -> bool:
+    if isinstance(node, ProductNode):
+        return node.has_majority(_PATIENCE_S)
+    return _request(node.plan.http_port, "PUT", _VARIABLE, json.dumps({"Items": {"alive": "yes"}})) is not None
 
 
 def _request(port: int, method: str, path: str, body: str | None) -> dict[str, Any] | None:

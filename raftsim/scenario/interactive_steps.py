@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 from math import ceil
 from typing import TYPE_CHECKING, Final
 
@@ -134,7 +135,7 @@ class InteractiveSteps:
 
     `head` has the keys above the steps of its scenario; `now` gives the time of each step. `acl`: the cluster has ACLs.
     Its steps need no token, so they tell no secrets: of the operator API there are only variables, without the values
-    that others have written. `fault_table`: that of a scenario on the same target.
+    that others have written. `fault_table`: that of a scenario on the same target. `on`: see `Scenario`.
     """
 
     steps = tuple(STEPS)
@@ -147,13 +148,14 @@ class InteractiveSteps:
         *,
         acl: bool = False,
         fault_table: FaultTable | None = None,
+        on: str = "",
     ) -> None:
         self._acl = acl
         self._head = {"name": NAME, **head}
         self._now = now
         self._lines: list[Line] = []
         self._context = RunContext(target, Report(NAME, NAME, 0), self._lines.append, fault_table=fault_table)
-        self._cluster = Cluster(self._context, headed(self._head, NAME))
+        self._cluster = Cluster(self._context, replace(headed(self._head, NAME), on=on))
         self._script = RecordedSteps([ONE_LEADER])
         self._holds = InteractiveHolds(self._context.holds)
         self._broken_disks: set[str] = set()  # servers with a broken disk, which may stop by themselves

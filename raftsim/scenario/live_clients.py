@@ -5,17 +5,24 @@ from __future__ import annotations
 import asyncio
 import json
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from http.client import HTTPException
 from threading import Thread
 from typing import Final, TypeVar
+from urllib.parse import parse_qsl
 
 from raftsim.agent.cluster.credentials import Credentials
 from raftsim.agent.cluster.local_cluster import LocalCluster
+from raftsim.agent.cluster.local_node import ClusterNode
+from raftsim.agent.cluster.products.product_node import FAILURES, ProductNode
+from raftsim.agent.cluster.state_folder import ClusterError
 from raftsim.check import Operation
 from raftsim.client.server_connection import ClientSettings, Link, LinkLost
+from raftsim.machine.variables import decode_command
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.scenario.model.target import OUTCOME, Call, ClientGroup, Reply, ServerDirectory, Status, outcome_of
-from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, UNREACHABLE, Command, Outcome, Query
+from raftsim.scenario.model.target import ITEM, OUTCOME, Call, ClientGroup, Reply, ServerDirectory, Status, outcome_of
+from raftsim.server.requests import INVALID, LINK_LOST, OK, REFUSED, UNKNOWN, UNREACHABLE, Command, Outcome, Query
 from raftsim.sim.clients import Clients
 from raftsim.sim.reference_machine import Samples
 
@@ -52,9 +59,11 @@ class StatusReader:
         self._connection.close()
 
 
-def call(port: int, call: Call, credentials: Credentials) -> Reply:
+def call(node: ClusterNode, call: Call, credentials: Credentials) -> Reply:
     """Send a request to the operator API and wait for the answer. Never raises."""
-    connection = credentials.connection(port, REQUEST_TIMEOUT_S)
+    if isinstance(node, ProductNode):
+        return _call_product(node, call)
+    connection = credentials.connection(node.plan.http_port, REQUEST_TIMEOUT_S)
     try:
         connection.connect()
     except OSError:
@@ -71,10 +80,61 @@ def call(port: int, call: Call, credentials: Credentials) -> Reply:
         connection.close()
 
 
+def _call_product(node: ProductNode, call: Call) -> Reply:
+    """The requests that steps make for raftsim's API become those of the product."""
+    path, _, query = call.target.partition("?")
+    given = dict(parse_qsl(query))
+    ids = {one.plan.id for one in (node, *node.peers)}
+    try:
+        if (call.method, path) == ("DELETE", "/v1/operator/raft/peer") and given.get("id") in ids:
+            answers = [node.remove(given["id"])]
+        elif path == "/v1/operator/raft/transfer-leadership" and given.get("id") in ids:
+            answers = [node.transfer(given["id"])]
+        elif path == "/v1/raftsim/members":
+            ways: dict[str, Callable[[str], tuple[int, bytes]]]
+            ways = {"remove": node.remove, "voter": node.promote, "non-voter": partial(node.await_member, voter=False)}
+            answers = [ways[one["op"]](one["id"]) for one in json.loads(call.body)["changes"]]
+        elif path == "/v1/agent/join" and (
+            others := [id for _, address in parse_qsl(query) if (id := node.id_at(address))]
+        ):
+            answers = [node.join(node.node_of(id).plan) for id in others]
+        else:
+            answers = [node.request(call.method, call.target, call.body or None, REQUEST_TIMEOUT_S)]
+    except (*FAILURES, ClusterError) as error:
+        return Reply(0, str(error).encode(), REFUSED if isinstance(error, ConnectionRefusedError) else UNKNOWN)
+    status, content = max(answers)
+    return Reply(status, content, outcome_of(status, None))
+
+
+def ask_product(node: ProductNode, request: Command | Query) -> Outcome:
+    """Read, write or delete a key, and answer as the machine of variables does.
+
+    No error of a product promises that nothing happened. Its versions are no places in one log, so there is no index.
+    """
+    verb, _, key, *more = request.query if isinstance(request, Query) else decode_command(request.data)
+    value, version = None, 0
+    try:
+        if verb == "get":
+            value, version = node.get(key)
+        elif verb == "put":
+            value, version = more[0][ITEM], node.put(key, more[0][ITEM], more[1])
+        elif verb == "delete":
+            node.delete(key)
+        else:
+            return Outcome(REFUSED, reason=INVALID)
+    except ConnectionRefusedError:
+        return Outcome(REFUSED, reason=UNREACHABLE)
+    except FAILURES as error:
+        return Outcome(UNKNOWN, reason=str(error))
+    variable = {"Items": {ITEM: value}, "ModifyIndex": version} if version else None
+    return Outcome(OK, {"variable": variable, "index": 0, "result": "ok" if version or verb != "put" else "conflict"})
+
+
 # Runs the clients of the simulator against real servers, in an asyncio loop in a thread of its own.
 
 # longer than the server's own limit, so that the server decides the outcome
 SETTINGS: Final = ClientSettings(answer_timeout_s=40.0)
+_AT_ONCE: Final = 256  # requests to a product, each in a thread; more of them wait
 T = TypeVar("T")
 
 
@@ -89,6 +149,7 @@ class LiveClients:
         self._requests: set[asyncio.Task[None]] = set()
         self._over = False
         self._loop = asyncio.new_event_loop()
+        self._pool = ThreadPoolExecutor(_AT_ONCE)
         self._thread = Thread(target=self._loop.run_forever, name="clients", daemon=True)
         self._thread.start()
 
@@ -117,6 +178,7 @@ class LiveClients:
         asyncio.run_coroutine_threadsafe(self._end(), self._loop).result()
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
+        self._pool.shutdown(cancel_futures=True)
         self._loop.close()
 
     async def _end(self) -> None:
@@ -150,6 +212,9 @@ class LiveClients:
         task.add_done_callback(self._requests.discard)
 
     async def _ask(self, name: str, request: Command | Query, done: Callable[[Outcome], None]) -> None:
+        if isinstance(node := self._cluster.nodes[name], ProductNode):
+            done(await self._loop.run_in_executor(self._pool, ask_product, node, request))
+            return
         try:
             link = await self._link(name, type(request))
         except (OSError, TimeoutError, ProtocolViolation):

@@ -11,11 +11,10 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields, replace
 from itertools import groupby
-from pathlib import Path
 from typing import Any, Final
 
 from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.local_node import change_faults
+from raftsim.agent.cluster.local_node import write_whole
 from raftsim.agent.cluster.state_folder import ClusterError
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.network.wire.frames import endpoint
@@ -95,7 +94,7 @@ class LiveFaultState:
         """
         node = self._cluster.nodes[name]
         try:
-            self._reports[name] = change_faults(node.plan.http_port, desired, self._cluster.credentials)
+            self._reports[name] = node.change_faults(desired, self._cluster.credentials)
         except ClusterError:
             if not node.wait(ENDING_S):
                 raise
@@ -104,7 +103,7 @@ class LiveFaultState:
         """Write the faults to the file that the server reads when it starts."""
         path = self._cluster.nodes[name].faults_path
         path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(json.dumps({"settings": self._settings, **self.desired[name].plain()}))
+        write_whole(path, json.dumps({"settings": self._settings, **self.desired[name].plain()}))
 
     # starts and ends of processes
 
@@ -333,7 +332,7 @@ class LiveFaults:
 
     def wipe(self, name: str) -> EffectCount:
         """An effect if the server had a log."""
-        lost = self.log(name).is_dir()
+        lost = self.cluster.nodes[name].raft_dir.is_dir()
         self.fault_state.ends(name)
         self.cluster.wipe(name)
         self._desired[name].disk = self._usual_disk()
@@ -358,8 +357,7 @@ class LiveFaults:
         others = [node.plan for other, node in self.cluster.nodes.items() if other != name and node.state() == RUNNING]
         if others:
             where = "&".join(f"address={plan.rpc_address}" for plan in others)
-            port = self.cluster.nodes[name].plan.http_port
-            call(port, Call("PUT", f"/v1/agent/join?{where}"), self.cluster.credentials)
+            call(self.cluster.nodes[name], Call("PUT", f"/v1/agent/join?{where}"), self.cluster.credentials)
 
     def cause(self, fault: ServerFault, name: str) -> EffectCount:
         return fault.live(self, name)
@@ -387,7 +385,7 @@ class LiveFaults:
 
     def _rot(self, name: str, offset: int) -> None:
         """Change a bit in the oldest file of the log."""
-        first = min(self.log(name).iterdir(), default=None)
+        first = min((self.cluster.nodes[name].raft_dir / WAL).iterdir(), default=None)
         if first is None or offset >= first.stat().st_size:
             raise ValueError(f"no durable byte at {offset} in the log")
         with first.open("r+b") as file:
@@ -395,10 +393,6 @@ class LiveFaults:
             byte = file.read(1)[0]
             file.seek(offset)
             file.write(bytes([byte ^ 1]))
-
-    def log(self, name: str) -> Path:
-        """The folder of a server's log."""
-        return Path(self.cluster.nodes[name].plan.data_dir) / "server" / "raft" / WAL
 
     def _id(self, name: str) -> str:
         return self.cluster.nodes[name].plan.id

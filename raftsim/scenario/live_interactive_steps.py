@@ -75,7 +75,8 @@ class LiveInteractiveSteps:
         """Other commands may have changed the cluster since the last step."""
         if self._steps is None:
             self._target = LiveTarget(self._cluster, self._faults, 0, SLACK)
-            self._steps = InteractiveSteps(self._target, self._head, acl=self._cluster.plan.spec.acl)
+            spec = self._cluster.plan.spec
+            self._steps = InteractiveSteps(self._target, self._head, acl=spec.acl, on=spec.program)
         links, table = link_faults(self._cluster), self._steps.fault_table
         if not links:
             table.end(table.of("links"))  # others have repaired them

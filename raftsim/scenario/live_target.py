@@ -6,19 +6,21 @@ import sys
 import time
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing, contextmanager
+from dataclasses import replace
 from pathlib import Path
 from subprocess import DEVNULL, PIPE, Popen
 from tempfile import TemporaryDirectory
 
 from raftsim.agent.cluster.local_cluster import LocalCluster
 from raftsim.agent.cluster.plan import MACHINE, ClusterSpec
+from raftsim.agent.cluster.products import ProductNode
 from raftsim.agent.cluster.state_folder import ClusterError
 from raftsim.agent.config_values import MAX_SERVERS
 from raftsim.agent.import_state_machine import NamedMachine, absolute, import_state_machine
 from raftsim.agent.process import DEAD, RUNNING
 from raftsim.raft.messages import LEADER
-from raftsim.scenario.live_clients import LiveClients, LiveTicket, StatusReader, call
+from raftsim.scenario.live_clients import STATUS_TIMEOUT_S, LiveClients, LiveTicket, StatusReader, call
 from raftsim.scenario.live_faults import LiveFaults
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import (
@@ -27,11 +29,13 @@ from raftsim.scenario.model.target import (
     Call,
     ClientGroup,
     ClientRun,
+    Pairs,
     Reply,
     Status,
     TargetError,
     request_of,
 )
+from raftsim.scenario.on_product import slack_of
 from raftsim.sim.reference_machine import Samples
 
 
@@ -40,7 +44,7 @@ def spec_of(scenario: Scenario) -> ClusterSpec:
     cluster = scenario.cluster
     settings = cluster.settings
     machine = {MACHINE: absolute(scenario.machine.name)} if isinstance(scenario.machine, NamedMachine) else {}
-    return ClusterSpec(
+    spec = ClusterSpec(
         nodes=cluster.nodes,
         names=cluster.names,
         http_port=0,
@@ -52,11 +56,16 @@ def spec_of(scenario: Scenario) -> ClusterSpec:
         heartbeat_interval_s=settings.heartbeat_interval_s,
         config={"raftsim.peer_protocol": cluster.peer_protocol, **machine},
     )
+    if not scenario.on:
+        return spec
+    autopilot = cluster.node_settings.autopilot
+    return replace(spec, program=scenario.on, pre_vote=settings.pre_vote, autopilot=autopilot, config={})
 
 
 # Runs scenarios on real server processes, on free ports of 127.0.0.1 and in a temporary directory.
 
 POLL_S = 0.02
+PRODUCT_POLL_S = 0.1  # a status costs the products some milliseconds
 
 
 @contextmanager
@@ -67,22 +76,28 @@ def live_target(scenario: Scenario, seed: int, slack: float) -> Iterator[LiveTar
     """
     with (
         TemporaryDirectory(prefix="raftsim-run-", ignore_cleanup_errors=True) as directory,
-        _removed_after_kill(directory),
+        removed_after_kill(directory),
     ):
         try:
             cluster = LocalCluster.create(Path(directory) / "cluster", spec_of(scenario), tied=True)
             faults = LiveFaults(cluster, scenario)
-            cluster.start()
-            with closing(LiveTarget(cluster, faults, seed, slack)) as target:
-                yield target
+            try:
+                cluster.start()
+                with closing(LiveTarget(cluster, faults, seed, slack)) as target:
+                    yield target
+            finally:
+                cluster.kill_all()
         except ClusterError as error:
             raise TargetError(str(error)) from None
 
 
 @contextmanager
-def _removed_after_kill(directory: str) -> Iterator[None]:
+def removed_after_kill(directory: str) -> Iterator[None]:
     """If this process is killed in the block, another one removes the directory a second after the servers end."""
-    script = "import shutil, sys, time; sys.stdin.read(); time.sleep(1); shutil.rmtree(sys.argv[1], True)"
+    script = (  # the name is free for another cluster at once
+        "import os, shutil, sys, time; sys.stdin.read(); gone = f'{sys.argv[1]}~{os.getpid()}';"
+        " os.rename(sys.argv[1], gone); time.sleep(1); shutil.rmtree(gone, True)"
+    )
     command = [sys.executable, "-I", "-S", "-c", script, directory]
     with Popen(command, stdin=PIPE, stdout=DEVNULL, stderr=DEVNULL, start_new_session=True) as remover:
         try:
@@ -108,7 +123,9 @@ class LiveTarget:
     invariants = ()  # no checker sees all events of real servers
 
     def __init__(self, cluster: LocalCluster, faults: LiveFaults, seed: int, slack: float) -> None:
-        self.slack = slack
+        program = cluster.plan.spec.program
+        self.slack = slack * slack_of(program)
+        self._poll_s = PRODUCT_POLL_S if program else POLL_S
         self._seed = seed
         self.faults = faults
         machine = cluster.plan.spec.machine
@@ -125,9 +142,7 @@ class LiveTarget:
 
     def close(self) -> None:
         """End the servers and all running requests at once."""
-        for node in self._cluster.nodes.values():
-            with suppress(ClusterError):  # raised if a killed process ends late, which does not matter here
-                node.kill()
+        self._cluster.kill_all()
         self._live_clients.close()
         for pool in (self._requests, self._polls):
             pool.shutdown(cancel_futures=True)
@@ -149,9 +164,14 @@ class LiveTarget:
         return time.monotonic() - self._started
 
     def statuses(self) -> Mapping[str, Status | None]:
-        if time.monotonic() - self._polled > POLL_S:  # a longer call may have changed every status
+        if time.monotonic() - self._polled > self._poll_s:  # a longer call may have changed every status
             self._poll()
-        return {name: self._statuses.get(name) for name in self.names}
+        statuses = {name: self._statuses.get(name) for name in self.names}
+        if not self._cluster.plan.spec.program:
+            return statuses
+        return _with_followers(
+            statuses, {link for one in self.faults.fault_state.desired.values() for link in one.cuts}
+        )
 
     def wait(self, predicate: Callable[[], bool], limit_s: float) -> bool:
         deadline = time.monotonic() + limit_s
@@ -194,7 +214,7 @@ class LiveTarget:
         return self._live_clients.ask(name, request_of(request, time.time_ns(), self.samples))
 
     def call(self, name: str, request: Call) -> LiveCall:
-        return LiveCall(self._requests.submit(call, self._port(name), request, self._cluster.credentials))
+        return LiveCall(self._requests.submit(call, self._cluster.nodes[name], request, self._cluster.credentials))
 
     def clients(self, group: ClientGroup, name: str) -> ClientRun:
         return self._live_clients.begin(group, name, f"{self._seed}/{name}", self.samples)
@@ -235,13 +255,23 @@ class LiveTarget:
     def _status(self, name: str) -> Status | None:
         if self._cluster.nodes[name].state() != RUNNING:
             return None  # a paused server would not respond
+        if isinstance(node := self._cluster.nodes[name], ProductNode):
+            return node.status(self._cluster.credentials, STATUS_TIMEOUT_S)
         reader = self._readers.get(name)
         if reader is None:
-            reader = self._readers[name] = StatusReader(self._port(name), self._cluster.credentials)
+            reader = self._readers[name] = StatusReader(node.plan.http_port, self._cluster.credentials)
         return reader.read()
 
-    def _port(self, name: str) -> int:
-        return self._cluster.nodes[name].plan.http_port
+
+def _with_followers(statuses: Mapping[str, Status | None], cuts: Pairs) -> dict[str, Status | None]:
+    """A leader of a product does not tell the progress of its followers, so their own accounts stand for it."""
+
+    def followers(id: str) -> Iterator[dict[str, object]]:
+        for one in filter(None, statuses.values()):
+            if one["id"] != id == one["leader"] and (id, one["id"]) not in cuts and (one["id"], id) not in cuts:
+                yield {"id": one["id"], "match_index": one["last_log_index"], "last_contact_s": 0.0}
+
+    return {name: one and {**one, "followers": [*followers(one["id"])]} for name, one in statuses.items()}
 
 
 def _ready_leaders(statuses: Mapping[str, Status | None]) -> set[tuple[str, int]]:

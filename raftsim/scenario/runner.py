@@ -171,8 +171,9 @@ def play_live(
     """
     from raftsim.agent.process import DeferredSignals
     from raftsim.scenario.live_target import live_target
+    from raftsim.scenario.on_product import on_product
 
-    scenario = drawn(scenario, seed)
+    scenario = on_product(drawn(scenario, seed), scenario.on)
     report = Report(scenario.name, scenario.file, seed)
     try:
         with DeferredSignals() as interrupts, live_target(scenario, seed, slack) as target:

@@ -8,8 +8,8 @@ from collections import Counter
 from collections.abc import Sequence
 from random import Random
 
+from raftsim.agent.cluster.credentials import NO_CREDENTIALS
 from raftsim.agent.cluster.local_cluster import LocalCluster, leader_of
-from raftsim.agent.cluster.local_node import block_links
 from raftsim.agent.process import DEAD, PAUSED
 
 KINDS = ("kill", "pause", "partition")
@@ -52,7 +52,7 @@ class Nemesis:
             elif state == PAUSED:
                 self._cluster.resume(name)
         for node in self._cluster.nodes.values():
-            self.dropped += block_links(node.plan.http_port, [])
+            self.dropped += node.block([], NO_CREDENTIALS)
 
     def _kill(self, names: Sequence[str]) -> None:
         for name in names:
@@ -66,7 +66,7 @@ class Nemesis:
         nodes = self._cluster.nodes
         others = [node.plan.id for name, node in nodes.items() if name not in names]
         for name in names:
-            block_links(nodes[name].plan.http_port, others)
+            nodes[name].block(others, NO_CREDENTIALS)
 
     async def _choose(self, target: str) -> list[str]:
         """Choose a minority of the servers: the leader, a follower, or any two."""

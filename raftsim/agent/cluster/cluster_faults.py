@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from raftsim.agent.cluster.cluster_status import NodeStatus
 from raftsim.agent.cluster.local_cluster import LEADER, LocalCluster, leader_of
-from raftsim.agent.cluster.local_node import ClusterNode, blocked_by, faults_file_of
+from raftsim.agent.cluster.local_node import ClusterNode, faults_file_of
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.raft.messages import CANDIDATE, FOLLOWER, PRE_CANDIDATE
 from raftsim.server.faults.fault_json import TRUE, ClockModel, difference, model_of
@@ -87,7 +87,7 @@ def _links_of(node: ClusterNode, cluster: LocalCluster) -> Iterator[tuple[tuple[
     yield from (((id, peer), words) for peer, words in models.items() if words)
     yield from (((src, dst), CUT) for src, dst in links.get("cuts", []))
     if node.state() == RUNNING:
-        for peer in blocked_by(node.plan.http_port, cluster.credentials):
+        for peer in node.blocked(cluster.credentials):
             yield from (((id, peer), CUT), ((peer, id), CUT))
 
 

@@ -3,24 +3,19 @@
 from __future__ import annotations
 
 import errno
-import json
 import os
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
-from http.client import HTTPException
 from pathlib import Path
 from typing import Any, Final
 
-from raftsim.agent.cluster.credentials import NO_CREDENTIALS, Credentials
+from raftsim.agent.cluster.credentials import Credentials
 from raftsim.agent.cluster.local_node import ClusterNode
 from raftsim.agent.cluster.plan import Plan, load_plan
 from raftsim.agent.cluster.state_folder import ClusterError, cluster_dir, cluster_names
 from raftsim.agent.process import DEAD, RUNNING, DeferredSignals
-
-TIMEOUT_S = 1.0
-_MAX_BODY_BYTES = 1 << 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +53,7 @@ class NodeStatus:
 
 
 def ask_all(nodes: Sequence[ClusterNode], credentials: Credentials) -> list[NodeStatus]:
-    """The status of every node, in their order. Takes at most about `TIMEOUT_S`.
+    """The status of every node, in their order. Takes at most about `STATUS_TIMEOUT_S`.
 
     Ctrl-C is deferred meanwhile. While Python starts a thread, an interrupt can leave a lock closed for ever; while it
     shuts down the thread pool, the interrupt would be lost.
@@ -83,24 +78,8 @@ def _ask(node: ClusterNode, credentials: Credentials) -> NodeStatus:
         process=state,
         http_address=node.plan.http_address,
         rpc_address=node.plan.rpc_address,
-        raft=fetch_status(node.plan.http_port, credentials) if state == RUNNING else None,
+        raft=node.status(credentials) if state == RUNNING else None,
     )
-
-
-def fetch_status(http_port: int, credentials: Credentials = NO_CREDENTIALS) -> dict[str, Any] | None:
-    """The body of /v1/raftsim/status from the server on this port of 127.0.0.1, None without a valid response."""
-    connection = credentials.connection(http_port, TIMEOUT_S)
-    try:
-        connection.request("GET", "/v1/raftsim/status")
-        response = connection.getresponse()
-        body = response.read(_MAX_BODY_BYTES)
-        status = json.loads(body) if response.status == 200 else None
-    except (OSError, HTTPException, ValueError):
-        return None
-    finally:
-        connection.close()
-    usable = isinstance(status, dict) and isinstance(status.get("role"), str) and isinstance(status.get("term"), int)
-    return status if usable else None
 
 
 # Explains why the servers of a cluster cannot listen, and what to do.

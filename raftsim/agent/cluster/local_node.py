@@ -13,14 +13,14 @@ import shutil
 import signal
 import time
 from collections.abc import Mapping
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import asdict, dataclass
 from http.client import HTTPException
 from pathlib import Path
 from typing import Any, Final
 
 from raftsim import system
-from raftsim.agent.cluster.credentials import NO_CREDENTIALS, Credentials
+from raftsim.agent.cluster.credentials import Credentials
 from raftsim.agent.cluster.plan import NodePlan
 from raftsim.agent.cluster.server_starters import Child, Start, execute
 from raftsim.agent.cluster.state_folder import ClusterError
@@ -78,6 +78,11 @@ KILL_WAIT_S = 10.0
 _MAX_LOG_BYTES = 10 << 20  # a longer log is moved to agent.log.1 at the next start
 _TAIL_BYTES = 4096
 _TAIL_LINES = 5
+BLOCKED: Final = "blocked.json"
+STATUS_TIMEOUT_S: Final = 1.0
+_FAULTS: Final = "/v1/raftsim/fault"  # of servers that run with `-faults`
+_FAULTS_TIMEOUT_S: Final = 10.0  # a server with slow faults answers late
+_MAX_BODY_BYTES: Final = 16 << 20  # responses of our own servers
 
 
 class ClusterNode:
@@ -99,6 +104,11 @@ class ClusterNode:
     def faults_path(self) -> Path:
         """The faults that the server sets when it starts, if there are any."""
         return Path(self.plan.data_dir) / "server" / FAULTS
+
+    @property
+    def raft_dir(self) -> Path:
+        """The folder of its log and snapshots."""
+        return Path(self.plan.data_dir) / "server" / "raft"
 
     def _config(self) -> dict[str, Any]:
         config: dict[str, Any] = json.loads((self.directory / "agent.json").read_text())
@@ -135,7 +145,7 @@ class ClusterNode:
     def wipe(self) -> None:
         """Delete the log and the snapshots. Raises ClusterError if that fails."""
         try:
-            shutil.rmtree(Path(self.plan.data_dir) / "server" / "raft")
+            shutil.rmtree(self.raft_dir)
         except OSError as error:
             raise ClusterError(f"{error.filename}: {error.strerror}") from None
 
@@ -240,6 +250,52 @@ class ClusterNode:
         marks = [mark for mark in (ERROR_PREFIX, STOPS) if mark in last_run]
         return last_run.rpartition(marks[0])[2].partition("\n")[0] if marks else ""
 
+    def status(self, credentials: Credentials) -> dict[str, Any] | None:
+        """The body of /v1/raftsim/status, None without a valid response."""
+        try:
+            status = self._ask("/v1/raftsim/status", None, credentials, STATUS_TIMEOUT_S)
+        except ClusterError:
+            return None
+        usable = (
+            isinstance(status, dict) and isinstance(status.get("role"), str) and isinstance(status.get("term"), int)
+        )
+        return status if usable else None
+
+    def change_faults(self, wishes: Mapping[str, Any], credentials: Credentials) -> dict[str, Any]:
+        """`wishes` have the form that `Faults.change` takes (network/faults.py). Returns the effects so far.
+
+        Raises ClusterError.
+        """
+        return dict(self._ask(_FAULTS, wishes, credentials))
+
+    def block(self, peer_ids: list[str], credentials: Credentials) -> int:
+        """Cut the server off from exactly these peers. Returns the number of dropped messages. Raises ClusterError."""
+        return int(self._ask(f"{_FAULTS}/link", {"block": peer_ids}, credentials)["dropped"])
+
+    def blocked(self, credentials: Credentials) -> list[str]:
+        """The ids of the peers that the server blocks; an empty list if it does not answer."""
+        try:
+            return list(self._ask(f"{_FAULTS}/link", None, credentials)["blocked"])
+        except ClusterError:
+            return []
+
+    def _ask(
+        self, path: str, body: Mapping[str, Any] | None, credentials: Credentials, timeout_s: float = _FAULTS_TIMEOUT_S
+    ) -> Any:
+        """PUT the body; without one, GET."""
+        failure = f"the server on port {self.plan.http_port} does not take faults"
+        try:
+            with closing(credentials.connection(self.plan.http_port, timeout_s)) as connection:
+                method, sent = ("GET", None) if body is None else ("PUT", json.dumps(body))
+                connection.request(method, path, sent, credentials.headers)
+                response = connection.getresponse()
+                answer = response.read(_MAX_BODY_BYTES)
+            if response.status != 200:
+                raise ClusterError(f"{failure}: {answer.decode(errors='replace')}")
+            return json.loads(answer)
+        except (OSError, HTTPException, ValueError) as error:
+            raise ClusterError(f"{failure}: {error}") from None
+
     def _tail(self) -> str:
         try:
             with self.log_path.open("rb") as log:
@@ -265,37 +321,6 @@ def _read_line(fd: int, deadline: float) -> bytes | None:
     return line
 
 
-# Sets the faults of live servers that run with `-faults`, through their endpoint `/v1/raftsim/fault`.
-
-_PATH: Final = "/v1/raftsim/fault"
-_TIMEOUT_S: Final = 10.0  # a server with slow faults answers late
-_MAX_BODY_BYTES: Final = 16 << 20  # responses of our own servers
-
-
-def change_faults(port: int, wishes: Mapping[str, Any], credentials: Credentials) -> dict[str, Any]:
-    """PUT `wishes`, in the form that `Faults.change` takes (network/faults.py). Returns the effects so far.
-
-    Raises ClusterError.
-    """
-    return _ask(port, _PATH, wishes, credentials)
-
-
-def block_links(port: int, peer_ids: list[str], credentials: Credentials = NO_CREDENTIALS) -> int:
-    """Cut the server with this HTTP port off from exactly these peers. Returns the number of dropped messages.
-
-    Raises ClusterError.
-    """
-    return int(_ask(port, f"{_PATH}/link", {"block": peer_ids}, credentials)["dropped"])
-
-
-def blocked_by(port: int, credentials: Credentials) -> list[str]:
-    """The ids of the peers that the server with this HTTP port blocks; an empty list if it does not answer."""
-    try:
-        return list(_ask(port, f"{_PATH}/link", None, credentials)["blocked"])
-    except ClusterError:
-        return []
-
-
 def faults_file_of(node: ClusterNode) -> dict[str, Any]:
     """The faults in the server's faults.json, which it also has in force while it runs."""
     try:
@@ -305,19 +330,16 @@ def faults_file_of(node: ClusterNode) -> dict[str, Any]:
         return {}
 
 
-def _ask(port: int, path: str, body: Mapping[str, Any] | None, credentials: Credentials) -> dict[str, Any]:
-    """PUT the body; without one, GET."""
-    connection = credentials.connection(port, _TIMEOUT_S)
+def blocked_peers(node: ClusterNode) -> list[str]:
+    """The ids of the peers that the relay of another product's server cuts it off from."""
     try:
-        method, sent = ("GET", None) if body is None else ("PUT", json.dumps(body))
-        connection.request(method, path, sent, credentials.headers)
-        response = connection.getresponse()
-        answer = response.read(_MAX_BODY_BYTES)
-        if response.status != 200:
-            raise ClusterError(f"the server on port {port} does not take faults: {answer.decode(errors='replace')}")
-        document: dict[str, Any] = json.loads(answer)
-        return document
-    except (OSError, HTTPException, ValueError) as error:
-        raise ClusterError(f"the server on port {port} does not take faults: {error}") from None
-    finally:
-        connection.close()
+        return list(json.loads((node.directory / BLOCKED).read_bytes()))
+    except FileNotFoundError:
+        return []
+
+
+def write_whole(path: Path, text: str) -> None:
+    """Write a file that other threads and processes may be reading."""
+    unfinished = path.with_suffix(".tmp")
+    unfinished.write_text(text)
+    unfinished.replace(path)

@@ -23,10 +23,11 @@ from raftsim.agent.cluster.credentials import Credentials
 from raftsim.agent.cluster.local_cluster import LocalCluster
 from raftsim.agent.cluster.local_node import ClusterNode
 from raftsim.agent.cluster.plan import Plan
+from raftsim.agent.cluster.products import ProductNode
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.raft.messages import LEADER
 from raftsim.server.secret_filter import SecretFilter
-from raftsim.trace.events import COMMIT, CONFIG, CRASH, FAULT, PAUSE, RESUME, SYNCED
+from raftsim.trace.events import COMMIT, CONFIG, CRASH, FAULT, PAUSE, RESUME, START, SYNCED
 from raftsim.trace.file import Header
 from raftsim.trace.kept_events import KeptEvents, without_number
 from raftsim.trace.server_event_buffer import Merge, Record
@@ -39,12 +40,14 @@ REQUEST: Final = "request"  # a client's request: `detail` is method, path and s
 MEMBERS: Final = "members"  # `detail` is the logged configuration
 RECOVERY: Final = "recovery"  # the server started from the members in `detail`, a peers.json
 
-_TIME: Final = r"^(\S+) \[[A-Z]+\] +"
+_TIME: Final = r"^ *(\S+) \[[A-Z]+\] +"
 _LINES: Final = {
-    ROLE: re.compile(_TIME + r"raftsim\.raft: entering (\S+) state:"),
+    ROLE: re.compile(_TIME + r"[\w.]+\.raft: entering (\S+) state:"),
     REQUEST: re.compile(_TIME + r"raftsim\.http: answered: method=(\S+ path=\S+ status=\d+)"),
     MEMBERS: re.compile(_TIME + r"raftsim\.raft: configuration in force: (index=\d+ .*)"),
-    RECOVERY: re.compile(_TIME + r"raftsim\.agent: (.*peers\.json): followed\. "),
+    RECOVERY: re.compile(
+        _TIME + r"(?:raftsim\.agent: (?=.*: followed\. )|\S+ (?=found |raft recovery))(.*peers\.json)"
+    ),
 }
 
 
@@ -129,6 +132,7 @@ _ENDS: Final = (
 PATH: Final = "/v1/raftsim/events"
 LATE_S: Final = 0.09  # and a window later all servers have reported an event
 WINDOW_S: Final = 0.03
+POLL_S: Final = 0.2  # between two statuses of another product
 FAULTS_S: Final = 0.25  # interval between two checks for changed faults
 IDLE_WINDOW_S: Final = 0.25  # while no page follows, fewer and larger steps save most of the CPU time
 AT_ONCE_S: Final = 0.005  # a server that has nothing new answers later
@@ -190,7 +194,8 @@ class MergedEvents:
             for name, node in list(self._cluster.nodes.items()):
                 if name not in watches and (node in self._first or node.state() != DEAD):  # a new node is down at first
                     watches[name] = _Watch(node)
-                    threading.Thread(target=self._listen, args=(node,), daemon=True).start()
+                    listen = self._poll if isinstance(node, ProductNode) else self._listen
+                    threading.Thread(target=listen, args=(node,), daemon=True).start()
             while not self._received.empty():  # no other thread takes from it
                 name, message = self._received.get()
                 if "events" in message:
@@ -242,6 +247,23 @@ class MergedEvents:
                 last = None
                 while last := self._listen_from(node, last):
                     pass
+
+    def _poll(self, node: ProductNode) -> None:
+        """Another product has no events, so the changes of its status stand for them."""
+        told: dict[str, Any] = {}
+        process = None
+        while not self._ended.wait(POLL_S if self._kept.followed else IDLE_FAULTS_S):
+            if node.state() == RUNNING and (status := node.status(self._cluster.credentials)):
+                facts = _facts(status)
+                if process != (process := node.process()):
+                    told, hard = {}, {"type": "HardState", "term": status["term"], "vote": None}
+                    log = {"entries": [], "base_index": 0, "base_term": 0, "snapshot": None}
+                    facts = {START: {"type": "Restored", "hard": hard, **log}, **facts}
+                for kind, fields in facts.items():
+                    if told.get(kind) != fields:
+                        self._received.put((node.plan.name, _seen(node.plan.name, kind, fields, time.time())))
+                        self.news.set()
+                told |= facts
 
     def _listen_from(self, node: ClusterNode, last: str | None) -> str | None:
         """Listen after the event with the id `last`. Returns the last id when the first page comes or the last goes.
@@ -301,6 +323,23 @@ class _Watch:
         elif self._state == RUNNING and before == PAUSED:
             yield _seen(name, RESUME, None, now_s)
         self._looked_s = now_s
+
+
+def _facts(status: dict[str, Any]) -> dict[str, Any]:
+    """The fields of the events that lead to a status, by their kind."""
+    role, servers = {"role": status["role"], "term": status["term"]}, status["configuration"]["servers"]
+    config = {
+        "type": "Config",
+        "voters": [one["id"] for one in servers if one["voter"]],
+        "outgoing": [],
+        "learners": [one["id"] for one in servers if not one["voter"]],
+        "servers": [{"type": "Server", "id": one["id"], "address": one["address"]} for one in servers],
+    }
+    changed = {"type": "ConfigChanged", "index": status["configuration"]["index"], "config": config}
+    return ({CONFIG: changed} if servers else {}) | {
+        ROLE: {"type": "RoleChanged", **role, "leader": status["leader"]},
+        COMMIT: {"type": "Committed", "index": status["commit_index"], **role},
+    }
 
 
 def _seen(name: str, kind: str, fields: object, time_s: float) -> dict[str, Any]:

@@ -6,6 +6,7 @@ import json
 import uuid
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +20,7 @@ from raftsim.raft.settings import Settings
 
 PORT_STEP = 10  # node i listens on the base ports + 10 * (i - 1)
 MACHINE = "raftsim.machine"  # the key of an agent's configuration
+BEHIND = "127.0.0.2"  # the server of another product listens here for its peers: see products/relay.py
 _FILE = "cluster.json"
 _TIMES = Settings()
 
@@ -41,6 +43,8 @@ class ClusterSpec:
     heartbeat_interval_s: float = _TIMES.heartbeat_interval_s
     names: tuple[str, ...] = ()  # names of the first nodes; the others are n1, n2, ... by their number
     config: Mapping[str, Any] = field(default_factory=dict)  # more settings for every agent, by dotted key
+    program: str = ""  # of Nomad, Consul, Vault or etcd, which runs in place of raftsim's servers: see products/
+    pre_vote: bool = True  # for such a program
 
     @property
     def machine(self) -> str:
@@ -58,6 +62,7 @@ class NodePlan:
     http_port: int
     rpc_port: int
     data_dir: str
+    gossip_port: int = 0  # of another product
 
     @property
     def http_address(self) -> str:
@@ -122,7 +127,8 @@ class Plan:
         if self.spec.raft_protocol == 2:
             raise ClusterError("with raft_protocol 2 a server is its address: at another one it is another server")
         rpc_port = port or free_ports(LOOPBACK, 1)[0]
-        nodes = (replace(node, rpc_port=rpc_port) if node.name == name else node for node in self.nodes)
+        moved = partial(replace, rpc_port=rpc_port, gossip_port=_gossip_port(self.spec))
+        nodes = (moved(node) if node.name == name else node for node in self.nodes)
         return replace(self, nodes=tuple(nodes))
 
     def save(self, directory: Path) -> None:
@@ -146,7 +152,12 @@ def _node(spec: ClusterSpec, directory: Path, name: str, ports: tuple[int, int])
     http_port, rpc_port = ports
     data_dir = root / name if spec.data_dir else root / name / "data"
     id = join_address(LOOPBACK, rpc_port) if spec.raft_protocol == 2 else _uuid(data_dir)
-    return NodePlan(name, id, http_port, rpc_port, str(data_dir))
+    is_named = Path(spec.program).name.startswith(("vault", "etcd"))  # their operators call servers by name
+    return NodePlan(name, name if is_named else id, http_port, rpc_port, str(data_dir), _gossip_port(spec))
+
+
+def _gossip_port(spec: ClusterSpec) -> int:
+    return free_ports(LOOPBACK, 1)[0] if spec.program else 0
 
 
 def load_plan(directory: Path) -> Plan:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shlex
 import sys
 import time
 from secrets import randbelow
@@ -15,7 +16,7 @@ from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, 
 from raftsim.cli.commands.run import unwind_on_signals
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.runs import run_output
-from raftsim.cli.runs.scenario_arguments import MAX_SEED, load_all, seconds_of
+from raftsim.cli.runs.scenario_arguments import MAX_SEED, load_all, on_option, seconds_of
 
 if TYPE_CHECKING:
     from raftsim.scenario.drill import Course, Drill
@@ -29,15 +30,19 @@ MAX_LIMIT_S: Final = 24 * 3600.0
     "drill",
     ("Get an outage chosen at random", "raftsim drill"),
     ("Train for one outage, with ten minutes to repair it", "raftsim drill lost-quorum -limit=10m"),
+    ("Repair real servers of Consul with its own command", "raftsim drill remove-dead-peer -on=consul"),
     usage_code=BAD_INPUT,
 )
 @click.argument("scenario", required=False, shell_complete=shell_completion.scenarios)
+@on_option
 @option("limit", value="DURATION", default="15m", help="The time limit for the repair.")
 @number_option("seed", 0, MAX_SEED, help="Inject the same fault at the same time. Default: a new seed.")
 @option("http-port", value="PORT", type=int, default=4646, help="The first HTTP port, 0: any.")
 @option("rpc-port", value="PORT", type=int, default=4647, help="The first port for peers, 0: any.")
 @option("json", dest="as_json", help="Output the result as JSON.")
-def drill(*, scenario: str | None, limit: str, seed: int | None, http_port: int, rpc_port: int, as_json: bool) -> int:
+def drill(
+    *, scenario: str | None, on: str, limit: str, seed: int | None, http_port: int, rpc_port: int, as_json: bool
+) -> int:
     """Break a running cluster without a warning, and grade its repair.
 
     The command starts a cluster, and some seconds later injects the fault of the scenario. Find and repair it from
@@ -53,12 +58,14 @@ def drill(*, scenario: str | None, limit: str, seed: int | None, http_port: int,
     """
     from raftsim.agent.cluster.state_folder import ClusterError, cluster_dir
     from raftsim.scenario import drill as drills
+    from raftsim.scenario.on_product import on_product
 
     limit_s = seconds_of("limit", limit, MAX_LIMIT_S)
     seed = randbelow(1 << 32) if seed is None else seed
-    chosen = _chosen(scenario or drills.DRILLS[seed % len(drills.DRILLS)])
+    chosen = on_product(_chosen(scenario or drills.DRILLS[seed % len(drills.DRILLS)], on), on)
     if scenario is None:
-        print(f"==> The drill is {chosen.name}. Again: raftsim drill {chosen.name} -seed={seed}", file=sys.stderr)
+        again = f"raftsim drill {chosen.name} -seed={seed}" + f" -on={shlex.quote(on)}" * bool(on)
+        print(f"==> The drill is {chosen.name}. Again: {again}", file=sys.stderr)
     unwind_on_signals()
     try:
         directory = cluster_dir(f"drill-{http_port or os.getpid()}")
@@ -68,12 +75,12 @@ def drill(*, scenario: str | None, limit: str, seed: int | None, http_port: int,
             running.wait(course, limit_s)
             return _tell(running, chosen, course, seed, as_json=as_json)
     except drills.NoDrill as no:
-        raise _unsuited(str(no)) from None
+        raise _unsuited(str(no), on) from None
     except ClusterError as error:
         raise Failure(str(error), code=UNREACHABLE) from None
 
 
-def _chosen(scenario: str) -> Scenario:
+def _chosen(scenario: str, on: str) -> Scenario:
     """The scenario of this name or file. Raises Failure, with all names of drills if there is no such scenario."""
     from raftsim.scenario.language.yaml_fields import BadScenario
     from raftsim.scenario.library import find
@@ -81,21 +88,22 @@ def _chosen(scenario: str) -> Scenario:
     try:
         find(scenario)
     except BadScenario as bad:
-        raise _unsuited(f"{scenario}: {bad.told()}") from None
+        raise _unsuited(f"{scenario}: {bad.told()}", on) from None
     (chosen,) = load_all([scenario], live=False)
     return chosen
 
 
-def _unsuited(reason: str) -> Failure:
+def _unsuited(reason: str, on: str) -> Failure:
     from raftsim.scenario.drill import suited
 
-    return Failure(f"{reason}\nThese can be drilled: {', '.join(suited())}", code=BAD_INPUT)
+    return Failure(f"{reason}\nThese can be drilled: {', '.join(suited(on))}", code=BAD_INPUT)
 
 
 def _introduce(running: Drill, limit: str) -> None:
     from raftsim.agent.cluster.state_folder import cluster_names
     from raftsim.cli.commands.cluster import export_line
     from raftsim.scenario.drill import first_address
+    from raftsim.scenario.on_product import product_of
 
     name = "" if len(cluster_names()) == 1 else f" -name={running.cluster.directory.name}"
     lines = [
@@ -103,6 +111,7 @@ def _introduce(running: Drill, limit: str) -> None:
         "==> In another terminal:",
         f"      {export_line(running.cluster.environment(first_address(running.cluster)))}",
         "      raftsim why                 # the problems that one server sees",
+        *([f"      {product_of(program).members}"] if (program := running.cluster.plan.spec.program) else []),
         f"      {f'raftsim cluster status{name}':27} # the processes",
         f'      eval "$(raftsim cluster env{name})"  # use a running server',
         "      raftsim guide something-is-wrong",
@@ -118,7 +127,13 @@ def _tell(running: Drill, scenario: Scenario, course: Course, seed: int, *, as_j
     from raftsim.scenario.drill import MARK
 
     cluster = running.cluster
-    result = debrief(course, moments(cluster.directory, cluster.plan), time.time(), MARK)
+    result = debrief(
+        course,
+        moments(cluster.directory, cluster.plan),
+        time.time(),
+        MARK,
+        unseen=scenario.cluster.product.title * bool(scenario.on),
+    )
     if as_json:
         show_json({"schema": "raftsim.drill/1", "scenario": scenario.name, "seed": seed, **result.plain()})
     else:

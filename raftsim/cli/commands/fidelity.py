@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from dataclasses import asdict
+from statistics import median
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, failing, number_option, option
+from raftsim.cli.commands.run import unwind_on_signals
 from raftsim.cli.printing.tables import Progress, columnize, show_json
-from raftsim.cli.runs.scenario_arguments import load_all
+from raftsim.cli.runs.scenario_arguments import load_all, program_of
 
 if TYPE_CHECKING:
-    from raftsim.scenario.fidelity import Comparison
+    from raftsim.scenario.fidelity import Comparison, Course
 
 ALIKE: Final = 1.5  # ratio of medians
 INCONCLUSIVE: Final = 3
@@ -23,26 +27,37 @@ FIGURES: Final = {"outage_s": "Outage", "elections": "Elections", "messages": "M
     "fidelity",
     ("See how true to life a simulated failover is", "raftsim fidelity leader-crash"),
     ("Compare several scenarios quickly", "raftsim fidelity leader-crash leader-isolated -runs=3"),
+    ("Two products side by side", "raftsim fidelity leader-crash -on=nomad -on=etcd"),
     usage_code=BAD_INPUT,
 )
 @click.argument("file", nargs=-1, required=True, shell_complete=shell_completion.scenarios)
-@number_option("runs", 1, 1000, default=30, help="In each world.")
+@number_option("runs", 1, 1000, help="In each world. Default: 30, with -on 3.")
+@option(
+    "on", value="PRODUCT", multiple=True, help="Compare with real servers of nomad, consul, vault, etcd or raftsim."
+)
 @number_option("seed", 0, 1 << 32, default=1, help="Of the first run.")
 @option("slack", value="X", type=click.FloatRange(1, 100), default=3.0, help="As for 'run -live'. Default: 3.")
 @option("json", dest="as_json", help="Output the figures of every run as JSON.")
-def fidelity(*, file: tuple[str, ...], runs: int, seed: int, slack: float, as_json: bool) -> int:
+def fidelity(
+    *, file: tuple[str, ...], runs: int | None, on: tuple[str, ...], seed: int, slack: float, as_json: bool
+) -> int:
     """Run scenarios in virtual time and on real processes, and compare the outages for clients.
 
     Both get the same network, disks and clients. The command compares the medians of the longest time without a
     response, of the number of elections, and of the Raft messages for each response. Real processes add the delays of
     the machine, so use an idle one.
 
+    With -on the simulation gets the timeouts of each product. The table has the verdicts, the leaders of one run, the
+    median of the longest pause of writes, and the loss of acknowledged writes.
+
     The exit code is 0 when no outage differs by more than a factor of 1.5, 1 when one does, 2 for a bad file or option,
     3 when no run passed.
     """
     from raftsim.scenario.fidelity import NotCompared, compare
 
-    comparisons = []
+    if on:
+        return _side_by_side(file, on, range(seed, seed + (runs or 3)), slack, as_json=as_json)
+    comparisons, runs = [], runs or 30
     with Progress() as progress:
         for scenario in load_all(file, live=True):
             with failing(NotCompared, code=INCONCLUSIVE):
@@ -75,3 +90,50 @@ def _plain(comparison: Comparison) -> dict[str, Any]:
         "ratios": {figure: comparison.ratio(figure) for figure in FIGURES},
         "failures": list(comparison.failures),
     }
+
+
+def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: float, *, as_json: bool) -> int:
+    """A scenario that a product cannot play has a row that says so."""
+    from raftsim.scenario.fidelity import courses
+    from raftsim.scenario.on_product import impossible, on_product
+
+    programs = [program_of(one) for one in on]
+    played = [on_product(scenario, program) for scenario in load_all(files, live=True) for program in programs]
+    rows, plain, notes, ratios = [], [], [], []
+    has_failed = False
+    unwind_on_signals()
+    with Progress() as progress:
+        for scenario in played:
+            name, product, keys = scenario.name, scenario.cluster.product.name, impossible(scenario)
+            worlds: dict[str, list[Course]] = {"simulated": [], "real": []}
+            for number, seed in enumerate(() if keys else seeds, 1):
+                progress.show(f"{name} on {product}: run {number} of {len(seeds)}")
+                for world, course in zip(worlds, courses(scenario, seed, slack), strict=True):
+                    worlds[world].append(course)
+                    notes += [f"{name}, {world} {product}, seed {seed}: {course.reason}"] * bool(course.reason)
+            notes += [f"{name}: {', '.join(keys)} cannot be done on {product}"] * bool(keys)
+            runs = {world: [*map(asdict, ones)] for world, ones in worlds.items()}
+            plain.append({"name": name, "on": product, "impossible": keys, **runs})
+            rows += [(name, product, world, *_cells(ones)) for world, ones in worlds.items() if ones]
+            has_failed |= any(course.reason for ones in worlds.values() for course in ones)
+            pauses = [_pause_s(ones) for ones in worlds.values()]
+            ratios += [max(pauses) / min(pauses)] if all(pauses) else []
+    if as_json:
+        show_json(plain)
+    else:
+        print(
+            "\n".join([columnize([("Scenario", "On", "World", "Passed", "Leaders", "Pause", "Lost"), *rows]), *notes])
+        )
+    return INCONCLUSIVE if not ratios else int(has_failed or max(ratios) > ALIKE)
+
+
+def _pause_s(courses: Sequence[Course]) -> float:
+    """The median of the runs that passed, 0 without one."""
+    return median([course.pause_s for course in courses if not course.reason] or [0.0])
+
+
+def _cells(courses: Sequence[Course]) -> tuple[str, ...]:
+    passed, pause_s = [course for course in courses if not course.reason], _pause_s(courses)
+    lost = "writes" if any(course.lost for course in courses) else "nothing" if passed else "unknown"
+    leaders = " ".join((passed or courses)[0].leaders)
+    return f"{len(passed)} of {len(courses)}", leaders, f"{pause_s:.1f} s" if passed else "unknown", lost

@@ -44,6 +44,7 @@ class Debrief:
     wrong: int
     lost_s: float  # without service
     timeline: tuple[tuple[float, str], ...]
+    unseen: str = ""  # the product whose servers do not log the requests of the trainee
 
     @property
     def grade(self) -> str:
@@ -58,12 +59,13 @@ class Debrief:
             "detected_s": self.detected_s,
             "mended_s": self.mended_s,
             "wrong_commands": self.wrong,
+            **({"requests_seen": False} if self.unseen else {}),
             "service_lost_s": self.lost_s,
             "timeline": [{"s": time, "text": text} for time, text in self.timeline],
         }
 
 
-def debrief(course: Course, moments: Sequence[HistoryEvent], ended: float, mark: str) -> Debrief:
+def debrief(course: Course, moments: Sequence[HistoryEvent], ended: float, mark: str, unseen: str = "") -> Debrief:
     """`moments` are all events of the cluster; the drill itself sent the requests with `mark`. It ended at `ended`."""
     began, lines, wrong = course.broken, [(0.0, re.sub(r" \(as \S+\)$", "", text)) for text in course.told], 0
     detected: float | None = None
@@ -73,7 +75,7 @@ def debrief(course: Course, moments: Sequence[HistoryEvent], ended: float, mark:
         since = round(moment.time - began, 1)
         if not began < moment.time <= ended or mark in moment.detail or _SWITCHES in moment.detail:
             continue
-        if moment.what in (merged_events.REQUEST, *_DONE) and detected is None:
+        if moment.what in (merged_events.REQUEST, *_DONE) and detected is None and not unseen:
             detected = since
             lines.append((since, "first look"))
         if text := _text(moment):
@@ -85,7 +87,7 @@ def debrief(course: Course, moments: Sequence[HistoryEvent], ended: float, mark:
     if mended is not None:
         lines.append((mended, "all is well"))
     lost = round(sum(_outages(course.answers, began, ended)), 1)
-    return Debrief(detected, mended, wrong, lost, tuple(sorted(lines, key=lambda line: line[0])))
+    return Debrief(detected, mended, wrong, lost, tuple(sorted(lines, key=lambda line: line[0])), unseen)
 
 
 def summary_lines(debrief: Debrief) -> list[str]:
@@ -93,10 +95,11 @@ def summary_lines(debrief: Debrief) -> list[str]:
     lines = [f"  {_clock(time)}  {text}" for time, text in debrief.timeline]
     detected = "never" if debrief.detected_s is None else f"after {_clock(debrief.detected_s)}"
     mended = "not" if debrief.mended_s is None else f"after {_clock(debrief.mended_s)}"
+    unseen = f"{debrief.unseen} does not log requests" * bool(debrief.unseen)
     rows = [
-        f"Detected       {detected}",
+        f"Detected       {f'unknown: {unseen}' if unseen else detected}",
         f"Mended         {mended}",
-        f"Wrong          {debrief.wrong} command{'s' * (debrief.wrong != 1)}",
+        f"Wrong          {debrief.wrong} command{'s' * (debrief.wrong != 1)}" + " of 'raftsim cluster'" * bool(unseen),
         f"Service lost   {debrief.lost_s:g} s",
         f"Grade          {debrief.grade}",
     ]

@@ -80,7 +80,10 @@ def _observed(
             look(now_s, line, view)
 
     if options.live:
-        print(f"==> {scenario.name}: starting {scenario.cluster.nodes} servers", file=sys.stderr)
+        from raftsim.scenario.on_product import settings_on
+
+        settings = f" with {settings_on(scenario)}" if scenario.on else ""
+        print(f"==> {scenario.name}: starting {scenario.cluster.nodes} servers{settings}", file=sys.stderr)
         return play_live(scenario, seed, options.slack, tell, look_too, options.until_s)
     play = _player(options.mutant)
 

@@ -44,7 +44,7 @@ def title(scenario: Scenario) -> str:
 
 
 def heading(scenario: Scenario, seed: int, *, live: bool) -> str:
-    world = "real processes" if live else "virtual time"
+    world = scenario.cluster.product.name if scenario.on else "real processes" if live else "virtual time"
     return "  ".join(filter(None, (scenario.name, title(scenario), f"(seed {seed}, {world})")))
 
 

@@ -43,6 +43,28 @@ machine_option = option(
 )
 
 
+def program_of(on: str) -> str:
+    """The path of the program that -on names, "" for raftsim itself. Raises Failure."""
+    if on in ("", "raftsim"):
+        return ""
+    from raftsim.agent.cluster.products import find_program
+    from raftsim.agent.cluster.state_folder import ClusterError
+
+    try:
+        return find_program(on)
+    except ClusterError as error:
+        raise Failure(f"-on: {error}", code=BAD_INPUT) from None
+
+
+on_option = option(
+    "on",
+    value="PRODUCT",
+    default="",
+    callback=lambda _context, _option, on: program_of(on),
+    help="Start the real servers of nomad, consul, vault or etcd: a program on the PATH, or its path.",
+)
+
+
 def check_machine(name: str) -> None:
     """Fail with wrong usage unless the value of -machine is empty or has the form of a machine's name."""
     from raftsim.agent.import_state_machine import is_machine_name
@@ -96,10 +118,12 @@ def check_mutant(id: str) -> None:
         click.get_current_context().fail(f"-mutant: there is no mutant {id!r}{end}")
 
 
-def load_all(files: Sequence[str], *, live: bool, settings: Sequence[str] = (), machine: str = "") -> list[Scenario]:
+def load_all(
+    files: Sequence[str], *, live: bool, settings: Sequence[str] = (), machine: str = "", on: str = ""
+) -> list[Scenario]:
     """The scenarios of `files`, which are paths, names or inline steps. Raises Failure with all problems found.
 
-    `settings` such as `cluster.nodes=5` replace values of the files. `machine`: the value of -machine.
+    `settings` such as `cluster.nodes=5` replace values of the files. `machine`, `on`: the values of these options.
     """
     from raftsim.scenario.language.load import only_simulated
     from raftsim.scenario.language.yaml_fields import BadScenario
@@ -111,6 +135,13 @@ def load_all(files: Sequence[str], *, live: bool, settings: Sequence[str] = (), 
         except BadScenario as bad:
             problems += bad.lines()
             continue
+        if on:
+            from raftsim.scenario.on_product import impossible, on_product
+
+            scenario = on_product(scenario, on)
+            if keys := impossible(scenario):
+                product = scenario.cluster.product.name
+                problems.append(f"{scenario.file}: error: {', '.join(keys)} cannot be done on {product}")
         scenarios.append(scenario)
         if live and (keys := only_simulated(scenario)):
             problems.append(
@@ -231,6 +262,8 @@ def run_options(given: Mapping[str, Any], *, many: bool) -> RunOptions:
         check_report_file(given["report"])
     if given["junit"]:
         check_writable("junit", given["junit"])
+    if given["on"] and not given["live"]:
+        fail("-on needs -live: virtual time has raftsim's own servers")
     if given["slack"] is not None and not given["live"]:
         fail("-slack needs -live: virtual time is never slow")
     return RunOptions(
@@ -245,6 +278,7 @@ def run_options(given: Mapping[str, Any], *, many: bool) -> RunOptions:
         flags="".join(
             [
                 " -live" * given["live"],
+                f" -on={shlex.quote(given['on'])}" * bool(given["on"]),
                 f" -mutant={given['mutant']}" * bool(given["mutant"]),
                 f" -until={given['until']}" * bool(given["until"]),
                 f" -machine={shlex.quote(given['machine'])}" * bool(given["machine"]),

@@ -141,6 +141,7 @@ class Scenario:
     always: tuple[Condition, ...]  # must hold from the first step to the last
     expect: tuple[Condition, ...]
     machine: Callable[[], Machine] = standard_machine
+    on: str = ""  # the program of a product whose real servers play it: see on_product.py
 
     @property
     def has_own_machine(self) -> bool:

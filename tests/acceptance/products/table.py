@@ -15,7 +15,9 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tests.acceptance.products import advice, plans, states
+from raftsim.agent.cluster.products import ADAPTERS
+from raftsim.scenario.drill import DRILLS
+from tests.acceptance.products import advice, drills, plans, states
 from tests.acceptance.products.states import Row
 from tests.http.acl.nomad import APART
 
@@ -49,6 +51,17 @@ COMPARISONS: dict[str, Callable[[Path], Iterator[Row]]] = {  # each name begins 
     "etcd advice: lost majority": advice.etcd_lost_majority,
     "etcd advice: members": advice.etcd_members,
     "etcd advice: quota": advice.etcd_quota,
+    "nomad runbook: backup": drills.backup,
+    **{
+        f"{product} drill: {name}": partial(drills.drill, product=product, name=name)
+        for name in DRILLS
+        for product in ADAPTERS
+    },
+    **{
+        f"{product} outage: {arguments}": partial(drills.outage, product=product, arguments=arguments)
+        for product, runs in drills.OUTAGES.items()
+        for arguments in runs
+    },
     **{f"{product} requests": partial(advice.requests, product=product) for product in (*plans.ALL, "etcd")},
     **{
         f"{product} plan: {name}": partial(plans.maintenance, product=product, name=name)

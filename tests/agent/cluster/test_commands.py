@@ -13,7 +13,8 @@ from typing import Any
 import pytest
 
 from raftsim.agent.cluster.credentials import NO_CREDENTIALS
-from raftsim.agent.cluster.local_node import change_faults
+from raftsim.agent.cluster.local_cluster import LocalCluster
+from raftsim.agent.cluster.state_folder import existing_cluster
 from tests.agent.processes import alive, free_base_ports, get, raftsim, wait_until
 
 pytestmark = pytest.mark.live
@@ -248,7 +249,7 @@ def test_what_cannot_be_wiped(home: Path) -> None:
 def test_why_names_the_full_disk_and_commands_that_work() -> None:
     address = start(2)
     full = next(node for node in nodes() if node["http_address"] != address)
-    change_faults(int(full["http_address"].split(":")[1]), {"disk": {"room": 0}}, NO_CREDENTIALS)
+    LocalCluster.open(existing_cluster(None)).nodes[full["name"]].change_faults({"disk": {"room": 0}}, NO_CREDENTIALS)
     raftsim("var", "put", "a", "b=c", env={"NOMAD_ADDR": f"http://{address}"})  # fails if the leader's disk is full
     wait_until(lambda: next(node for node in nodes() if node["name"] == full["name"])["process"] == "dead")
     told = why(address)
