@@ -11,7 +11,7 @@ from string import Template
 from typing import Any, Final
 
 from raftsim.experiments.server_logs.causes import CAUSES, FAULT, HARMLESS, UNEXPLAINED, Cause, Proofs
-from raftsim.experiments.server_logs.events import UNNAMED, Event, Logs, clock
+from raftsim.experiments.server_logs.events import ELECTION_S, UNNAMED, Event, Logs, clock, clusters
 from raftsim.experiments.server_logs.incidents import STANDS, incidents, leader_of
 from raftsim.experiments.server_logs.lines import TABLE, seconds
 from raftsim.scenario.language import yaml_output
@@ -32,7 +32,7 @@ _SHARED: Final = SENTENCES | {
 
 @dataclass(slots=True)
 class Answer:
-    """`level`: that of the cause, but an incident that ends without a leader is not harmless.
+    """`level`: that of the cause, but an incident that lasts, or ends without a leader, is not harmless.
 
     `subject`: the servers and the cause, by which `repeats` are found: later incidents with the same answer.
     """
@@ -88,12 +88,12 @@ class Answer:
 def answers(logs: Logs) -> list[Answer]:
     """The unfinished and the gravest come first. One host may run several products, which are separate clusters."""
     by_product = defaultdict[str, list[Event]](list)
-    clusters = {event.product for event in logs.events if event.kind in ("candidate", "leader", "start", "unreachable")}
-    named = next((event.product for event in logs.events if event.product in clusters or not clusters), "")
+    servers = {event.product for event in logs.events if event.kind in ("candidate", "leader", "start", "unreachable")}
+    named = next((event.product for event in logs.events if event.product in servers or not servers), "")
     for event in logs.events:
-        by_product[event.product if event.product in clusters - {""} else named].append(event)
+        by_product[event.product if event.product in servers - {""} else named].append(event)
     by_subject: dict[tuple[str, ...], Answer] = {}
-    for product, events in by_product.items():
+    for product, events in ((product, one) for product, every in by_product.items() for one in clusters(every)):
         last_led = max((event.time for event in events if leader_of(event) or event.kind == "late"), default=0)
         for incident in incidents(events):
             proofs = Proofs(incident.leader_before, incident.config, incident.events)
@@ -122,8 +122,9 @@ def _answer(incident: Proofs, product: str, *, is_unfinished: bool) -> Answer | 
     since = max(time - 30 - seconds(first["duration"]), 1)  # a duration ends at the time of its line
     values |= {"since": clock(since, date=time - since > 3600) if time else "before these lines"}
     level, next_step = cause.level, cause.next
-    if level == HARMLESS and is_unfinished:
-        level, next_step = UNEXPLAINED, "Read the logs of the other servers from {since}."
+    trouble = incident.of(*STANDS, "no-leader", "no-commit", "behind")
+    if level == HARMLESS and (is_unfinished or (trouble and trouble[-1].time - trouble[0].time > 2 * ELECTION_S)):
+        level, next_step = UNEXPLAINED, "Read all logs from {since}: this does not explain why the trouble lasts."
     says, next_step = (_filled(words, first, **values) for words in (cause.says, next_step))
     about = (incident.old or first.server, first["peer"] * ("{peer}" in cause.says), str(values.get("peers")))
     subject = (product, cause.name, *about, str(is_unfinished))

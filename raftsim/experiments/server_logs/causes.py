@@ -39,7 +39,7 @@ class Cause:
 CAUSES: Final = [Cause(name, **row) for name, row in CAUSE_TABLE.items()]
 
 
-def _each(events: Iterable[Event], key: str = "") -> Iterable[Event]:
+def _each(events: Iterable[Event], key: str = "") -> list[Event]:
     """The first event of each server, or for each value of a field. Nine are more than a cluster has."""
     first: dict[str, Event] = {}
     for event in events:
@@ -144,8 +144,10 @@ class Proofs(Incident):
 
     def cut_off(self) -> Iterator[Proof]:
         for stands, away, led in self._without_peers():
-            if missed := [event for event in led if event["peer"] == stands.server and event.kind != "has-leader"]:
-                yield [stands, *away[:2], missed[0]], _missing(away)
+            for missed in [event for event in led if event["peer"] == stands.server and event.kind != "has-leader"][:1]:
+                # Any single peer but the leader may simply be down.
+                if failed := [event for event in away if event["peer"] == missed.server] or away * (len(away) > 1):
+                    yield [stands, *failed[:2], missed], _missing(failed) | {"peers": missed.server}
 
     def _without_majority(self) -> Iterator[tuple[list[Event], list[Event], Voters | None]]:
         """For each server that misses too many peers: its failures, its line about the majority, and the voters."""
@@ -156,11 +158,13 @@ class Proofs(Incident):
             named = {server, *(event["peer"] for event in away)}
             voters = config.voters if config and named <= set(config.voters) else ()
             counted = Voters(len(voters) - len(away), len(voters), stopped=False, noun=True)
-            if voters and config and counted.answering < counted.needed:
+            # A follower logs no change of the voters, but a pre-vote tells the present majority.
+            asked = {int(e["needed"]): e for e in self.of("pre-vote", by=server)[-1:] if e["needed"]}
+            if voters and config and counted.answering < counted.needed == min(asked, default=counted.needed):
                 yield away, [config], counted
-            elif (asked := self.of("pre-vote", by=server)) and len(away) >= int(asked[-1]["needed"] or 99):
-                yield away, asked[-1:], None
-            elif len(away) > 1 and not voters and (self.of("quorum-lost", by=server) or self.is_open):
+            elif asked and len(away) >= min(asked):
+                yield away, [*asked.values()], None
+            elif len(away) > 1 and not (voters or asked) and (self.of("quorum-lost", by=server) or self.is_open):
                 yield away, [stands], None
 
     def no_quorum(self) -> Iterator[Proof]:
@@ -169,18 +173,20 @@ class Proofs(Incident):
         found = list(self._without_majority())
         for away, proof, voters in found:
             since = max(event.time for event in away) + 1
-            down = [e for e in _each(self.of("stop", "start", before=since)[::-1]) if e.kind == "stop"]
-            after = _each(event for event in self.events if event.time > since and event.server != away[0].server)
-            down += [event for event in after if event.kind in ("start", "config")]
+            fails = partial(self.of, "unreachable", by=away[0].server)
+            last = _each(self.of("stop", "start", before=since)[::-1])
+            after = _each(event for event in self.events if event.time > since and event.kind != "config")
+            down = [e for e in last if e.kind == "stop" and fails(peer=e.server)]
+            down += [e for e in after if e.kind == "start" and not fails(peer=e.server, after=e.time + ELECTION_S)]
             out = {event.server for event in down} | {failed[0].server for failed, _, _ in found}
             if len(out) > (voters.all - voters.needed if voters else len(away)):
                 how = f" The log of {down[0].server} shows that it was down." if down else ""
-                head = f"{headline(None, voters)}. " if voters else ""
+                head = f"{headline(None, voters)}, by the last logged configuration. " if voters else ""
                 yield [*away[:2], *proof, *down], {"headline": head, "how": how, **_missing(away)}
 
     def alone(self) -> Iterator[Proof]:
         for away, proof, voters in self._without_majority():
-            count = f" A majority needs {voters.needed} of {voters.all} voters." if voters else ""
+            count = f" A majority needs {voters.needed} of the {voters.all} voters last logged." if voters else ""
             yield away[:2] + proof, {"count": count, **_missing(away)}
 
     def slow_disk(self) -> Iterator[Proof]:
@@ -207,7 +213,7 @@ class Proofs(Incident):
             near = self.of("unreachable", "rpc-refused", peer=self.old, after=since, before=self.loss.time + REPEAT_S)
             refused = [event for event in near if event["reason"] == "refused" or event.kind == "rpc-refused"][:1]
             if started := self.of("start", by=self.old, after=self.loss.time - 10)[:1]:
-                how = ". It started again: it crashed or was killed, unless its lines begin after a shutdown."
+                how = ". It started again: it crashed or was killed, unless the lines of a shutdown are missing."
                 yield [self.loss, *refused, *started], {"how": how}
             elif refused:
                 how = ", or a firewall rejects connections to it. These lines do not tell whether it crashed."
@@ -223,13 +229,12 @@ class Proofs(Incident):
                 late = own("late", after=down.time - 3, before=down.time)
                 awake += [event for event in late if seconds(event["duration"]) < silence_s]
                 stalled = [e for e in own("late-heartbeat") if seconds(e["duration"]) >= 1]
-                was_replaced = self.successor and self.successor.time < down.time + 1
+                late_s = down.time - self.successor.time if self.successor else -inf
+                is_sure = late_s > -1 or down.kind == "quorum-lost"
                 if down.product == "etcd":
-                    is_sure = was_replaced and (stalled or (down.kind == "deposed" and silence_s > 5))
-                else:
-                    is_sure = was_replaced or down.kind == "quorum-lost"
+                    is_sure = late_s > -1 if stalled else down.kind == "deposed" and silence_s > 5 and late_s > 1
                 if silence_s > 2 and is_sure and not awake:
-                    yield [self.loss, down, *stalled[:1]], {"woke": clock(down.time)}
+                    yield [self.loss, down, *stalled[:1]], {"woke": clock(down.time, start=since)}
 
     def leader_cut_off(self) -> Iterator[Proof]:
         for down in _each(self.of("quorum-lost")):
@@ -239,7 +244,7 @@ class Proofs(Incident):
             missed = [e for e in self.of("timeout") if e["leader"] == down.server]
             new = [event for event in self.elections if event.time > down.time - ELECTION_S][:1]
             if vain and (failed or vain[1:]) and missed and new and leader_of(new[0]) != down.server:
-                yield [down, missed[0], (failed or vain)[0], *new], {"peers": "the others"}
+                yield [down, missed[0], (failed or vain)[0], *new], {"peers": "the majority"}
 
     def late_answers(self) -> Iterator[Proof]:
         for down in self.of("quorum-lost")[:9]:
@@ -260,7 +265,7 @@ class Proofs(Incident):
 
     def no_vote(self) -> Iterator[Proof]:
         config = self.config
-        refused = [*_each(self.of("stranger"), "peer")]
+        refused = _each(self.of("stranger"), "peer")
         if config and config.kind == "change":
             asking = _each(self.of("has-leader", after=-inf if config["what"] else config.time), "peer")
             refused += [event for event in asking if event["peer"] not in config.voters]
@@ -310,18 +315,20 @@ class Proofs(Incident):
 
     def stopped(self) -> Iterator[Proof]:
         for stop in self.of("stop")[:1]:
-            started = self.of("start", by=stop.server, after=stop.time)[:1]
+            started, others = self.of("start", by=stop.server, after=stop.time)[:1], _each(self.of("stop"))[1:]
             if not self.of("unreachable", "late", "has-leader", before=stop.time - 1):  # it explains no earlier trouble
-                yield [stop, *started], {"again": ", and the next start" * bool(started)}
+                also = "".join(f" So does the log of {event.server}." for event in others)
+                yield [stop, *started, *others], {"again": ", and the next start" * bool(started), "also": also}
 
     def peer_away(self) -> Iterator[Proof]:
         for first in self.of("unreachable", "late")[:1]:
             failed = self.of("unreachable", "late", by=first.server)
-            each = [*_each(failed, "peer")] or [first]
+            each = _each(failed, "peer") or [first]
             back = self.of("reached", peer=first["peer"], after=failed[-1].time)[:1] if len(each) == 1 else []
-            words = {**_missing(failed), "back": " It answered again later." * bool(back)}
+            later = " It answered again later." * bool(back) + " No line shows a new leader." * (not self.elections)
             silence = f" It has heard nothing for {seconds(first['duration']) / 60:,.0f} minutes."
-            yield [*each, failed[-1], *back], words | {"silence": silence * (seconds(first["duration"]) >= 120)}
+            words = {"silence": silence * (seconds(first["duration"]) >= 120), "later": later}
+            yield [*each, failed[-1], *back], _missing(failed) | words
 
     def slow(self) -> Iterator[Proof]:
         if slow := self.of("slow-request") or self.of("late-heartbeat")[5:]:

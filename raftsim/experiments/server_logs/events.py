@@ -66,11 +66,11 @@ class Logs:
     is_log: bool = False
 
 
-def clock(time: float, *, date: bool = False) -> str:
-    """A time as the logs show it."""
+def clock(time: float, *, date: bool = False, start: float = 0) -> str:
+    """A time as the logs show it. One that is far from the `start` of an incident has its date."""
     if not time:
         return "an unknown time"
-    moment = datetime.fromtimestamp(time, UTC)
+    moment, date = datetime.fromtimestamp(time, UTC), date or 0 < start < time - 3600
     return moment.strftime(("%b %d " if moment.year == NO_YEAR else "%Y-%m-%d ") * date + "%H:%M:%S")
 
 
@@ -92,7 +92,7 @@ def read_logs(paths: Sequence[str], progress: Callable[[str, int], None] = lambd
         _tell_servers_apart(events)
     logs.events = [event for events in by_source.values() for event in events]
     _name_peers(logs.events, reader.addresses)
-    logs.notes += _align_clocks(logs.events)
+    logs.notes += [note for cluster in clusters(logs.events) for note in _align_clocks(cluster)]
     logs.events.sort(key=lambda event: event.time)
     if reader.kept_from:
         logs.notes.append(f"Lines before {clock(reader.kept_from, date=True)} are left out: there are too many events.")
@@ -252,6 +252,19 @@ def _name_peers(events: Sequence[Event], addresses: dict[str, str]) -> None:
             event.kind = "deposed"
 
 
+def clusters(events: Sequence[Event]) -> list[list[Event]]:
+    """Separate groups of servers that never name each other, if two of them have known voters or several logs."""
+    named = defaultdict[str, set[str]](set)
+    for event in events:
+        named[event.server] |= {event.server, event["peer"], event["leader"], *event.voters} - {""}
+    groups: list[set[str]] = []
+    for names in (names for names in named.values() if len(names) > 1):
+        groups = [*(one for one in groups if not one & names), names.union(*(one for one in groups if one & names))]
+    groups = [one for one in groups if len(one & named.keys()) > 1 or any(e.voters and e.server in one for e in events)]
+    groups = [*groups, set(named).difference(*groups)] if len(groups) > 1 else [set(named)]
+    return [[event for event in events if event.server in group] for group in groups]
+
+
 def _witnesses(events: Sequence[Event]) -> Iterator[tuple[Event, Event, bool]]:
     """Pairs of events of two servers that happened at the same moment: one saw an election end, the other won it.
 
@@ -300,9 +313,7 @@ def _align_clocks(events: Sequence[Event]) -> list[str]:
             moved, fixed, by = (win, seen, ahead) if seen.server in aligned else (seen, win, -ahead)
             aligned |= {seen.server, win.server}
             if is_wrong:
-                notes.append(
-                    f"The times of {moved.server} are shifted by {by:+,.0f} s, to the clock of {fixed.server}."
-                )
+                notes += [f"The times of {moved.server} are shifted by {by:+,.0f} s, to the clock of {fixed.server}."]
                 for event in events:
                     event.time += by if event.server == moved.server else 0
     return notes

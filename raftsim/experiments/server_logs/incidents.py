@@ -6,7 +6,7 @@ from bisect import bisect
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
-from functools import cached_property
+from functools import cached_property, partial
 from math import inf
 from typing import Final
 
@@ -114,21 +114,24 @@ class Incident:
         return bool(lacking) and not (is_still_led and not self.of(*STEPS_DOWN) and len(lacking) == 1)
 
     def outcome(self) -> str:
+        at, end = partial(clock, start=self.events[0].time), self.events[-1].time
         if self.is_open:
-            end = self.events[-1].time
-            return f"The lines name no new leader{f' until {clock(end)}' if end else ''}."
+            hint = "" if self.of("candidate", "follower", "stop") else " Lines of the level INFO would name it."
+            return f"The lines name no new leader{f' until {at(end)}' if end else ''}.{hint}"
         if not (self.elections and (self.loss or self.elections[0].kind == "leader")):
             return ""
         first, last = self.elections[0], self.elections[-1]
-        # A timeout proves only that this server heard no leader.
+        # A timeout proves only that this server heard no leader, and only until it follows again.
+        own = partial(self.of, by=first.server, before=first.time - 0.001)
+        followed = max((event.time for event in own("follower", "follows")), default=-inf)
         ended = self.of(*STEPS_DOWN, "stop", by=self.old, before=first.time + 1) if self.old else []
-        signs = ended or self.of("timeout", by=leader_of(first), before=first.time)
+        signs = ended or (own("timeout", after=followed) if first.kind == "leader" else [])
         text, waited = leader_of(first), first.time - signs[0].time if signs else 0
         if waited >= 1:
             span = f"no leader for {'at least ' * (not ended)}{lasted(waited)}, until"
             text = f"The lines name {span} {text}" if ended else f"{text} heard {span} it"
         text += " was elected" if first.kind == "leader" else " was seen as the leader"
-        text += " again" * (leader_of(first) == self.old) + (f" at {clock(first.time)}." if first.time else ".")
+        text += " again" * (leader_of(first) == self.old) + (f" at {at(first.time)}." if first.time else ".")
         if more := len(self.elections) - 1:
             text += f" {count(more, 'more election')} followed; {leader_of(last)} won the last."
         return text

@@ -47,9 +47,7 @@ def page(logs: Logs, answers: Sequence[Answer]) -> str:
 
 def _overview(answers: Sequence[Answer]) -> Html | None:
     """When each answer applied, with links to the chapters."""
-    times = [
-        (number, one.time) for number, answer in enumerate(answers, 1) for one in [answer, *answer.repeats[-MARKS:]]
-    ]
+    times = [(n, one.time) for n, answer in enumerate(answers, 1) for one in [answer, *answer.repeats[-MARKS:]]]
     if len(times) < 2:
         return None
     x, axis = _axis([time for _, time in times], 44, date=True)

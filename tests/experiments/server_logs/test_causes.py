@@ -157,7 +157,7 @@ def test_a_shutdown_right_after_the_repair_is_another_incident(name, tmp_path):
 
 def test_the_same_event_has_the_sentence_of_why_and_of_simulated_runs(tmp_path):
     [cut], [killed] = (explained(tmp_path, recorded(f"vault-{name}")) for name in ("leader-cut-off", "two-killed"))
-    assert phrase("cuts", "apart", {"few": ["n1"]}, Names({})) in cut.says
+    assert phrase("cuts", "apart", {"few": ["n1"], "others": ["the majority"]}, Names({})) in cut.says
     assert killed.says.startswith(headline(None, Voters(1, 3, stopped=False, noun=True)))
 
 
@@ -214,7 +214,7 @@ WRITTEN = {
     ),
     "two of four away": (
         {"a": [at(0, config(1, 2, 3, 4)), *stands(1), at(3, failed(2, NO_ROUTE)), at(3, failed(3, NO_ROUTE))]},
-        ("alone", "A majority needs 3 of 4 voters"),
+        ("alone", "A majority needs 3 of the 4 voters"),
     ),
     "no voters are named": (
         {"a": [*stands(1), at(3, failed(2, NO_ROUTE)), at(3, failed(3, NO_ROUTE))]},
@@ -425,7 +425,7 @@ def test_incidents_are_separate_and_the_unfinished_one_is_first(tmp_path):
     ]
     harmless = at(203, "clearing log suffix: from=5 to=6")
     lost, slow = explained(tmp_path, {"a": [*flaps, harmless, at(900, STEPS_DOWN)]})
-    assert lost.remarks()[0] == "The lines name no new leader until 10:15:00."
+    assert lost.remarks()[0].startswith("The lines name no new leader until 10:15:00.")
     assert slow.remarks()[:2] == [
         "The lines name no leader for 2.00\xa0s, until a was elected again at 10:00:02.",
         "The same happened 2 more times, last at 2024-03-01 10:03:20.",
