@@ -192,6 +192,24 @@ def test_a_leader_that_may_stay_without_a_quorum_survives_the_loss_of_a_majority
     assert leading(world).config.voters == tuple(sorted(world.ids.values()))
 
 
+def test_a_change_is_taken_back_once_if_the_old_voters_need_a_lost_disk_too() -> None:
+    """A leader that stays without a quorum must not append a configuration with every heartbeat."""
+    world = World(3, seed=10, settings=Settings(check_quorum=False))
+    leader = elected(world)
+    world.run(1)
+    wiped = [name for name in world.names if name != leader]
+    for name in wiped:
+        world.wipe(name)
+    before = raft(world, leader).log.last_index
+    demotion = world.submit(leader, changes(world, **{wiped[0]: LEARNER}))
+    world.run(0.02)
+    for name in wiped:
+        world.restart(name)
+    world.run(20)
+    assert raft(world, leader).log.last_index == before + 2
+    assert demotion.outcome.kind == UNKNOWN
+
+
 def test_with_all_wiped_there_is_a_new_cluster() -> None:
     world = World(3, seed=11, judges=False)  # the checkers would take the two clusters for one
     elected(world)
