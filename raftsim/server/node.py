@@ -72,7 +72,6 @@ class PeerLinks:
 
 
 KINDS: Final = {RoleChanged: ROLE, ConfigChanged: CONFIG, Committed: COMMIT, DiskLost: MEMORY}
-FAR_BEHIND: Final = 16_384  # entries: more than default settings leave after a snapshot, or the event stream keeps
 
 
 class Node:
@@ -104,6 +103,7 @@ class Node:
         self.applied_index = 0
         self.apply_to = 0  # committed up to here
         self.apply_batch = node_settings.apply_batch_entries
+        self.far_behind = 16_384  # entries: more than default settings leave after a snapshot, or the event stream has
         self.durable_seq = 0
         self.messages_after_sync: deque[tuple[int, list[Message]]] = deque()  # with the write that each list waits for
         self.links = PeerLinks(self.raft, network)
@@ -318,7 +318,7 @@ class Node:
     def _apply(self) -> None:
         lo, hi = self.applied_index, min(self.apply_to, self.applied_index + self.apply_batch)
         entries = self.raft.log.slice(lo, hi)
-        replayed = self._replay(lo + 1, entries) if self.apply_to - hi > FAR_BEHIND else 0
+        replayed = self._replay(lo + 1, entries) if self.apply_to - hi > self.far_behind else 0
         for place, entry in enumerate(entries):
             index = lo + place + 1
             if entry.kind == RESTORE_STEP and not self.restore_buffer.go_on(index, entry):

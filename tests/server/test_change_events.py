@@ -13,7 +13,6 @@ from raftsim.machine.standard import standard_machine
 from raftsim.machine.variables import acquire_command, delete_command, put_command
 from raftsim.raft.log import COMMAND, NOOP, Entry
 from raftsim.raft.messages import Append
-from raftsim.server import node
 from raftsim.server.change_events import ANY, AT_ONCE, MAX_BATCHES, Events, Follower, Gap, Wanted
 from raftsim.server.ports import NodeSettings
 from raftsim.server.requests import OK, Command
@@ -151,7 +150,7 @@ def test_filters(topics: dict[str, list[str]], namespace: str, taken: str) -> No
 
 @pytest.fixture
 def events(monkeypatch: pytest.MonkeyPatch) -> Events:
-    """Of the stations in this test, which have the standard machine, and are far behind with more than 8 entries."""
+    """Of the stations in this test, which have the standard machine."""
     events = Events()
 
     def machine() -> Machine:
@@ -160,7 +159,6 @@ def events(monkeypatch: pytest.MonkeyPatch) -> Events:
         return made
 
     monkeypatch.setattr(harness, "Recorder", machine)
-    monkeypatch.setattr(node, "FAR_BEHIND", 8)
     return events
 
 
@@ -168,9 +166,10 @@ def put(number: int, cas: int | None = None) -> bytes:
     return put_command("default", f"a/{number % 5}", {"b": "x", "a": str(number)}, cas, number)
 
 
-def after(commands: list[bytes]) -> harness.Station:
+def after(commands: list[bytes], far_behind: int = 8) -> harness.Station:
     """A follower that gets these commands at once, all committed. An empty one is a new leader's entry."""
     station = harness.follower_of_b(apply_batch_entries=4)
+    station.node.far_behind = far_behind
     entries = [Entry(1, COMMAND if data else NOOP, data) for data in commands]
     station.receive(Append(1, "b", "a", 1, 0, entries, 1 + len(entries), 1))
     return station
@@ -186,8 +185,7 @@ def test_far_behind_the_state_is_the_same_and_followers_learn_of_the_gap(events:
     with pytest.raises(Gap):
         follower.take()
     assert indexes(follow(events)) == list(range(19, 33))
-    node.FAR_BEHIND = len(commands)
-    slow = after(commands)
+    slow = after(commands, far_behind=len(commands))
     assert fast.told == slow.told
     states = [b"".join(station.node.router._machine.snapshot()) for station in (fast, slow)]
     assert states[0] == states[1]
@@ -202,6 +200,7 @@ def test_far_behind_an_entry_of_another_machine_stops_the_server() -> None:
 @pytest.mark.usefixtures("events")
 def test_far_behind_waiting_clients_get_their_results() -> None:
     station = harness.leader_of_three(apply_batch_entries=4)
+    station.node.far_behind = 8
     outcomes = station.ask(*(Command(put(number)) for number in range(30)))
     station.sync()
     harness.acknowledge(station)
