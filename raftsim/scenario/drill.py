@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import json
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
-from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from random import Random
 from threading import Event, Thread
@@ -39,7 +37,6 @@ MENDS: Final = (
     "restart", "start", "heal", "resume", "remove", "change", "transfer", "join", "promote", "demote", "peers_json",
     "operator", "readdress", "restore",
 )  # fmt: skip
-_HOST: Final = "127.0.0.1"
 _STATUS: Final = f"/v1/raftsim/status?{MARK}"
 _VARIABLE: Final = f"/v1/var/drill?{MARK}"
 _LOOK_EVERY_S: Final = 0.2
@@ -199,23 +196,14 @@ def first_address(cluster: LocalCluster) -> str:
 def _status(node: ClusterNode) -> dict[str, Any] | None:
     if isinstance(node, ProductNode):
         return node.status(NO_CREDENTIALS, _PATIENCE_S)
-    return _request(node.plan.http_port, "GET", _STATUS, None)
+    with suppress(ClusterError):
+        return dict(node.exchange(_STATUS, None, NO_CREDENTIALS, _PATIENCE_S))
+    return None
 
 
 def _takes_write(node: ClusterNode) -> bool:
     if isinstance(node, ProductNode):
         return node.has_majority(_PATIENCE_S)
-    return _request(node.plan.http_port, "PUT", _VARIABLE, json.dumps({"Items": {"alive": "yes"}})) is not None
-
-
-def _request(port: int, method: str, path: str, body: str | None) -> dict[str, Any] | None:
-    """The JSON of a response with status 200, else None."""
-    connection = HTTPConnection(_HOST, port, timeout=_PATIENCE_S)
-    with suppress(OSError, HTTPException, ValueError), closing(connection):
-        connection.request(method, path, body)
-        response = connection.getresponse()
-        text = response.read(1 << 20)
-        if response.status == 200:
-            document: dict[str, Any] = json.loads(text)
-            return document
-    return None
+    with suppress(ClusterError):
+        return bool(node.exchange(_VARIABLE, {"Items": {"alive": "yes"}}, NO_CREDENTIALS, _PATIENCE_S))
+    return False

@@ -1,6 +1,6 @@
 # One of three members was dead. Its replacement was added before it was removed, and did not work. Now two of four
 # members were left, one less than a majority, so neither of the dead could be removed. etcd's FAQ says since then:
-# remove the dead member first.
+# remove the dead member first. etcd 3.4 refuses the addition: 'unhealthy cluster'.
 # Prevent it: raftsim run outages/etcd-add-before-remove -set='steps.4={remove: dead}'
 # Source: https://github.com/etcd-io/etcd/issues/6103 and https://github.com/etcd-io/etcd/issues/6114
 name: etcd-add-before-remove

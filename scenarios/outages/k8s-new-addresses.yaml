@@ -1,6 +1,7 @@
 # All pods of a cluster were deleted at once, and came back with their disks and with new addresses. Every server asked
 # for votes at addresses that nobody had any more. An operator tells them where the others are, or `retry_join` does it
-# at every start, with names that DNS knows.
+# at every start, with names that DNS knows. In Consul 1.7 all servers must be told at once: a leader of two removes
+# the other one for its new address, and has no majority then.
 # Prevent it: raftsim run outages/k8s-new-addresses -set=cluster.retry_join=true
 # Source: https://github.com/hashicorp/consul/issues/1580 and https://github.com/hashicorp/consul/issues/10678
 name: k8s-new-addresses

@@ -22,7 +22,10 @@ from threading import Event, Thread
 from typing import Any, Self
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
+from uuid import NAMESPACE_DNS, uuid5
 
+from raftsim.agent.cluster.plan import ClusterSpec, NodePlan
+from raftsim.agent.cluster.products import ADAPTERS, ProductNode
 from raftsim.scenario.model.products import PRODUCTS as FACTS
 
 PATIENCE_S = 120.0
@@ -48,7 +51,6 @@ class Servers:
     """A cluster of `count` servers, n1, n2 and so on. `options`: more keys of the configuration."""
 
     program: str
-    agent: tuple[str, ...] = ("agent", "-config")
     token_header: str
     variables: tuple[str, str]  # of the address and of the token
     a_write: tuple[str, Any]  # path and body
@@ -84,7 +86,19 @@ class Servers:
         assert self.writes(PATIENCE_S)
 
     def configuration(self, k: int) -> dict[str, Any]:
-        raise NotImplementedError
+        """That of raftsim's adapter with the product's default times. No relay stands between these servers."""
+        election_s = float(FACTS[self.program].election[0].removesuffix("s"))
+        spec = ClusterSpec(self.count, autopilot=True, election_timeout_min_s=election_s, program=self.program)
+        nodes: dict[int, ProductNode] = {}
+        for name, n in self.numbers.items():
+            id = name if self.program == "vault" else str(uuid5(NAMESPACE_DNS, name))
+            plan = NodePlan(name, id, _HTTP + n, _RPC + n, str(self.folder / name), _GOSSIP + n)
+            nodes[n] = ADAPTERS[self.program](plan, self.folder / name, spec, nodes.values)
+
+        def at_its_host(address: re.Match[str]) -> str:
+            return self.hosts[f"n{address[1][-1] if address[1] else k}"] + (address[1] or "")
+
+        return json.loads(re.sub(r"127\.0\.0\.[12](:\d+)?", at_its_host, json.dumps(nodes[k].configuration())))
 
     def address(self, name: str) -> str:
         return f"http://{self.hosts[name]}:{_HTTP + self.numbers[name]}"
@@ -92,16 +106,13 @@ class Servers:
     def raft_address(self, name: str) -> str:
         return f"{self.hosts[name]}:{_RPC + self.numbers[name]}"
 
-    def _gossip(self) -> list[str]:
-        return [f"{self.hosts[name]}:{_GOSSIP + k}" for name, k in self.numbers.items()]
-
     def start(self, name: str) -> None:
         self.numbers.setdefault(name, int(name[1:]))
         file = self.folder / f"{name}.json"
         (self.folder / name).mkdir(exist_ok=True)
         file.write_text(json.dumps(self.configuration(self.numbers[name]) | self.options))
         with (self.folder / f"{name}.log").open("ab") as log:
-            command = [self.program, *self.agent, str(file)]
+            command = [self.program, *ADAPTERS[self.program].arguments, str(file)]
             self.processes[name] = subprocess.Popen(command, stdout=log, stderr=log, env=_ENVIRONMENT)
 
     def signal(self, number: signal.Signals, *names: str) -> None:
@@ -249,33 +260,18 @@ class Nomad(Servers):
     a_write = ("/v1/namespace/test", {"Name": "test"})
     stopped_s = 12.0
 
+    def configuration(self, k: int) -> dict[str, Any]:
+        return super().configuration(k) | {"leave_on_interrupt": True}
+
     def prepare(self) -> None:
         if "acl" in self.options:
             self.await_leader(*self.numbers)
             self.token = self.ask("n1", "/v1/acl/bootstrap", {}, "POST", 30)["SecretID"]
         super().prepare()
 
-    def configuration(self, k: int) -> dict[str, Any]:
-        return {
-            "name": f"n{k}",
-            "data_dir": str(self.folder / f"n{k}"),
-            "bind_addr": self.hosts[f"n{k}"],
-            "advertise": dict.fromkeys(("http", "rpc", "serf"), self.hosts[f"n{k}"]),
-            "ports": {"http": _HTTP + k, "rpc": _RPC + k, "serf": _GOSSIP + k},
-            "disable_update_check": True,
-            "leave_on_interrupt": True,
-            "consul": {"auto_advertise": False, "server_auto_join": False},
-            "server": {
-                "enabled": True,
-                "bootstrap_expect": self.count,
-                "server_join": {"retry_join": self._gossip(), "retry_interval": "1s"},
-            },
-        }
-
 
 class Consul(Servers):
     program = "consul"
-    agent = ("agent", "-config-file")
     token_header = "X-Consul-Token"
     variables = ("CONSUL_HTTP_ADDR", "CONSUL_HTTP_TOKEN")
     a_write = ("/v1/kv/test", "value")
@@ -284,24 +280,9 @@ class Consul(Servers):
         self.token = self.options.get("acl", {}).get("tokens", {}).get("master", "")
         super().prepare()
 
-    def configuration(self, k: int) -> dict[str, Any]:
-        return {
-            "node_name": f"n{k}",
-            "data_dir": str(self.folder / f"n{k}"),
-            "server": True,
-            "bootstrap_expect": self.count,
-            "bind_addr": self.hosts[f"n{k}"],
-            "client_addr": self.hosts[f"n{k}"],
-            "ports": {"http": _HTTP + k, "server": _RPC + k, "serf_lan": _GOSSIP + k, "serf_wan": -1, "dns": -1},
-            "disable_update_check": True,
-            "retry_join": self._gossip(),
-            "retry_interval": "1s",
-        }
-
 
 class Vault(Servers):
     program = "vault"
-    agent = ("server", "-config")
     token_header = "X-Vault-Token"
     raft_configuration = "/v1/sys/storage/raft/configuration"
     variables = ("VAULT_ADDR", "VAULT_TOKEN")
@@ -313,19 +294,12 @@ class Vault(Servers):
     def configuration(self, k: int) -> dict[str, Any]:
         first = {"leader_api_addr": self.address("n1"), **({"leader_ca_cert_file": self.ca} if self.ca else {})}
         join = {"retry_join": first} if 1 < k <= self.count else {}
-        return {
-            "disable_mlock": True,
-            "api_addr": self.address(f"n{k}"),
-            "cluster_addr": "https://" + self.raft_address(f"n{k}"),
-            "listener": {
-                "tcp": {
-                    "address": self.address(f"n{k}").partition("//")[2],
-                    "cluster_address": self.raft_address(f"n{k}"),
-                    **self.tls,
-                }
-            },
-            "storage": {"raft": {"path": str(self.folder / f"n{k}"), "node_id": f"n{k}", **join}},
-        }
+        configuration = super().configuration(k)
+        configuration["api_addr"] = self.address(f"n{k}")
+        configuration["listener"]["tcp"] |= {"tls_disable": False, **self.tls}
+        configuration["storage"]["raft"].pop("retry_join", None)  # a later server joins by the command of a runbook
+        configuration["storage"]["raft"] |= join
+        return configuration
 
     def prepare(self) -> None:
         """Initialize the first server and unseal all. A new server gets its vote after ten quiet seconds."""

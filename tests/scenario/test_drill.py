@@ -66,13 +66,13 @@ def test_an_isolated_server_costs_its_client_one_try(monkeypatch: pytest.MonkeyP
     target: Any = None
     running = Drill(load(str(names()["lost-quorum"])), 1, cluster, target)
 
-    def put(port, *_):
-        asked.append(port)
+    def put(node):
+        asked.append(port := node.plan.http_port)
         if len(asked) == 4:
             running.close()
-        return {} if port == 2 else None
+        return port == 2
 
-    monkeypatch.setattr(drills, "_request", put)
+    monkeypatch.setattr(drills, "_takes_write", put)
     monkeypatch.setattr(drills, "_ASK_EVERY_S", 0.0)
     running._ask()
     assert asked == [1, 2, 2, 2]

@@ -253,7 +253,7 @@ class ClusterNode:
     def status(self, credentials: Credentials) -> dict[str, Any] | None:
         """The body of /v1/raftsim/status, None without a valid response."""
         try:
-            status = self._ask("/v1/raftsim/status", None, credentials, STATUS_TIMEOUT_S)
+            status = self.exchange("/v1/raftsim/status", None, credentials, STATUS_TIMEOUT_S)
         except ClusterError:
             return None
         usable = (
@@ -266,24 +266,25 @@ class ClusterNode:
 
         Raises ClusterError.
         """
-        return dict(self._ask(_FAULTS, wishes, credentials))
+        return dict(self.exchange(_FAULTS, wishes, credentials))
 
     def block(self, peer_ids: list[str], credentials: Credentials) -> int:
         """Cut the server off from exactly these peers. Returns the number of dropped messages. Raises ClusterError."""
-        return int(self._ask(f"{_FAULTS}/link", {"block": peer_ids}, credentials)["dropped"])
+        return int(self.exchange(f"{_FAULTS}/link", {"block": peer_ids}, credentials)["dropped"])
 
     def blocked(self, credentials: Credentials) -> list[str]:
         """The ids of the peers that the server blocks; an empty list if it does not answer."""
         try:
-            return list(self._ask(f"{_FAULTS}/link", None, credentials)["blocked"])
+            return list(self.exchange(f"{_FAULTS}/link", None, credentials)["blocked"])
         except ClusterError:
             return []
 
-    def _ask(
+    def exchange(
         self, path: str, body: Mapping[str, Any] | None, credentials: Credentials, timeout_s: float = _FAULTS_TIMEOUT_S
     ) -> Any:
-        """PUT the body; without one, GET."""
-        failure = f"the server on port {self.plan.http_port} does not take faults"
+        """PUT the body; without one, GET. Returns the JSON of the response. Raises ClusterError."""
+        deed = "take faults" if path.startswith(_FAULTS) else "answer"
+        failure = f"the server on port {self.plan.http_port} does not {deed}"
         try:
             with closing(credentials.connection(self.plan.http_port, timeout_s)) as connection:
                 method, sent = ("GET", None) if body is None else ("PUT", json.dumps(body))

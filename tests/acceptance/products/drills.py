@@ -24,9 +24,12 @@ OUTAGES = {  # the arguments of each run, and words that its output must have
         "outages/etcd-deaf-follower -set=cluster.prevote=true": r"PASS .* 1 election,",
         "outages/etcd-add-before-remove": "unhealthy cluster",
     },
+    "nomad": {"outage-recovery": "PASS", "rolling-restart": "PASS"},
     "consul": {
         "outages/consul-rolling-reboot": "PASS",
-        "outages/k8s-new-addresses": "PASS",
+        "outages/k8s-new-addresses": r"until \{leader: one\} ran out",
+        "outages/k8s-new-addresses -set=cluster.retry_join=true": "PASS",
+        "outage-recovery": "PASS",
         "outages/roblox-2021": "disk, transfer cannot be done",
     },
 }

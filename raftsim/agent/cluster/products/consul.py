@@ -16,6 +16,7 @@ class Consul(GossipNode):
     arguments = ("agent", "-config-file")
     address_variable = "CONSUL_HTTP_ADDR"
     raft_folder = "raft"
+    id_file = "node-id"
     paths = ("/v1/operator/raft/configuration", "/v1/operator/raft/peer", "/v1/status/", "/v1/agent/join")
 
     def configuration(self) -> dict[str, Any]:
@@ -24,7 +25,6 @@ class Consul(GossipNode):
         unused = dict.fromkeys(("serf_wan", "dns", "grpc", *["grpc_tls"] * has_grpc_tls), -1)
         return self.shared_configuration() | {
             "node_name": plan.name,
-            "node_id": plan.id,
             "server": True,
             "bootstrap_expect": self.spec.nodes,
             "bind_addr": BEHIND,

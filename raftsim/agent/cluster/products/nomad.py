@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, ClassVar, Final
 
 from raftsim.agent.addresses import LOOPBACK
 from raftsim.agent.cluster.plan import BEHIND, NodePlan
@@ -17,7 +17,11 @@ _MEMBER: Final = re.compile(r"\{Suffrage:(\w+) ID:(\S+) Address:([^\s}]+)\}")
 class GossipNode(ProductNode):
     """The parts that Nomad and Consul share: their servers find each other by gossip, and report alike."""
 
+    id_file: ClassVar[str]  # in the data directory
+
     def shared_configuration(self) -> dict[str, Any]:
+        (path := Path(self.plan.data_dir, self.id_file)).parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(self.plan.id)
         return {
             "data_dir": self.plan.data_dir,
             "disable_update_check": True,
@@ -51,12 +55,11 @@ class Nomad(GossipNode):
     arguments = ("agent", "-config")
     address_variable = "NOMAD_ADDR"
     raft_folder = "server/raft"
+    id_file = "server/node-id"
     paths = ("/v1/",)
 
     def configuration(self) -> dict[str, Any]:
         plan = self.plan
-        Path(plan.data_dir, "server").mkdir(parents=True, exist_ok=True)
-        Path(plan.data_dir, "server", "node-id").write_text(plan.id)
         return self.shared_configuration() | {
             "name": plan.name,
             "bind_addr": BEHIND,

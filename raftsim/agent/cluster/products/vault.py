@@ -9,12 +9,15 @@ from __future__ import annotations
 import json
 import re
 import time
+from collections.abc import Mapping
 from datetime import datetime
 from pathlib import Path
 from threading import Lock
+from types import MappingProxyType
 from typing import Any, Final
 
 from raftsim.agent.cluster.credentials import read_secret, write_secret
+from raftsim.agent.cluster.local_node import STATUS_TIMEOUT_S
 from raftsim.agent.cluster.plan import BEHIND
 from raftsim.agent.cluster.products.product_node import REQUEST_S, Answer, Member, ProductNode, RaftState, decoded
 from raftsim.raft.messages import FOLLOWER, LEADER
@@ -32,6 +35,7 @@ class Vault(ProductNode):
     lacks = ("transfer", "readdress", "settings.autopilot", "role: candidate")  # `step-down` takes no heir
     _logged = 0, FOLLOWER, 0  # the bytes of the log that are read, the last role in them, and the last term won
     _term = 0
+    _said: Mapping[str, Any] = MappingProxyType({})  # the last answer on its leader
 
     def configuration(self) -> dict[str, Any]:
         plan = self.plan
@@ -73,7 +77,10 @@ class Vault(ProductNode):
 
     def raft_state(self, timeout_s: float) -> RaftState:
         """The term is that of the last leader that it has named. It tells the end of its log as `committed`."""
-        said = self.ask("GET", "/v1/sys/leader", None, timeout_s)
+        try:
+            said = self._said = self.ask("GET", "/v1/sys/leader", None, min(timeout_s, STATUS_TIMEOUT_S))
+        except TimeoutError:  # it does not answer while it takes over, for up to 20 s
+            said = {**self._said, "is_self": False}
         role, won = self._read_log()
         leader = self.plan.id if role == LEADER else self.id_at(said["leader_cluster_address"])
         named = [node._read_log()[1] for node in self.peers if isinstance(node, Vault) and node.plan.id == leader]

@@ -42,7 +42,9 @@ export class Logs {
     setText(byId("majorities"), parts.join("\n"));
     const heads = [...state.servers].map(([name, server]) => [name, server.up ? server.role : "down", chosen === name]);
     const searched = Number(/(?:^|\s)entry:(\d+)/i.exec(byId("find").value)?.[1]);
-    const drawn = JSON.stringify([heads, entries, match, searched]);
+    // The servers of other products tell their commits, but not their entries.
+    const empty = servers.some(({ commit }) => commit) ? "No entry of a log is known." : "No server has a log yet.";
+    const drawn = JSON.stringify([heads, entries, match, searched, empty]);
     if (drawn === this.#drawn) return;
     this.#drawn = drawn;
     const head = h(
@@ -73,7 +75,7 @@ export class Logs {
     this.place.style.setProperty("--columns", String(heads.length + 1));
     const buttons = () => [...this.place.querySelectorAll("button")];
     const focused = buttons().find((button) => button === document.activeElement)?.value;
-    this.place.replaceChildren(entries.length ? table : h("p", { class: "empty" }, "No server has a log yet."));
+    this.place.replaceChildren(entries.length ? table : h("p", { class: "empty" }, empty));
     buttons()
       .find(({ value }) => value === focused)
       ?.focus({ preventScroll: true });

@@ -26,9 +26,9 @@ export class ServersTable {
       statusText(server, serverStatus(name, moment)),
       server.term,
       server.leader === null ? "none" : run.names.of(server.leader),
-      server.log.last,
+      server.commit && !server.log.last ? "unknown" : server.log.last,
       server.commit,
-      server.applied,
+      server.commit && !server.log.last ? "unknown" : server.applied,
       server.up ? `${duration(time - server.heard)} ago` : "",
     ]);
     for (const [row, texts] of rows.entries()) {
