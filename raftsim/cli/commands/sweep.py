@@ -17,7 +17,7 @@ from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, refuse_input_as_output
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, failing, jobs_option, option
 from raftsim.cli.printing.tables import Progress, columnize, show_json
-from raftsim.cli.runs import play_scenarios, scenario_arguments
+from raftsim.cli.runs import scenario_arguments
 from raftsim.cli.runs.compiled_form import use_compiled_form
 from raftsim.cli.runs.scenario_arguments import MAX_SEED, load_all, machine_option, mutant_option, seconds_of
 
@@ -130,7 +130,9 @@ def sweep(
         Path(junit).write_text(sweep_output.junit(chosen, job.tally, wall_s), encoding="utf-8")
     job.show(wall_s, as_json=as_json)
     if page:
-        play_scenarios.write_sweep_report(page, chosen, job.plain(wall_s))
+        from raftsim.cli.runs.play_scenarios import write_sweep_report
+
+        write_sweep_report(page, chosen, job.plain(wall_s))
         if not as_json:
             print(f"Report: {page}")
     return code or job.code()

@@ -4,7 +4,7 @@ A step is its verb, its value, and further keys, all without punctuation. A valu
 `until leader one, committed 20` is `until: {leader: one, committed: 20}`. A value in brackets is YAML as in a file.
 A value with only one choice may be missing: `heal`, `until converged`. `add n6` starts a server and adds it without a
 vote, `add n6 voter` with one; `add n6 n7 zone eu` adds two in a zone. `stop n1 n2` is `stop: [n1, n2]`. The words in
-inline_steps.py stand for several steps. A line that begins with a verb begins a step; any other line continues one.
+`STEPS` stand for several steps. A line that begins with a verb begins a step; any other line continues one.
 """
 
 from __future__ import annotations
@@ -14,14 +14,15 @@ import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from difflib import get_close_matches
 from itertools import takewhile
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
-if TYPE_CHECKING:
-    from raftsim.scenario.language.step_table import Verb
-    from raftsim.scenario.language.yaml_fields import Problem
-    from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.cli.runs.run_output import PREFIX
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.read_scenario import VERBS
+from raftsim.scenario.language.yaml_fields import BadScenario, Field, Mistake, Notes, Problem, compose
+from raftsim.scenario.language.yaml_output import flow
+from raftsim.scenario.model.scenario_model import Scenario
 
-PREFIX: Final = "-do="  # begins the name of such a scenario, so that the name is an option of `raftsim run`
 _WAIT: Final = "  - until: {leader: one}\n"
 _HEAD: Final = f"name: one-line\nsteps:\n{_WAIT}"
 _BRACKETS: Final = {"[": 1, "{": 1, "]": -1, "}": -1}
@@ -38,10 +39,6 @@ def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scena
     `head`: the text of a scenario, to which the steps are added. By default its only step waits for a leader.
     `planned`: the steps are meant for a real cluster, so no hint proposes a harmful one.
     """
-    from raftsim.scenario.language.load import parse
-    from raftsim.scenario.language.yaml_fields import BadScenario, Mistake, Problem
-    from raftsim.scenario.language.yaml_output import flow
-
     typed = _steps(text)
     if not typed:
         raise BadScenario("-do", [Problem(1, 1, "there is no step")])
@@ -66,18 +63,16 @@ def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scena
 
 def _translated(step: str, translator: Translator, *, planned: bool) -> list[str]:
     """The steps that `step` stands for, or itself. Raises Mistake."""
-    from raftsim.scenario.language.yaml_fields import Mistake, Problem
-
     words = _words(step)
     verb = words[0] if words else ""
-    if planned and verb not in {"add", *WORDS, *_verbs()}:
-        raise Mistake(Problem(1, 1, f"unknown step {verb!r}{harmless_hint(verb, _verbs())}"))
-    if not words or (verb in _verbs() and not planned):
+    if planned and verb not in {"add", *WORDS, *VERBS}:
+        raise Mistake(Problem(1, 1, f"unknown step {verb!r}{harmless_hint(verb, VERBS)}"))
+    if not words or (verb in VERBS and not planned):
         return [step]  # only in plans does `restart` stop a running server
     if verb in WORDS and _is_several(step):
         raise Mistake(Problem(1, 1, ""))
     try:
-        return translator.steps(words, _verbs()[verb].keys if verb in _verbs() else ()) or [step]
+        return translator.steps(words, VERBS[verb].keys if verb in VERBS else ()) or [step]
     except ValueError as error:
         raise Mistake(Problem(1, 1, str(error))) from None
 
@@ -102,8 +97,6 @@ def _continues(step: str, line: str) -> bool:
 
 def _problem(text: str, column: int, step: str, message: str) -> Problem:
     """The problem of a step that begins at `column` of `text`."""
-    from raftsim.scenario.language.yaml_fields import Problem
-
     if _is_several(step):
         message = "';' separates steps, as in 'stop n2; start n2'"
     before = text[: column - 1]
@@ -113,20 +106,14 @@ def _problem(text: str, column: int, step: str, message: str) -> Problem:
 def _is_several(text: str) -> bool:
     """Whether a step on servers contains another verb, as in `stop n2, start n2`."""
     words = _words(text)
-    verb = _verbs().get(words[0]) if words else None
+    verb = VERBS.get(words[0]) if words else None
     on_servers = words[:1] == ["add"] or (words and words[0] in WORDS) or (verb is not None and verb.names_servers)
     return on_servers and not _other_verbs(words[0]).isdisjoint(words[1:])
 
 
-def _verbs() -> dict[str, Verb]:
-    from raftsim.scenario.language.read_scenario import VERBS
-
-    return VERBS
-
-
 def _other_verbs(verb: str) -> set[str]:
     """The verbs that begin a new step after `verb`: all but those that are keys of its step."""
-    return {"add", *WORDS, *_verbs()}.difference(_verbs()[verb].keys if verb in _verbs() else ())
+    return {"add", *WORDS, *VERBS}.difference(VERBS[verb].keys if verb in VERBS else ())
 
 
 def _step(text: str) -> dict[str, Any]:
@@ -134,7 +121,7 @@ def _step(text: str) -> dict[str, Any]:
     verb, *words = [word for _, word in _split(text, _SPACES) if word]
     if verb == "add":
         return _added(words)
-    row = _verbs().get(verb)
+    row = VERBS.get(verb)
     keys = row.keys if row is not None else ()
     parts: dict[str, list[str]] = {verb: []}
     for word in words:
@@ -160,8 +147,6 @@ def _words(text: str) -> list[str]:
 
 def _added(words: list[str]) -> dict[str, Any]:
     """The step `join` for `n6 n7 zone eu voter`. Raises Mistake."""
-    from raftsim.scenario.language.yaml_fields import Mistake, Problem
-
     votes = len(words) > 1 and words[-1] == "voter"
     words = words[:-1] if votes else words
     at = words.index("zone") if "zone" in words else len(words)
@@ -192,8 +177,6 @@ def _word(text: str) -> Any:
 
 def _yaml(text: str) -> Any:
     """The YAML value of `text`. Malformed YAML stays text, which the parser of steps then rejects."""
-    from raftsim.scenario.language.yaml_fields import Field, Mistake, Notes, compose
-
     try:
         node = compose(text)
     except Mistake:

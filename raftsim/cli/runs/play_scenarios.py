@@ -1,4 +1,7 @@
-"""Plays scenarios, one after the other or many at once on all cores, and writes the pages of `-report`."""
+"""Plays scenarios, one after the other or many at once on all cores, and writes the pages of `-report`.
+
+This module imports the simulator, so commands import it after `use_compiled_form`.
+"""
 
 from __future__ import annotations
 
@@ -9,24 +12,34 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any, Final
 
-from raftsim import __version__
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure
 from raftsim.cli.runs import run_output
 from raftsim.cli.runs.scenario_arguments import RunOptions, is_lecture
+from raftsim.machine.variables import decode_command
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.model.target import Status
+from raftsim.scenario.runner import Play, Tell, play_live, play_simulated, play_traced
+from raftsim.scenario.steps.run_context import Line, Look
+from raftsim.scenario.steps.run_report import Report
+from raftsim.sim.server_config import Observer
+from raftsim.trace import events
+from raftsim.trace.events import Event, plain
+from raftsim.trace.file import Record
+from raftsim.trace.sentences import Names
+from raftsim.web.report.read_trace import LEADER, Faults, Roles, read_trace
+from raftsim.web.report.report_model import Election, Facts, Run, Span, Told, Trace, Traffic, document
+from raftsim.web.report.requests import calls_of, clients, standstill
+from raftsim.web.report.sections import scenario_steps
+from raftsim.web.report.story import summary
 
 if TYPE_CHECKING:
-    from raftsim.cli.runs.run_story import RunStory
     from raftsim.experiments.swarm.swarm_run import Ending
     from raftsim.experiments.sweep.subjects import Story, Swarm
-    from raftsim.scenario.model.observed_state import View
-    from raftsim.scenario.model.scenario_model import Scenario
-    from raftsim.scenario.runner import Play, Tell
-    from raftsim.scenario.steps.run_context import Line, Look
-    from raftsim.scenario.steps.run_report import Report
-    from raftsim.sim.server_config import Observer
-    from raftsim.web.report.report_model import Facts, Run
 
 
 def play(
@@ -42,8 +55,6 @@ def _play_for_report(
     scenario: Scenario, seed: int, options: RunOptions, tell: Callable[[Line], None], look: Look | None
 ) -> Report:
     """Play one run and set `report.page`, for which a simulated run writes a trace."""
-    from tempfile import TemporaryDirectory
-
     lines: list[Line] = []
 
     def keep(line: Line) -> None:
@@ -61,8 +72,6 @@ def _play_for_report(
 def _play(
     scenario: Scenario, seed: int, options: RunOptions, tell: Callable[[Line], None], look: Look | None
 ) -> Report:
-    from raftsim.cli.runs.run_story import RunStory
-
     story = RunStory()
     report = _observed(scenario, seed, options, tell, look, story)
     report.story = story.tell(report)
@@ -72,8 +81,6 @@ def _play(
 def _observed(
     scenario: Scenario, seed: int, options: RunOptions, tell: Callable[[Line], None], look: Look | None, story: RunStory
 ) -> Report:
-    from raftsim.scenario.runner import play_live, play_traced
-
     def look_too(now_s: float, line: int, view: View) -> None:
         story.look(now_s, line, view)
         if look is not None:
@@ -114,8 +121,6 @@ def play_at_once(scenarios: Sequence[Scenario], options: RunOptions) -> Iterator
 
 def _play_text(source: tuple[str, str], seed: int, options: RunOptions) -> tuple[Report, list[Line]]:
     """Play one run in a worker process, which gets the text because a Scenario cannot be pickled."""
-    from raftsim.scenario.language.load import parse
-
     lines: list[Line] = []
     return play(parse(*source), seed, options, lines.append), lines
 
@@ -125,9 +130,80 @@ def _player(mutant: str) -> Play:
         from raftsim.experiments.mutants.run_with_mutant import player
 
         return player(mutant)
-    from raftsim.scenario.runner import play_simulated
 
     return play_simulated
+
+
+# Sums up a run in one sentence for the terminal, as the report does: how long there was no leader, and no write.
+
+_SILENCE_S: Final = 2.0  # of a follower on a busy machine
+_NOTED: Final = frozenset(
+    {
+        *(events.ROLE, events.START, events.CRASH, events.HALT, events.ERROR),
+        *(events.PAUSE, events.RESUME, events.WIPE, events.FAULT),
+    }
+)
+
+
+def _has_majority(leader: Status | None) -> bool:
+    """Whether a majority of the voters has answered this leader lately. Without it, the leader commits nothing."""
+    if leader is None:
+        return False
+    voters = {server["id"] for server in leader["configuration"]["servers"] if server["voter"]}
+    heard = {one["id"] for one in leader["followers"] if (one["last_contact_s"] or 0.0) < _SILENCE_S} | {leader["id"]}
+    return 2 * len(voters & heard) > len(voters)
+
+
+class RunStory:
+    """Observes one run: a simulated one by its events, one of real servers by their statuses."""
+
+    def __init__(self) -> None:
+        self._roles = Roles()
+        self._faults = Faults()
+        self._servers: dict[str, None] = {}
+        self._now = 0.0
+        self._leading: dict[str, float] = {}  # real servers: since when each leader has led
+        self._led: list[Span] = []
+
+    def __call__(self, event: Event) -> None:
+        self._now = event.time
+        if event.kind in _NOTED:
+            self._servers.setdefault(event.node)
+            # Of a start only the term matters, and the log can be long.
+            subject: Any = event.subject
+            fields = {"hard": {"term": subject.hard.term}} if event.kind == events.START else plain(subject)
+            record = Record(event.time, 0, event.node, event.kind, None, fields)
+            self._roles.note(record)
+            self._faults.note(record)
+
+    def look(self, now_s: float, _line: int, view: View) -> None:
+        """Note which real servers lead."""
+        self._now = now_s
+        leaders = [name for name in view.leaders() if _has_majority(view.statuses[name])]
+        for name in leaders:
+            self._leading.setdefault(name, now_s)
+        for name in self._leading.keys() - leaders:
+            self._led.append(Span(name, LEADER, "", self._leading.pop(name), now_s))
+
+    def tell(self, report: Report) -> str:
+        """The sentence, once the run has ended."""
+        self._roles.finish()
+        self._faults.finish()
+        led = [*self._led, *(Span(name, LEADER, "", since, None) for name, since in self._leading.items())]
+        elections = self._roles.elections(Names({})) or tuple(
+            Election(span.from_s, 0, span.server, span.from_s, (), ()) for span in led
+        )
+        trace = Trace(
+            servers=tuple(filter(None, self._servers)),
+            end_s=self._now,
+            events=0,
+            roles=(*self._roles.spans, *led),
+            faults=tuple(self._faults.spans),
+            elections=elections,
+            traffic=Traffic({}, {}, 0, 0, 0),
+        )
+        text = summary(trace, standstill(calls_of(report.histories), self._now))
+        return text.replace("\N{NO-BREAK SPACE}", " ")
 
 
 # `raftsim run -report=FILE.html`: writes runs as an HTML page, and their data as JSON.
@@ -135,7 +211,6 @@ def _player(mutant: str) -> Play:
 
 def write_report(file: str, runs: Sequence[Run]) -> None:
     """Write the page of these runs, and their data beside it. Raises Failure."""
-    from raftsim.web.report.report_model import document
     from raftsim.web.report.report_page import page
 
     save_report(file, page(runs), document(runs))
@@ -153,11 +228,7 @@ def save_report(file: str, page: str, data: Mapping[str, Any]) -> None:
 
 def page_of(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Run:
     """The report of one run. The notes of its clients are preferred to their requests in the trace."""
-    from raftsim.machine.variables import decode_command
-    from raftsim.web.report.read_trace import read_trace
-    from raftsim.web.report.report_model import Run
     from raftsim.web.report.report_page import recording
-    from raftsim.web.report.requests import clients
 
     facts = _facts(scenario, report, options, lines)
     if options.trace is None:
@@ -171,9 +242,6 @@ def page_of(scenario: Scenario, report: Report, options: RunOptions, lines: Sequ
 
 
 def _facts(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Facts:
-    from raftsim.web.report.report_model import Facts, Told
-    from raftsim.web.report.sections import scenario_steps
-
     output = [(line.step, Told(line.time_s, line.text)) for line in lines]
     if report.reason:
         output.append((report.line, Told(lines[-1].time_s if lines else 0.0, report.reason, wrong=True)))
@@ -192,7 +260,6 @@ def _facts(scenario: Scenario, report: Report, options: RunOptions, lines: Seque
         seed=report.seed,
         mutant=options.mutant,
         live=options.live,
-        version=__version__,
         digest=report.digest,
         replay=options.replay(report),
         summary=run_output.statistics(report),
@@ -230,9 +297,7 @@ def _play_seed(subject: Swarm | Story, seed: int) -> Run:
 
 
 def _story(subject: Story, seed: int) -> Run:
-    from raftsim.cli.runs.scenario_arguments import RunOptions
     from raftsim.experiments.mutants.mutant import flag
-    from raftsim.scenario.language.load import parse
 
     options = RunOptions(seed, mutant=subject.mutant, report="", flags=flag(subject.mutant))
     run = play(parse(subject.text, subject.file), seed, options, lambda _: None).page
@@ -241,13 +306,8 @@ def _story(subject: Story, seed: int) -> Run:
 
 
 def _swarm(subject: Swarm, seed: int) -> Run:
-    from tempfile import TemporaryDirectory
-
     from raftsim.experiments.mutants.run_with_mutant import package
     from raftsim.experiments.sweep.subjects import machine_in
-    from raftsim.machine.variables import decode_command
-    from raftsim.web.report.read_trace import read_trace
-    from raftsim.web.report.report_model import Run
     from raftsim.web.report.report_page import recording
 
     with TemporaryDirectory(prefix="raftsim-") as folder:
@@ -261,27 +321,20 @@ def _swarm(subject: Swarm, seed: int) -> Run:
 
 
 def _facts_of_swarm(subject: Swarm, seed: int, ending: Ending) -> Facts:
-    from raftsim.web.report.report_model import Facts
-
     verdict = {"pass": "pass", "violated": "violated"}.get(ending.verdict, "unknown")
     return Facts(
         name=subject.name,
         file=f"drawn from seed {seed}",
         about=ABOUT,
-        paper="",
         scenario=json.dumps(ending.drawn, indent=2),
         verdict=verdict,
         word=run_output.WORDS[verdict],
         exit_code=run_output.EXIT_CODES[verdict],
         reason=f"{ending.judge}, {ending.text}" if ending.judge else "",
         judge=ending.judge,
-        line=0,
         seed=seed,
         mutant=subject.mutant,
-        live=False,
-        version=__version__,
         digest=ending.digest,
         replay=subject.replay(seed),
         summary=f"{ending.operations:,} requests, {ending.events:,} events, {ending.virtual_s:,.0f} virtual s",
-        steps=(),
     )

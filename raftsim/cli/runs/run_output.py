@@ -11,7 +11,6 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from raftsim.cli.printing.tables import columnize, is_terminal
-from raftsim.cli.runs.inline_steps import PREFIX
 
 if TYPE_CHECKING:
     from raftsim.scenario.model.observed_state import View
@@ -19,6 +18,7 @@ if TYPE_CHECKING:
     from raftsim.scenario.steps.run_context import Line
     from raftsim.scenario.steps.run_report import Report
 
+PREFIX: Final = "-do="  # begins the name of a scenario of inline steps, which so is an option of `raftsim run`
 _VERDICTS: Final = {  # with its word and its exit code, the worst first: that of several runs decides the exit code
     "violated": ("FAIL", 1),
     "unreachable": ("ERROR", 4),

@@ -6,7 +6,7 @@ import json
 import re
 import shlex
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from math import inf
 from secrets import randbelow
 from typing import TYPE_CHECKING, Any, Final
@@ -15,7 +15,8 @@ import click
 
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, option
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, closest, failing, option
+from raftsim.cli.runs.run_output import PREFIX
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -50,10 +51,8 @@ def program_of(on: str) -> str:
     from raftsim.agent.cluster.products import find_program
     from raftsim.agent.cluster.state_folder import ClusterError
 
-    try:
+    with failing(ClusterError, "-on", code=BAD_INPUT):
         return find_program(on)
-    except ClusterError as error:
-        raise Failure(f"-on: {error}", code=BAD_INPUT) from None
 
 
 on_option = option(
@@ -85,10 +84,8 @@ def own_machine(name: str) -> dict[str, str]:
     from raftsim.agent.import_state_machine import absolute, import_state_machine
 
     check_machine(name)
-    try:
+    with failing(ConfigError, code=BAD_INPUT):
         import_state_machine(name)
-    except ConfigError as error:
-        raise Failure(str(error), code=BAD_INPUT) from None
     return {MACHINE: absolute(name)}
 
 
@@ -98,10 +95,8 @@ def check_clients_of(machine: str) -> None:
     from raftsim.agent.import_state_machine import NamedMachine
 
     if machine:
-        try:
+        with failing(ConfigError, code=BAD_INPUT):
             NamedMachine(machine).for_clients()
-        except ConfigError as error:
-            raise Failure(str(error), code=BAD_INPUT) from None
 
 
 def check_mutant(id: str) -> None:
@@ -111,8 +106,6 @@ def check_mutant(id: str) -> None:
     from raftsim.experiments.mutants.catalogue import CATALOGUE
 
     if id not in CATALOGUE:
-        from raftsim.cli.arguments.go_style_options import closest
-
         guess = closest(id, list(CATALOGUE))
         end = f" (did you mean {guess}?)" if guess else "; 'raftsim mutants' lists them"
         click.get_current_context().fail(f"-mutant: there is no mutant {id!r}{end}")
@@ -154,9 +147,7 @@ def load_all(
 
 def load_one(file: str, settings: Sequence[str] = (), machine: str = "") -> Scenario:
     """The scenario of one argument. Raises BadScenario, and Failure for an invalid setting."""
-    from dataclasses import replace
-
-    from raftsim.cli.runs.inline_steps import PREFIX, scenario_of
+    from raftsim.cli.runs.inline_steps import scenario_of
     from raftsim.scenario.language.load import load, parse, with_machine
     from raftsim.scenario.language.yaml_fields import BadScenario
     from raftsim.scenario.library import find
@@ -334,10 +325,8 @@ def override(text: str, settings: Sequence[str]) -> str:
         keys = path.split(".")
         if not equals or not all(keys):
             raise Failure(f"-set: expected key=value, such as cluster.nodes=5, got {setting!r}", code=BAD_INPUT)
-        try:
+        with failing(Mistake, f"-set: {setting}", code=BAD_INPUT):
             data = read(value)
-        except Mistake as mistake:
-            raise Failure(f"-set: {setting}: {mistake}", code=BAD_INPUT) from None
         text = _set(text, keys, data)
     return text
 
