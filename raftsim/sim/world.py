@@ -8,6 +8,7 @@ the first servers, as an agent with the same configuration file does.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
 from raftsim.check.all_checkers import Judges
@@ -32,18 +33,15 @@ from raftsim.sim.network import Network
 from raftsim.sim.reference_machine import EQUAL_ANSWERS, Reference, Samples
 from raftsim.sim.server_config import Identity, Members, Observer, ServerConfig
 from raftsim.sim.simulation import PendingOutcome, Simulation
-from raftsim.trace.events import OUTCOME, REQUEST
-
-# Answers `ContactServers` for a simulated server, as agent/joining.py does for a real one.
+from raftsim.trace.events import FAULT, OUTCOME, REQUEST, TOLD_BY_NODE
 
 Submit = Callable[[str, Request, Callable[[Outcome], None]], object]
 
-_REFUSED: Final = "Connection refused"
-_SILENT: Final = "no answer in time"
+MAX_TIMERS: Final = 1000  # in one caption; the oldest ones are left out
 
 
 class Contacts:
-    """`submit` sends a request to the server with this name."""
+    """Answers `ContactServers`, as agent/joining.py does. `submit` sends a request to the server with this name."""
 
     def __init__(self, hosts: Mapping[str, Host], network: Network, submit: Submit) -> None:
         self._hosts = hosts
@@ -73,14 +71,16 @@ class Contacts:
 
     def _join(self, host: Host, given: str, done: Callable[[str], None]) -> None:
         """Make the server at this address and `host` members of one cluster. `done` gets the error, "" for none."""
-        address = _with_port(given)
+        address = given
+        with suppress(ValueError):  # it has a port
+            address = f"{host_of(given)}:{RPC_PORT}"
         peer = next((one for one in self._hosts.values() if one.info.address == address and one.node is not None), None)
         if peer is None or peer.node is None:
-            done(f"failed to join {given}: {_REFUSED}")
+            done(f"failed to join {given}: Connection refused")
         elif peer.id == host.id:
             done("")
         elif peer.paused or not self._network.cuts.isdisjoint(((host.id, peer.id), (peer.id, host.id))):
-            done(f"failed to join {given}: {_SILENT}")
+            done(f"failed to join {given}: no answer in time")
         else:
             self._network.learn_addresses(host, {peer.id: address})
             # A server in no cluster waits to be added, and the other one can do it.
@@ -88,14 +88,6 @@ class Contacts:
             refused = f"{given}: nothing was done: "
             request = Join(joining.id, joining.info.address)
             self._submit(asked.name, request, lambda end: done("" if end.kind == OK else f"{refused}{end.reason}"))
-
-
-def _with_port(address: str) -> str:
-    """The address with the usual port if it has none."""
-    try:
-        return f"{host_of(address)}:{RPC_PORT}"
-    except ValueError:
-        return address
 
 
 class World(Simulation[Host]):
@@ -146,6 +138,7 @@ class World(Simulation[Host]):
         checkers = Judges(self._members.names, limits=limits) if judges else None
         super().__init__(names, seed=seed, network=network, judges=checkers, strict=strict, observers=observers)
         self._pings = False
+        self._timers: dict[tuple[str, float], float] = {}  # the start of each, by its server and its end
         self._contacts = Contacts(self.hosts, self.network, super().submit)
         common = (disk or DiskModel(), seed, self.listeners, self.timeline, self.network, listener)
         self.reference = Reference(machine, self._differs) if compared else None
@@ -212,13 +205,20 @@ class World(Simulation[Host]):
         return None if node is None else node.view.status(measured=False)
 
     def caption(self, kind: str, text: str) -> None:
-        """Record a text of a lecture, and the seconds after which each server would stand for election."""
-        timers = (
-            f"{name} {host.node.raft.election_deadline - host.clock.now():.6f}"
-            for name, host in self.hosts.items()
-            if host.node is not None and host.node.raft.role != LEADER
-        )
-        self._tell(kind, text, *timers)
+        """Record a text of a lecture, and each election timer that ran since the text before: `name left_s since`."""
+        if self._note_timers not in self.listeners[FAULT]:  # only runs with captions pay for it
+            self._listen(self._note_timers, (FAULT, *TOLD_BY_NODE))
+        self._note_timers(None)
+        timers, self._timers = self._timers.items(), {}
+        self._tell(kind, text, *(f"{name} {ends - self.now:.6f} {since:.6f}" for (name, ends), since in timers))
+
+    def _note_timers(self, _: object) -> None:
+        for name, host in self.hosts.items():
+            if host.node is not None and host.node.raft.role != LEADER:
+                ends = self.now + host.node.raft.election_deadline - host.clock.now()
+                self._timers.setdefault((name, round(ends, 6)), self.now)
+        while len(self._timers) > MAX_TIMERS:
+            del self._timers[next(iter(self._timers))]
 
     def members(self, name: str) -> dict[str, str]:
         """The status (alive, failed or left) of every member by name, as the server `name`, which is up, reports it."""
@@ -309,8 +309,7 @@ class World(Simulation[Host]):
     # within
 
     def _set_up(self, name: str, held: Restored) -> None:
-        info = self._members.infos[name]
-        self.place(Host(info, name, held, self._build))
+        self.place(Host(self._members.infos[name], name, held, self._build))
 
     def _new_store(self, name: str) -> Restored:
         store = bootstrapped(self._genesis) if name in self._first else Restored()

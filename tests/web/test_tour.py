@@ -55,10 +55,16 @@ def events(name: str) -> list[dict[str, Any]]:
 def test_the_first_arcs_differ_visibly_and_the_shortest_one_leads() -> None:
     run = events("three-servers")
     timers = next(event["fields"][2:] for event in run if event["kind"] == "fault" and event["fields"][0] == "note")
-    arcs = sorted((360 * float(left) / 4, name) for name, left in map(str.split, timers))  # of at most 4 seconds
+    arcs = sorted((360 * float(left) / 4, name) for name, left, _ in map(str.split, timers))  # of at most 4 seconds
     assert min(longer - shorter for (shorter, _), (longer, _) in pairwise(arcs)) > 45
     roles = [(event["node"], event["fields"]["role"]) for event in run if event["kind"] == "role"]
     assert [one for one in roles if one[1] != "follower"][:2] == [(arcs[0][1], "candidate"), (arcs[0][1], "leader")]
+
+
+@pytest.mark.slow
+def test_the_arcs_between_captions_are_true(told: dict[str, Any]) -> None:
+    assert told["arcs"]["wrong"] == []
+    assert told["arcs"]["ended"] >= 5
 
 
 @pytest.mark.slow

@@ -10,6 +10,7 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_fields import BadScenario
 from raftsim.scenario.runner import play_traced
 from raftsim.scenario.steps.run_report import PASS, VIOLATED
+from raftsim.sim import world
 from raftsim.trace.file import TraceReader
 from tests.scenario.test_background import ends
 
@@ -35,6 +36,15 @@ def test_captions_are_events_of_the_trace(tmp_path: Path) -> None:
         told = [record.fields for record in trace if record.kind == "fault"]
     assert [words[:2] for words in told] == [["say", "A leader: it leads."], ["ask", "What now?"], ["note", "Wait."]]
     assert [len(words) for words in told] == [4, 4, 4]  # the timers of both followers
+
+
+def test_a_caption_has_only_the_newest_timers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(world, "MAX_TIMERS", 6)
+    path = tmp_path / "run.jsonl"
+    play_traced(parse(f"{HEAD}  - say: A.\n  - run: 5s\n  - say: B.\n", "lecture.yaml"), 1, lambda _: None, str(path))
+    with TraceReader(str(path)) as trace:
+        *_, last = (record for record in trace if record.kind == "fault")
+    assert [float(word.split()[2]) > last.time - 2 for word in last.fields[2:]] == [True] * 6
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,5 @@
 /** Computes the state of a cluster after the next event of a trace. Pure: no clock, no page. */
 
-import { CAPTIONS } from "../trace/trace_format.js";
 import { clockOffset, withFault } from "./active_faults.js";
 import { newServer } from "./cluster_state.js";
 import { NEW_LEASE, withMembers, withReply, withSent } from "./leader_lease.js";
@@ -125,19 +124,11 @@ const RULES = {
     if (killed) killed.up = false; // its own event follows
     if (verb === "cut") state.cuts = new Set(state.cuts).add(`${src} ${dst}`);
     else if (verb === "heal") state.cuts = new Set();
-    else if (CAPTIONS.has(verb))
-      state.timers = new Map(words.slice(2).map((/** @type {string} */ word) => timer(word, time)));
     else state.faults = withFault(state.faults, words, time);
   },
 };
 
 const MAX_FLYING = 2000; // messages in flight; the trace of a live server may not show where they end
-
-/** The election timer in `n1 0.25`, which ends after 0.25 seconds. @param {string} word @param {number} since */
-function timer(word, since) {
-  const [name, left] = word.split(" ");
-  return /** @type {const} */ ([name, { since, ends: since + Number(left) }]);
-}
 
 /** One copy of a message has arrived or is lost. @param {State} state @param {number | null} cause */
 function land(state, cause) {

@@ -37,10 +37,9 @@ import { EMPTY } from "./log.js";
 /** @typedef {{seq: number, time: number, src: string, dst: string, message: any, copies: number}} InFlight */
 /**
  * `lease_s`: the duration of a leader's lease; 0 without leases. `clients`: machines with programs that talk to servers.
- * `timers`: the ends of the election timers at the last caption of a lecture.
  * @typedef {{
  *   time: number, seq: number, lease_s: number, servers: Map<string, Server>, clients: ReadonlySet<string>,
- *   timers: ReadonlyMap<string, {since: number, ends: number}>, flying: Map<number, InFlight>,
+ *   flying: Map<number, InFlight>,
  *   cuts: ReadonlySet<string>, faults: import("./active_faults.js").Faults, committed: Log,
  * }} State
  */
@@ -80,7 +79,6 @@ export const initialState = (names, lease_s) => ({
   flying: new Map(),
   cuts: new Set(),
   faults: new Map(),
-  timers: new Map(),
   committed: EMPTY,
 });
 

@@ -4,6 +4,7 @@ import { newServer } from "../cluster/cluster_state.js";
 import { leaseLeft } from "../cluster/leader_lease.js";
 import { newestConfig, quorumText, votesText } from "../cluster/quorum.js";
 import { classNames, h, setAttributes, setText, svg } from "../page/dom.js";
+import { timerEnd } from "../run/elections.js";
 import { clean, colours, lessonKind } from "./canvas.js";
 import { drawClients } from "./clients.js";
 import { SvgContext, styledCopy } from "./diagram_file.js";
@@ -24,6 +25,7 @@ const GAUGE = 30;
 const ROOMY = 6; // servers; with more of them there is no room for text beside the icons
 const PROGRAM = { ...newServer(), up: true, role: "program" };
 const MARGIN = 6; // above and below the diagram
+const PLAIN_MARGIN = 14; // the labels of the first minute stand further out
 const AROUND = 70; // room beside and above the middle of a server that has no label there
 
 export class ClusterDiagram {
@@ -88,18 +90,18 @@ export class ClusterDiagram {
   }
 
   /** @param {CanvasRenderingContext2D} context @param {Moment} moment @param {Map<string, Place>} points */
-  #drawElectionTimers(context, { state, time, run }, points) {
+  #drawElectionTimers(context, moment, points) {
+    const { state, time, run } = moment;
     const votes = voters(newestConfig([...state.servers.values()]), run);
-    context.strokeStyle = colours().follower;
+    context.strokeStyle = colours()[lessonKind() === "plain" ? "ink" : "follower"]; // the visitor compares them
     const isLarge = document.body.hasAttribute("data-presents");
-    const isTour = ["plain", "lesson"].includes(lessonKind());
     context.lineWidth = isLarge ? 5 : 3;
     context.lineCap = "round";
     context.globalAlpha = isLarge ? 0.8 : 0.55;
     for (const [name, { up, role, heard }] of state.servers) {
-      const { since, ends } = state.timers.get(name) ?? { since: -1, ends: 0 }; // known at a caption
-      const left = heard <= since ? (ends - time) / this.patience_s : 1 - (time - heard) / this.patience_s;
-      if (heard > since && isTour) continue; // the tour draws no arc whose length is a guess
+      const ends = timerEnd(name, moment);
+      if (ends === null && lessonKind()) continue; // a lesson draws no arc whose length is a guess
+      const left = ((ends ?? heard + this.patience_s) - time) / this.patience_s;
       if (!up || role === "leader" || left <= 0 || !votes(name)) continue;
       const { x, y, size } = /** @type {Place} */ (points.get(name));
       context.beginPath();
@@ -172,7 +174,7 @@ export class ClusterDiagram {
     setAttributes(parts.body, { transform: place.size < 1 && `scale(${place.size})` });
     setAttributes(parts.label, {
       transform: `translate(${place.label.x} ${place.label.y})`,
-      class: classNames("label", ["before", "", "after"][place.label.side + 1]),
+      class: classNames("label", ["before", "", "after"][place.label.side + 1], place.label.y < 0 && "above"),
     });
     setAttributes(parts.shape, { d: SHAPES[server.role] });
     setText(parts.term, inside);
@@ -206,7 +208,7 @@ function leases(context, { state, time, run }, points) {
 /** The visible part of the diagram. @param {Moment} moment @param {Map<string, Place>} points */
 function sight({ run }, points) {
   const middles = [CENTRE.y, ...[...points.values()].map(({ y, label }) => y + label.y)];
-  const margin = LABEL.height / 2 + (run.zones.size ? EDGE : MARGIN);
+  const margin = LABEL.height / 2 + (run.zones.size ? EDGE : lessonKind() === "plain" ? PLAIN_MARGIN : MARGIN);
   const top = Math.min(Math.min(...middles) - margin, CENTRE.y - AROUND);
   const reach = Math.max(AROUND, ...[...points.values()].map(({ x }) => x - CENTRE.x)) + AROUND;
   const wide = lessonKind() === "plain" ? 2 * reach : WIDTH;

@@ -133,7 +133,7 @@ export function help() {
           ["⬡", "pre-candidate"],
           ["◇", "candidate"],
           ["□", "leader"],
-          ["arc", "the remaining election timeout: exact at the stops of a lesson, else the most that can remain"],
+          ["arc", "the remaining election timeout: exact in a lesson, else the most that can remain"],
           ["thin arc", "the remaining lease of a leader, if there are leases"],
           ["bar", "its log; the dark part is committed"],
           [sign("disk"), "a disk fault"],
