@@ -15,6 +15,7 @@ import { RADIUS } from "./geometry.js";
 
 const CROWD = 40; // messages; with more of them each link has one dot
 const ASIDE = 10; // keeps the two directions of a link apart
+const WORDS_ASIDE = 15; // the same for the words of a lesson
 const HELD = 3; // a message that takes this many times as long as others waits in the middle of its way
 const PULSES = 3; // a pulse takes this many times as long as a message
 const BEAT = 0.7; // part of that time in which the pulse is on its way
@@ -33,16 +34,17 @@ const COLOURS = { Vote: "candidate", Append: "leader", Install: "committed", Tim
  */
 export function draw(context, moment, points) {
   const { run } = moment;
+  const aside = lessonKind() ? WORDS_ASIDE : ASIDE;
   context.font = "700 10px system-ui, sans-serif";
   context.textAlign = "center";
   if (moment.seen_s > FAST_S) drawPulses(context, moment, points);
   for (const dot of dots(moment)) {
     const [from, to] = [points.get(dot.src), points.get(dot.dst)];
     if (!from || !to) continue;
-    const point = pointBetween(from, to, dot.count > 1 ? 0.5 : progress(moment, dot.seq));
+    const point = pointBetween(from, to, dot.count > 1 ? 0.5 : progress(moment, dot.seq), aside);
     const text = dot.count > 1 && run.letter(dot.seq) !== HEARTBEAT ? String(dot.count) : messageText(run, dot.seq);
     const asks = run.event(dot.seq).fields.type === "Append";
-    if (text !== HEARTBEAT) drawLetter(context, pointBetween(from, to, 0), point, run, dot.seq, text);
+    if (text !== HEARTBEAT) drawLetter(context, pointBetween(from, to, 0, aside), point, run, dot.seq, text);
     else if (asks || lessonKind() !== "plain") drawBeat(context, point, asks);
   }
 }
@@ -56,7 +58,7 @@ function messageText(run, seq) {
   const { fields } = run.event(seq);
   const { letter, result } = glyph(fields);
   const kind = lessonKind();
-  if (kind !== "plain" && kind !== "lesson") return letter + result;
+  if (!kind) return letter + result;
   if (fields.type === "Vote") return "vote?";
   if (fields.type === "VoteReply") return fields.granted ? "yes" : "no";
   const write = fields.type === "Append" && assignment(String(fields.entries.at(-1).data));
