@@ -41,6 +41,8 @@ export class IntervalStatistics {
   #take(part) {
     this.part = part;
     this.#drawn = "";
+    // At once: by the next frame the user may be typing into the other field.
+    if (part) [byId("span-from").value, byId("span-to").value] = part;
     setAttributes(byId("interval"), { hidden: !part });
     const span = part?.join("-") ?? "";
     if (span !== urlValue("span")) setUrlValues({ span });
@@ -54,7 +56,6 @@ export class IntervalStatistics {
     const end = Math.min(run.end, to);
     if (this.#drawn === String(end)) return; // later events do not change the statistics
     this.#drawn = String(end);
-    [byId("span-from").value, byId("span-to").value] = this.part;
     const lines = tells(statistics(run, from, end));
     byId("figures").replaceChildren(...lines.flatMap(([what, text]) => [h("dt", {}, what), h("dd", {}, text)]));
   }
