@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from playwright.sync_api import Browser, CDPSession, Page
 
 PYODIDE: Final = Path("tests/web/node_modules/pyodide")  # of the tests, if npm has installed it
-SEEN: Final = {"tour": "something is seen after", "live": "the cluster is seen after"}
+SEEN: Final = {"tour": "a server can be touched after", "live": "the cluster is seen after"}
 PARTS: Final = ("open", "frames", "kill", "site")
 FLAGS: Final = ("--disable-background-networking", "--disable-component-update", "--disable-gpu")
 PATIENCE_MS: Final = 600_000

@@ -19,7 +19,7 @@ FRAMES_DRAWN: Final = 300
 PATIENCE_MS: Final = 600_000
 # The page shows a recorded run until the simulated cluster has started.
 SHOWN: Final = {
-    "tour": "() => document.querySelector('#player[data-event]') && performance.now()",
+    "tour": "() => document.querySelector('.server[data-touchable]') && performance.now()",
     "live": "() => document.querySelector('#title').textContent === 'Simulation' && performance.now()",
 }
 FRAMES: Final = """(frames) => new Promise((done) => {
