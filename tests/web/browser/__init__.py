@@ -1,4 +1,4 @@
-"""Pages in a real browser: Debian's Chromium, or any other on PATH, driven by Playwright.
+"""Pages in a real browser: Chromium, or with `RAFTSIM_FIREFOX=1` Firefox, from the PATH, driven by Playwright.
 
 A test takes `visit`, opens an address or a file, and uses Playwright's `page`:
 
@@ -9,6 +9,8 @@ A test takes `visit`, opens an address or a file, and uses Playwright's `page`:
 Tests are `async`; all of them share one browser and its windows. A test fails if one of its pages wrote to the console,
 raised an exception or sent a request to another host. `look.py` has further checks: `assert_accessible` (axe) and
 `assert_fits` (no horizontal scrolling).
+
+Firefox emulates no media features: its pages are light, and tests ask for `visit.reduce_motion`.
 
 Without a browser these tests are skipped; with `RAFTSIM_BROWSER=required`, as in CI, they fail instead.
 """

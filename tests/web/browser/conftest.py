@@ -28,6 +28,14 @@ FLAGS = (  # no background activity, especially no requests to the vendor
     "--disable-sync",
     "--no-first-run",
 )
+PREFERENCES = {  # of Firefox: it resolves no name, so it reaches only the addresses that a test gives
+    "network.dns.disabled": True,
+    "network.trr.mode": 5,  # no DNS over HTTPS
+    "network.proxy.type": 0,
+    "network.captive-portal-service.enabled": False,
+    "security.fileuri.strict_origin_policy": True,  # as users have it; Playwright would switch it off
+}
+IS_FIREFOX = os.environ.get("RAFTSIM_FIREFOX") == "1"
 PYODIDE = Path(__file__).parents[1] / "node_modules" / "pyodide"  # the version that tests/web/package.json pins
 # Making the site takes long, so all these tests share one.
 ON_PYODIDE = (pytest.mark.xdist_group("pyodide"), pytest.mark.timeout(900))
@@ -45,20 +53,29 @@ def pytest_collection_modifyitems(items: Sequence[pytest.Item]) -> None:
 
 
 def executable() -> str | None:
-    """The path of the browser, if there is one."""
+    """The path of Chromium, if there is one."""
     return next(filter(None, map(shutil.which, BROWSERS)), None)
+
+
+def chromium_only(reason: str) -> pytest.MarkDecorator:
+    return pytest.mark.skipif(IS_FIREFOX, reason=f"only in Chromium: {reason}")
 
 
 @pytest_asyncio.fixture(scope="session", loop_scope="session")
 async def browser() -> AsyncIterator[Browser]:
-    path = executable()
+    path = shutil.which("firefox") if IS_FIREFOX else executable()
     if path is None:
-        missing = f"no browser on PATH ({', '.join(BROWSERS)})"
+        missing = f"no browser on PATH ({'firefox' if IS_FIREFOX else ', '.join(BROWSERS)})"
         if os.environ.get("RAFTSIM_BROWSER") == "required":
             pytest.fail(missing)
         pytest.skip(missing)
     async with async_playwright() as playwright:
-        browser = await playwright.chromium.launch(executable_path=path, args=FLAGS, timeout=PATIENCE_MS)
+        if IS_FIREFOX:  # this channel drives Mozilla's own builds, over WebDriver BiDi
+            browser = await playwright.firefox.launch(
+                channel="moz-firefox", executable_path=path, firefox_user_prefs=PREFERENCES, timeout=PATIENCE_MS
+            )
+        else:
+            browser = await playwright.chromium.launch(executable_path=path, args=FLAGS, timeout=PATIENCE_MS)
         yield browser
         await browser.close()
 

@@ -21,7 +21,10 @@ COVERED = """longest => {
     label.querySelector(".role").textContent = longest;
     const box = server.querySelector(".shape").getBoundingClientRect();
     const middle = {x: box.x + box.width / 2, y: box.y + box.height / 2};
-    return {name: label.firstChild.textContent, label: label.getBoundingClientRect(), box, middle};
+    // Firefox adds a wide margin for the outline of the letters to getBoundingClientRect().
+    const [{x, y, width, height}, {a, d, e, f}] = [label.getBBox(), label.getScreenCTM()];
+    const letters = new DOMRect(a * x + e, d * y + f, a * width, d * height);
+    return {name: label.firstChild.textContent, label: letters, box, middle};
   });
   const meet = (one, other) =>
     one.left < other.right && other.left < one.right && one.top < other.bottom && other.top < one.bottom;

@@ -52,7 +52,7 @@ async def test_a_page_that_is_too_wide_is_found(visit: Visit, tmp_path: Path) ->
     [
         ("<script>console.error('on the console')</script>", "console: on the console"),
         ("<script>throw new Error('an exception')</script>", "exception: an exception"),
-        ('<img alt="" src="http://raftsim.invalid/x.png">', "request: http://raftsim.invalid/x.png"),
+        ('<img alt="" src="https://raftsim.invalid/x.png">', "request: https://raftsim.invalid/x.png"),
     ],
 )
 async def test_errors_of_a_page_are_found(visit: Visit, tmp_path: Path, text: str, complaint: str) -> None:

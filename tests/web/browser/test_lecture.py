@@ -44,7 +44,7 @@ def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
 async def test_every_stop_of_all_lectures(visit: Visit, file: Path, width: int, height: int) -> None:
     """The digits of the logs are readable at a third of the size, and no caption moves the servers."""
     page = await visit(file, width=width)
-    await page.emulate_media(reduced_motion="reduce")
+    await visit.reduce_motion(page)
     await page.set_viewport_size({"width": width, "height": height})
     title, text = page.locator("#tour-title"), page.locator("#tour-text")
     await expect(text).not_to_be_empty()

@@ -209,7 +209,7 @@ async def test_the_next_fault_says_what_happened(visit: Visit, tmp_path: Path) -
 
 async def test_no_animation_with_reduced_motion(visit: Visit, address: str) -> None:
     page = await visit(address)
-    await page.emulate_media(reduced_motion="reduce")
+    await visit.reduce_motion(page)
     await at_event(page, 300)
     await page.keyboard.press("Home")
     await at_event(page, 0)

@@ -14,6 +14,7 @@ from playwright.async_api import expect
 from benchmarks.static_host import Quiet, served
 from raftsim.trace.file import TraceReader
 from raftsim.web.bundle import site_page
+from tests.web.browser.conftest import chromium_only
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
@@ -22,6 +23,7 @@ MOST_BYTES = 500_000  # of all files, with the runs of earlier tours, if the hos
 FIRST_BYTES = 200_000  # until the first picture
 PAGE = ("index.html", "page.js", "page.css", "icon.svg")
 STAND_IN = Path(__file__).with_name("stand_in_worker.mjs")
+CALLS_WORKER = chromium_only("Playwright runs no script in a worker of Firefox")
 
 
 @pytest.fixture(scope="module")
@@ -42,7 +44,7 @@ def address(host: Path) -> Iterator[str]:
 async def test_the_tour_a_lecture_and_a_decision(visit: Visit, address: str) -> None:
     Quiet.asked.clear()
     page = await visit(address)  # the first visit begins the tour
-    await page.emulate_media(reduced_motion="reduce")
+    await visit.reduce_motion(page)
     told = page.locator("#tour-text")
     await expect(told).to_contain_text("Touch the server to destroy it.")
     await page.get_by_role("button", name="n1, leader").click(force=True)
@@ -121,6 +123,7 @@ async def test_the_first_touch_does_not_wait_for_the_simulator(visit: Visit, liv
 
 
 @pytest.mark.slow
+@CALLS_WORKER
 async def test_a_recorded_run_plays_while_the_cluster_is_loaded(visit: Visit, live: str) -> None:
     page = await visit(f"{live}?live&seed=7&other=1", width=360, dark=True)
     await expect(page.get_by_role("status").filter(has_text="this is a recorded run")).to_be_visible()
@@ -152,6 +155,7 @@ async def test_a_recorded_run_plays_while_the_cluster_is_loaded(visit: Visit, li
 
 
 @pytest.mark.slow
+@CALLS_WORKER
 async def test_a_cluster_that_cannot_be_loaded(visit: Visit, live: str) -> None:
     page = await visit(f"{live}?live")
     await expect(page.locator("#title")).to_have_text("leader-crash")

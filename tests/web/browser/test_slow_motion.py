@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Literal
 
 import pytest
 from playwright.async_api import Page, expect
@@ -95,14 +94,15 @@ async def test_real_servers(visit: Visit, cluster: LocalCluster) -> None:
         await visit.leave()
 
 
-@pytest.mark.parametrize("motion", ["no-preference", "reduce"])
-async def test_a_recorded_run(visit: Visit, tmp_path: Path, motion: Literal["no-preference", "reduce"]) -> None:
+@pytest.mark.parametrize("is_still", [False, True])
+async def test_a_recorded_run(visit: Visit, tmp_path: Path, is_still: bool) -> None:
     """With reduced motion the election is shown step by step."""
     path = tmp_path / "run.jsonl"
     play_traced(load(str(SCENARIOS / "leader-crash.yaml")), 3, lambda _: None, str(path))
     with PageServer(0, path) as server:
         page = await visit(server.url)
-        await page.emulate_media(reduced_motion=motion)
+        if is_still:
+            await visit.reduce_motion(page)
         await expect(page.get_by_role("button", name=LEADER)).to_be_visible()
         await page.keyboard.press("Home")
         await page.get_by_label("Speed").select_option("real time")

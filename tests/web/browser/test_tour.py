@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from playwright.async_api import Page, expect
 
 from raftsim.cli.page.background_commands import BackgroundCommands
 from raftsim.cli.page.demo_page import play
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.runner import play_traced
 from raftsim.web.page_server import PageServer
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
@@ -23,6 +26,8 @@ MISPLACED = """() => {
   return parts.filter(([, a]) => a.left < 0 || a.top < 0 || a.right > innerWidth || a.bottom > innerHeight
     || a.height < 15 || parts.some(([, b]) => a !== b && covers(a, b))).map(([name]) => name);
 }"""
+CUT_CELLS = """() => [...document.querySelectorAll("#rows :is(th, small)")]
+  .filter(cell => cell.scrollWidth > cell.clientWidth + 1).map(cell => cell.textContent)"""
 # The visible texts that are smaller than 16 pixels on the screen, and those that leave their panel.
 UNREADABLE = """() => {
   const found = [];
@@ -66,7 +71,7 @@ async def test_the_first_minute_is_touched_guessed_and_broken(visit: Visit, addr
     await touch(page, "n2")
     await expect(told).to_contain_text("No. n3 had the shortest arc.")
     await expect(page.get_by_role("button", name="n3, leader")).to_be_visible()  # the text has waited for the run
-    await page.emulate_media(reduced_motion="reduce")  # jumps between stops without animation
+    await visit.reduce_motion(page)
     await page.get_by_role("button", name="Back").click()
     await expect(told).to_contain_text("Touch the one that will ask first.")
     await page.keyboard.press("3")
@@ -92,7 +97,7 @@ async def test_the_first_minute_is_touched_guessed_and_broken(visit: Visit, addr
 @pytest.mark.slow
 async def test_a_lesson_fits_on_small_screens(visit: Visit, address: str) -> None:
     page = await visit(address, dark=True)
-    await page.emulate_media(reduced_motion="reduce")
+    await visit.reduce_motion(page)
     told = page.locator("#tour-text")
     await page.get_by_role("button", name="A write").click()
     await expect(told).to_contain_text("A client wants to store a value.")
@@ -103,10 +108,13 @@ async def test_a_lesson_fits_on_small_screens(visit: Visit, address: str) -> Non
         await page.keyboard.press("PageDown")
         await expect(told).not_to_have_text(before)
     await expect(page.locator("#rows del .write")).to_have_text("x=6")
+    after = "term => getComputedStyle(term, '::before').content"
+    assert "now term" in await page.locator("#rows del + small").evaluate(after)  # it is not the term of x=6
     for width, height in SCREENS:
         await page.set_viewport_size({"width": width, "height": height})
         await expect(page.locator("#rows td").last).to_be_in_viewport()
         assert await page.evaluate(MISPLACED) == [], width
+        assert await page.evaluate(CUT_CELLS) == [], width
         await assert_fits(page)
     await assert_accessible(page)
 
@@ -134,7 +142,7 @@ async def test_the_tour_is_left_or_ended(visit: Visit, address: str) -> None:
 async def test_a_lecture_is_held_with_the_keys_of_a_presenter(visit: Visit, address: str) -> None:
     """At 1280x720, also with a zoom of 125 %, nothing is cut, and no text is smaller than 16 pixels."""
     page = await visit(address.replace("#", "?lecture=conflict#"))
-    await page.emulate_media(reduced_motion="reduce")
+    await visit.reduce_motion(page)
     told = page.locator("#tour-text")
     await expect(told).to_contain_text("leads five servers")
     for key in ("PageDown", "ArrowRight", "Space", "ArrowDown") * 2:
@@ -154,9 +162,25 @@ async def test_a_lecture_is_held_with_the_keys_of_a_presenter(visit: Visit, addr
 
 
 @pytest.mark.slow
+async def test_a_presentation_shows_a_range_of_entries_whole(visit: Visit, tmp_path: Path) -> None:
+    path = tmp_path / "run.jsonl"
+    scenario = parse("name: long\ncluster: {nodes: 5}\nsteps:\n  - until: {leader: one}\n  - put: 44\n", "long.yaml")
+    play_traced(scenario, 1, lambda _: None, str(path))
+    with PageServer(0, path) as server:
+        page = await visit(server.url)
+        await expect(page.locator("#facts .verdict")).to_be_visible()
+        await page.keyboard.press("End")
+        await page.keyboard.press("Shift+P")
+        await expect(page.locator("#bar")).to_be_hidden()
+        await expect(page.locator("#rows .many th").last).to_have_text(re.compile(r"\d … 3\d"))
+        assert await page.evaluate(CUT_CELLS) == []
+        await visit.leave()
+
+
+@pytest.mark.slow
 async def test_a_wrong_decision_is_played_on_until_a_value_is_gone(visit: Visit, address: str) -> None:
     page = await visit(address.replace("#", "?decide#"))
-    await page.emulate_media(reduced_motion="reduce")
+    await visit.reduce_motion(page)
     told = page.locator("#tour-text")
     await expect(told).to_contain_text("You are n2")
     await page.keyboard.press("PageDown")  # a decision is not skipped
