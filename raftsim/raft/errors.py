@@ -37,7 +37,7 @@ class Rejected(RaftError):
 
 CHANGE_IN_FLIGHT = "change in flight"  # an earlier configuration is not committed yet
 NO_OWN_COMMIT = "no commit in this term"  # needed before single-server changes (dissertation 4.1, corrected in 2015)
-NO_REPLY_YET = "no reply yet"  # the new configuration needs a server that has not replied in this term
+NO_REPLY_YET = "no reply yet"  # the new configuration needs a server that is silent
 TRANSFER_IN_PROGRESS = "transfer in progress"  # a leadership transfer is running
 NO_TARGET = "no target"  # there is no voter to transfer leadership to
 NOT_A_VOTER = "not a voter"

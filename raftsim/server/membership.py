@@ -103,8 +103,9 @@ def removal(config: Config, request: RemovePeer) -> Change | Outcome:
 
 # Requests that change the membership or transfer leadership.
 #
-# Membership changes run one after another, in the order of the requests. A change by joint consensus is complete when
-# the cluster has left the joint configuration: until then the outgoing voters are needed.
+# Membership changes run one after another, in the order of the requests. Later ones pass a change that waits for a
+# silent server. A change by joint consensus is complete when the cluster has left the joint configuration: until then
+# the outgoing voters are needed.
 
 
 class MembershipRequests:
@@ -128,10 +129,11 @@ class MembershipRequests:
         try:
             return self._raft.change(changes, now)[0]
         except Rejected as rejected:
-            if rejected.reason in (CHANGE_IN_FLIGHT, NO_OWN_COMMIT, NO_REPLY_YET, TRANSFER_IN_PROGRESS):
+            may_reply = rejected.reason == NO_REPLY_YET and now < job.wait_until
+            if may_reply or rejected.reason in (CHANGE_IN_FLIGHT, NO_OWN_COMMIT, TRANSFER_IN_PROGRESS):
                 self._queue(job, in_flight=rejected.reason == CHANGE_IN_FLIGHT)
             else:
-                reason = requests.LAGGING if rejected.reason == errors.LAGGING else requests.INVALID
+                reason = requests.LAGGING if rejected.reason in (errors.LAGGING, NO_REPLY_YET) else requests.INVALID
                 self._jobs.finish(job, Outcome(REFUSED, reason=reason, detail=rejected.detail))
             return None
 

@@ -298,6 +298,21 @@ def test_a_new_leader_waits_for_the_reply_of_a_server_that_a_change_needs(lost: 
     assert (demotion.outcome.kind, demotion.outcome.reason) == ((REFUSED, LAGGING) if lost else (OK, ""))
 
 
+@pytest.mark.parametrize(("away_s", "ends"), [(3, (OK, "")), (8, (REFUSED, LAGGING))])
+def test_a_change_waits_for_a_silent_server_as_long_as_for_a_leader(away_s: float, ends: tuple[str, str]) -> None:
+    world = World(3, seed=17)
+    leader = elected(world)
+    away, healthy = (name for name in world.names if name != leader)
+    world.crash(away)
+    world.run(2)
+    demotion = world.submit(leader, changes(world, **{healthy: LEARNER}))
+    assert world.ask(leader, put("key", "1")).kind == OK
+    world.run(away_s)
+    world.restart(away)
+    assert world.run_until(lambda: demotion.outcome is not None, 5)
+    assert (demotion.outcome.kind, demotion.outcome.reason) == ends
+
+
 def test_a_change_that_needs_a_lost_disk_is_taken_back_while_the_third_server_is_away() -> None:
     """The leader resigns, but not with a configuration in which no server can be elected."""
     world = World(3, seed=17)

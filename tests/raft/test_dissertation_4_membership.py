@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from raftsim.raft.config import Config, enter_joint, leave_joint, of, simple
-from raftsim.raft.errors import CHANGE_IN_FLIGHT, LAGGING
+from raftsim.raft.errors import CHANGE_IN_FLIGHT, LAGGING, NO_REPLY_YET
 from raftsim.raft.log import CONFIG, Entry, HardState
 from raftsim.raft.messages import FOLLOWER, LEADER, Append, AppendReply
 from raftsim.raft.settings import Settings
@@ -179,7 +179,7 @@ def test_a_leader_does_not_give_up_its_quorum_for_a_silent_server() -> None:
     cluster.down.add("c")
     beats(cluster, 1.5 * SETTINGS.election_timeout_max_s)
     refusal = rejected(leader, remove("b"))
-    assert refusal.reason == LAGGING
+    assert refusal.reason == NO_REPLY_YET
     assert refusal.detail == "c does not answer, and the new configuration has no quorum without it"
     change(leader, remove("c"))
     assert leader.raft.config.voters == ("a", "b")

@@ -213,7 +213,7 @@ def early_change() -> None:
     logs of other servers. The majorities of the two changes need not have a server in common.
     """
     edit(membership, "_require_no_change_in_flight", ("if not raft.ready:", "if False:"))
-    edit(membership, "_check_quorum", ("raise Rejected(NO_REPLY_YET)", "pass"))
+    edit(membership, "_check_quorum", ("each.incarnation is None or ", ""))
 
 
 @mutant(
