@@ -161,13 +161,13 @@ class Forecast:
         return frozenset({value})
 
     def _without(self, names: frozenset[str]) -> Forecast | None:
-        if names & self.down or (not self.product.adds_again and self._refuses((REMOVE, name) for name in names)):
+        if names & self.down or self._refuses(((REMOVE, name) for name in names), stops=True):
             return None
         # no product refuses to remove a server that is down
         return replace(self, down=self.down | names)._changed(dict.fromkeys(names, "remove"))
 
-    def _refuses(self, changes: Iterable[Change]) -> bool:
-        return bool(self.product.refuses(changes, Membership(self.voters, self.non_voters, self.down)))
+    def _refuses(self, changes: Iterable[Change], *, stops: bool = False) -> bool:
+        return bool(self.product.refuses(changes, Membership(self.voters, self.non_voters, self.down), stops=stops))
 
     def _with_new(self, value: Any) -> Forecast | None:
         if not isinstance(value, dict) or "ids" not in value:

@@ -119,11 +119,15 @@ class Product:
         command = self.commands["remove"][0].strip("`").format(name=id, id=id)
         return command if id != address else command.replace("-peer-id=", "-peer-address=").replace("-id=", "-address=")
 
-    def refuses(self, changes: Iterable[Change], members: Membership) -> str:
-        """The reason why one of these changes, made one after another, is not possible; "" if all are."""
+    def refuses(self, changes: Iterable[Change], members: Membership, *, stops: bool = False) -> str:
+        """The reason why one of these changes, made one after another, is not possible; "" if all are.
+
+        `stops`: a server that is removed stops, too.
+        """
         for change in changes:
             op, name = change
-            if self.adds_again and op == REMOVE and name in (members.voters | members.non_voters) - members.down:
+            runs_on = not stops and name in (members.voters | members.non_voters) - members.down
+            if self.adds_again and op == REMOVE and runs_on:
                 return f"{self.title} adds a running server again within 60 s; use 'leave {name}', or stop it first"
             if reason := self.refuse_change(change, members):
                 return reason
@@ -134,6 +138,14 @@ class Product:
 _UNHEALTHY: Final = "etcd answers 'etcdserver: unhealthy cluster'"
 _BEHIND: Final = "etcd answers 'etcdserver: can only promote a learner member which is in sync with leader'"
 _TOO_MANY: Final = "etcd answers 'etcdserver: too many learner members in cluster'"
+
+
+def _loses_quorum(change: Change, members: Membership) -> str:
+    """HashiCorp's Raft begins a change that it cannot commit, unlike raftsim."""
+    after = members.after(change, starts=True)
+    had, has = (2 * len(each.voters - each.down) > len(each.voters) for each in (members, after))
+    lost = had and after.voters and not has
+    return "too few of the new voters are up; the leader would try it, and writes would stop" if lost else ""
 
 
 def _etcd_refuses(change: Change, members: Membership) -> str:
@@ -180,7 +192,14 @@ _PEERS: Final = (
     "stop all servers, write on each remaining one DATA/{}/peers.json, a JSON list with the `id` ({}) and the Raft"
     " `address` of each of them, and {} them"
 )
-_hashicorp = partial(Product, heartbeat="500ms", election=("5s", "10s"), own_timeout=True, has_autopilot=True)
+_hashicorp = partial(
+    Product,
+    heartbeat="500ms",
+    election=("5s", "10s"),
+    own_timeout=True,
+    has_autopilot=True,
+    refuse_change=_loses_quorum,
+)
 _with_gossip = partial(_hashicorp, takeover_s=2.0, adds_again=True, when={"readdress": _MOVE})
 
 RAFTSIM: Final = "raftsim"

@@ -175,8 +175,7 @@ class Leave:
         for name in servers:
             if not context.target.is_up(name):
                 raise Ended(INVALID, f"leave {name}: it is down; 'remove {name}' removes it")
-            if not context.product.adds_again:
-                _check_product(context, ((REMOVE, name),))
+            _check_product(context, ((REMOVE, name),), stops=True)
             await hand_over(context, name)
             await _remove(context, name, self.retry_policy)
             await end(context, name)
@@ -428,9 +427,9 @@ async def ask(context: RunContext, step: Operator) -> tuple[str, Reply]:
     return name, ticket.reply
 
 
-def _check_product(context: RunContext, changes: tuple[tuple[str, str], ...]) -> None:
+def _check_product(context: RunContext, changes: tuple[tuple[str, str], ...], *, stops: bool = False) -> None:
     """End the run if the product that the cluster stands for does not make these changes."""
-    if reason := context.product.refuses(changes, _membership(context)):
+    if reason := context.product.refuses(changes, _membership(context), stops=stops):
         raise context.violated(reason)
 
 

@@ -107,3 +107,10 @@ def test_a_twin_of_an_earlier_release_is_played_as_its_product(planned: Planned)
     assert parse(OLD_TWIN, "").cluster.product.name == "etcd 3.4.23"
     assert planned(OLD_TWIN, "readdress a b c").startswith("Not safe at step 1")
     assert planned(f"{OLD_TWIN}  - readdress: [a, b, c]\n", "").startswith("Not safe at step 1")
+
+
+@pytest.mark.parametrize(("cluster", "step"), [(NOMAD, "leave"), (VAULT, "remove")])
+def test_a_plan_promises_no_refusal_that_only_raftsim_gives(planned: Planned, cluster: str, step: str) -> None:
+    told = planned(cluster, f"stop n3; wait 3s; {step} n2")
+    assert "the leader would try it, and writes would stop" in told
+    assert "nothing was done" not in told
