@@ -282,8 +282,8 @@ class LiveFaults:
         before = self.fault_state.counts()[what]
         sync, wish = self._disk or DiskModel(), self._desired[name].disk
         match fault:
-            case "stall":
-                wish["stalled_until"] = time.monotonic() + min(value, FOREVER_S)
+            case "stall":  # a disk that was stalled for longer stays so
+                wish["stalled_until"] = max(time.monotonic() + min(value, FOREVER_S), wish.get("stalled_until", 0))
             case "slow" if value == 1:  # another fault has ended, and the disk keeps the rest
                 wish.pop("slow", None)
                 wish.pop("sync", None)

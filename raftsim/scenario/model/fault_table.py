@@ -15,7 +15,7 @@ from math import prod
 from typing import Any, Final, Literal
 
 from raftsim.scenario.model.target import EffectCount, Pairs, Target
-from raftsim.server.faults.link_model import CUT, effects_of
+from raftsim.server.faults.link_model import CUT, SENT, effects_of
 
 # The shapes of partitions: which links between servers in a random order are cut, each in one direction.
 
@@ -133,8 +133,9 @@ class FaultTable:
             fault.felt, fault.unfelt = lambda: 0, "it changes nothing"
         elif fault.links is not None and fault.changes is not None:
             new = after.get(fault, [])
-            changes = {name: fault.changes[name] for _, name in new}
-            fault.felt = self.effects_on({link for link, _ in new}, effects_of(changes))
+            # Reordering and the end of a loss have no count of their own: every message feels them.
+            effects = effects_of({name: fault.changes[name] for _, name in new}) or {SENT}
+            fault.felt = self.effects_on({link for link, _ in new}, effects)
         elif fault.links is not None:
             fault.felt = self.effects_on(fault.links, {CUT})
         if fault.links is not None:

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import time
 from pathlib import Path
+from unittest.mock import MagicMock
 
 import pytest
 
 from raftsim.cli.main import main
 from raftsim.scenario.language.load import only_simulated, parse
+from raftsim.scenario.live_faults import LiveFaults
 from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import INVALID, PASS, VACUOUS, VIOLATED, Report
@@ -102,6 +105,14 @@ def test_a_fault_of_real_servers_ends_only_itself(
     assert main(["run", str(file), "-live"]) == 0, capsys.readouterr().out
 
 
+def test_a_short_stall_of_a_real_disk_ends_no_longer_one() -> None:
+    wish: dict[str, float] = {}
+    faults, began = MagicMock(_disk=None, _desired={"n1": MagicMock(disk=wish)}), time.monotonic()
+    for seconds in (3600, 0.1):
+        LiveFaults.disk(faults, "n1", "stall", seconds)
+    assert wish["stalled_until"] >= began + 3600
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("name", FELT)
 def test_a_fault_with_an_effect(name: str) -> None:
@@ -168,12 +179,15 @@ SLOW_DISK = "disk: {node: all, slow: 9}"
         ([LOSS, "link: {from: all, to: all, loss: 5%}"], "10%}: no message felt it"),
         (["link: {from: n1, to: all, loss: 50%}", "isolate: n1"], "50%}: no message felt it"),
         ([SLOW_DISK, "disk: {node: all, slow: 5}"], "9}: n1 did not feel it"),
-        (["disk: {node: n1, stall: 1s}"] * 2, "n1 did not feel it"),
+        (["disk: {node: n1, stall: 1s}", "disk: {node: n1, stall: 2s}"], "1s}: n1 did not feel it"),
+        ([f"disk: {{node: follower:1, stall: {t}}}\n  - put: 1" for t in ("forever", "1s")], "it changes nothing"),
         (["clock: {node: n1, rate: 1.1}", "clock: {node: n1, rate: 1.2}"], "1.1}: n1 did not look at it"),
         # Each of these steps has an effect.
         ([LOSS, "run: 2s", "link: {from: all, to: all, loss: 5%}", "run: 2s", LOSS], ""),
         ([LOSS, "link: {from: all, to: all, loss: 10%, delay: 3ms}"], ""),
         ([LOSS, "run: 2s", "heal: all", LOSS], ""),
+        ([f"link: {{from: all, to: all, delay: 3ms, loss: {loss}}}\n  - run: 2s" for loss in ("10%", "0%")], ""),
+        ([f"link: {{from: all, to: all, delay: 3ms, reorder: {on}}}\n  - run: 1s" for on in ("false", "true")], ""),
         (["link: {from: follower:1, to: all, cut: true}", LOSS], ""),
         ([SLOW_DISK, "put: 3", "disk: {node: all, mend: true}", SLOW_DISK], ""),
         (["disk: {node: n1, stall: 50ms}", "put: 3", "run: 1s", "disk: {node: n1, stall: 50ms}", "put: 3"], ""),
