@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import _socket
+import _thread
 import asyncio
 import datetime as dt
 import gc
@@ -256,6 +257,7 @@ def in_loop(act: Callable[[], object]) -> Callable[[], Coroutine[Any, Any, objec
         (in_loop(lambda: os.system("true")), "os.system is refused"),
         (wait_for_a_real_file, "only TCP sockets are simulated"),
         *[(in_loop(lambda: select.epoll()), "select.epoll is refused")] * (sys.platform == "linux"),  # noqa: PLW0108
+        (in_loop(lambda: _thread.start_new_thread(int, ())), "use threading.Thread"),
         (process_pool, "ProcessPoolExecutor is refused"),
         (uvloop_in_a_thread, "it would run in real time: use that of asyncio"),
     ],
