@@ -19,7 +19,7 @@ from weakref import WeakSet
 import pytest
 
 from raftsim import __version__
-from raftsim.check import Operation
+from raftsim.check import UNKNOWN, Judgement, Operation
 from raftsim.check.all_checkers import INVARIANTS, Judges
 from raftsim.check.client_history import client_guarantees
 from raftsim.check.client_history.client_guarantees import HISTORY_RULES
@@ -28,6 +28,7 @@ from raftsim.cli.main import main
 from raftsim.experiments.explore import cluster_states
 from raftsim.experiments.explore.cluster_states import History
 from raftsim.experiments.explore.server_transitions import Step, View
+from raftsim.experiments.explore.state_search import GOALS
 from raftsim.experiments.swarm import final_repair
 from raftsim.experiments.swarm.swarm_run import play_traced
 from raftsim.experiments.user_raft.implementation import RULES, SAYS, SERVICE
@@ -41,6 +42,7 @@ from raftsim.trace.events import APPLY
 from raftsim.trace.file import Header, TraceWriter
 from tests.check.story import BREAKING, Story, command
 from tests.check.tales_of_logs import commit_index_falls, term_falls
+from tests.check.tales_of_promises import leader_takes_more_when_some_is_committed
 from tests.check.test_all_checkers import TALES
 from tests.experiments.user_raft.planted_bugs import MY_RAFT
 
@@ -127,7 +129,7 @@ HISTORIES = {
 }
 # The same for the trace of READS, which names no clients: the wrong answer to its last read, by the two right ones.
 ANSWERS = dict.fromkeys(("linearizability", "read your writes", "monotonic reads", "fresh reads"), lambda old, _: old)
-ANSWERS["no phantoms"] = lambda _, new: new | {"Items": {"value": "never"}}
+ANSWERS["no phantoms"] = lambda _, new: new | {"Items": {"value": "never"}, "ModifyIndex": 99}
 ANSWERS["durability"] = lambda *_: None
 ANSWERS["exactly once"] = lambda old, new: new | {"Items": old["Items"]}
 IN_SCENARIOS = {"durability": "acknowledged", "exactly once": "exactly once"}  # the others break "linearizability"
@@ -199,10 +201,10 @@ def write_trace(events, *, of_user):
         trace.end("pass", "")
 
 
-def judges(name, capsys, *, broken, rule=""):
+def judges(name, capsys, options="", *, broken, rule=""):
     """Run the command, which must give its verdict, and name the rule."""
     _, arguments, *codes = COMMANDS[name]
-    code = main(arguments)
+    code = main([*arguments, *options.split()])
     told = "".join(capsys.readouterr())
     assert (code, rule in told) == (codes[not broken], True), told
 
@@ -218,6 +220,13 @@ def test_a_broken_run_fails(name, rule, monkeypatch, capsys):
         write_trace(events, of_user=name == "judge-test")
         begin_with(events, monkeypatch)
     judges(name, capsys, broken=True, rule=rule)
+
+
+def test_a_command_in_a_trace_counts_with_its_bytes_and_not_its_digits(capsys):
+    story = Story()
+    leader_takes_more_when_some_is_committed(story)
+    write_trace(story.events, of_user=False)
+    judges("judge", capsys, broken=False)
 
 
 @pytest.mark.slow
@@ -272,6 +281,66 @@ def test_the_history_in_a_trace_is_judged(rule, broken, capsys):
         new["variable"] = ANSWERS[rule](old["variable"], new["variable"])
     Path("trace.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
     judges("judge", capsys, broken=broken, rule="Not linearizable" if broken else "Linearizable")
+
+
+@pytest.mark.slow
+def test_the_history_in_a_trace_of_a_users_raft_is_judged(capsys):
+    of_a_user()
+    judges("judge-test", capsys, broken=False, rule="Linearizable")
+    text = Path("trace.jsonl").read_text()
+    Path("trace.jsonl").write_text(
+        re.sub(r'"ModifyIndex":\d+,"Items":\{"value":"', r'"ModifyIndex":99,"Items":{"value":"no', text)
+    )
+    judges("judge-test", capsys, broken=True, rule="Not linearizable")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "module"),
+    [
+        ("run", "scenario.steps.final_checks"),
+        ("sweep", "scenario.steps.final_checks"),
+        ("swarm", "experiments.swarm.swarm_run"),
+        ("judge", "web.report.requests"),
+        ("test", "experiments.user_raft.user_run"),
+    ],
+)
+def test_an_undecided_history_is_not_called_linearizable(name, module, monkeypatch, capsys):
+    """`test` writes each value once, so its check needs no search that could give up. It only counts the rule."""
+    Path("run.yaml").write_text(CLIENTS)
+    assert name != "judge" or main(["run", "run.yaml", "-seed=1", "-trace=trace.jsonl"]) == 0
+    monkeypatch.setattr(f"raftsim.{module}.linearizable", lambda history, _: Judgement(UNKNOWN, len(history)))
+    code = main(COMMANDS[name][1] + ["-json"] * (name == "test"))
+    if name == "test":
+        assert {SERVICE, "linearizability"} & {*json.loads(capsys.readouterr().out)["checked"]} == {SERVICE}
+    else:
+        assert code == 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("broken", [True, False], ids=["broken", "right"])
+@pytest.mark.parametrize("name", ["run", "sweep", "shrink"])
+def test_a_scenario_fails_if_its_wait_runs_out(name, broken, monkeypatch, capsys):
+    """Liveness. In the broken run the servers get no messages, although no step has cut a link."""
+    if broken:
+        monkeypatch.setattr("raftsim.sim.network.Network.send", lambda *_: None)
+    judges(name, capsys, broken=broken, rule="leader" * broken)
+
+
+@pytest.mark.parametrize("broken", [True, False], ids=["broken", "right"])
+@pytest.mark.parametrize("goal", GOALS, ids=lambda goal: goal.name)
+def test_a_dead_end_fails(goal, broken, monkeypatch, capsys):
+    """In the broken run no state reaches the goal. The right one asks for it in states that have not reached it."""
+    answers = set()
+
+    def holds(views):
+        answers.add(goal.holds(views))
+        return goal.holds(views) and not broken
+
+    goals = [replace(one, holds=holds) if one is goal else one for one in GOALS]
+    monkeypatch.setattr("raftsim.experiments.explore.state_search.GOALS", goals)
+    judges("explore", capsys, "-terms=1 -entries=0 -reachable", broken=broken, rule=goal.name * broken)
+    assert answers == {True, False}
 
 
 @pytest.mark.slow
@@ -367,8 +436,31 @@ def test_the_rules_that_a_raft_shows_no_facts_for_are_not_checked(hidden, tmp_pa
     assert main(["test", "shy.py", "-seed=1", "-trace=trace.jsonl"]) == 0
     assert "not checked" in capsys.readouterr().out.lower()
     assert main(["judge", "trace.jsonl"]) == 3
-    names = capsys.readouterr().out.splitlines()[-1]
+    told = capsys.readouterr().out
+    names = told.splitlines()[-1]
     assert ("log matching" in names, "state machine safety" in names) == (True, False)
+    remove_from_header("rules")
+    assert (main(["judge", "trace.jsonl"]), capsys.readouterr().out) == (3, told)
+
+
+def remove_from_header(key):
+    """Make the trace one of an earlier release."""
+    first, rest = Path("trace.jsonl").read_text().split("\n", 1)
+    header = json.loads(first)
+    del header[key]
+    Path("trace.jsonl").write_text(f"{json.dumps(header)}\n{rest}")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("write", "key", "unchecked"), [(of_a_user, "rules", []), (of_the_swarm, "uncommitted_bytes", ["bounded queues"])]
+)
+def test_an_older_trace_is_judged_as_far_as_it_has_the_facts(write, key, unchecked, capsys):
+    write()
+    remove_from_header(key)
+    capsys.readouterr()
+    assert main(["judge", "trace.jsonl", "-json"]) == (3 if unchecked else 0)
+    assert json.loads(capsys.readouterr().out)["rules"]["unchecked_rules"] == unchecked
 
 
 def rewritten(path, keeps, **header):

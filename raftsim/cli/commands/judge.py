@@ -28,10 +28,11 @@ Rules = dict[str, Any]
 
 PASS, VIOLATED, UNCHECKED = 0, 1, 3
 EXIT_CODES = {"ok": PASS, "nobody": PASS, "violated": VIOLATED, "unknown": UNCHECKED}
-LACKS_FACTS: Final = "at all: this Raft does not show their facts, which 'raftsim test' names"
+LACKS_FACTS: Final = "at all: the trace lacks their facts"
 MAX_BYTES: Final = 64 << 20
 _HEAD_BYTES: Final = 4096
 _PORCUPINE: Final = re.compile(rb'\s*\{[^\n]*"ClientId"')
+_OF_A_USER: Final = re.compile(r".*\.py|-exec=.*", re.DOTALL)  # the file in a trace of `raftsim test`
 _EDN: Final = re.compile(rb"[\s,]*(?:[\[(;#]|\{\s*[:}])")
 
 
@@ -123,6 +124,7 @@ def _judged_history(file: str, data: bytes, *, edn: bool) -> Clients | None:
 
 
 def _judged_trace(file: str) -> tuple[Clients | None, Rules]:
+    from raftsim.experiments.user_raft.implementation import RULES, invariants
     from raftsim.raft.settings import Settings
     from raftsim.server.ports import NodeSettings
 
@@ -134,21 +136,29 @@ def _judged_trace(file: str) -> tuple[Clients | None, Rules]:
             node = NodeSettings()
             limits = Limits(room, node.max_command_bytes, node.max_pending_requests)
         merged = bool(header.version) and not header.file
-        known = INVARIANTS
-        if header.rules:
-            from raftsim.experiments.user_raft.implementation import RULES
-
-            known = tuple(rule.invariant for rule in RULES)
-        # `raftsim test` fills in the facts that a user's Raft does not show, so other rules would break for no reason.
-        shown = [rule for rule in known if rule.name in header.rules]
-        run = RecordedRun(file, header.servers, limits, merged=merged, rules=shown)
+        of_test = limits is None and (header.rules or (header.version and _OF_A_USER.fullmatch(header.file)))
+        known = [rule.invariant for rule in RULES] if of_test else []
+        watched = [rule for rule in known if rule.name in header.rules] or known
+        run = RecordedRun(file, header.servers, limits, merged=merged, rules=watched)
         for record in trace:
             requests.note(record)
             run.note(record)
             end_s = record.time
-    first, held, untested = run.result(() if limits or header.rules else trace.ending.judged)
-    others = [rule.name for rule in known if rule not in (WITHOUT_PAST if run.unknown else shown or known)]
+    complete = bool(limits or of_test) and not run.unknown
+    judged_then = {} if limits else trace.ending.judged
+    # `raftsim test` fills in the facts that a user's Raft does not show, so other rules would break for no reason.
+    # Its older traces have no `rules`: there the rules that it judged tell which facts the Raft shows.
+    facts = {fact for rule in RULES if rule.invariant.name in judged_then for fact in rule.facts}
+    shown = (header.rules or [rule.name for rule in invariants(facts)]) if of_test else []
+    first, held, untested = run.result(shown or judged_then)
+    if run.unknown:
+        others = [rule.name for rule in known or INVARIANTS if rule not in WITHOUT_PAST]
+    elif of_test:
+        others = [rule.name for rule in known if rule.name not in shown]
+    else:  # older traces of the swarm lack its limits
+        others = [name for name in untested if name in judged_then]
+    untested = [name for name in untested if name not in others]
     why = run.unknown or (LACKS_FACTS if others else "")
     broken = first and {"rule": first.invariant, "time": first.time, "node": first.node, "says": first.sentence}
     rules = {"broken": broken, "held": held, "untested": untested, "unchecked": why, "unchecked_rules": others}
-    return requests.result(end_s, decode_command), rules
+    return requests.result(end_s, decode_command, complete=complete), rules

@@ -23,7 +23,8 @@ from raftsim.web.report.report_model import Client, Clients, Latency, Standstill
 #
 # A trace may begin in the middle of a cluster's life, and the trace of a busy server may lack requests. A write without
 # a request is still known if it was applied or a client read it. It becomes an operation without a return, which may
-# take effect at any time. So missing requests can hide a violation, but never cause one.
+# take effect at any time. So missing requests can hide a violation, but never cause one. A complete trace has every
+# apply: there a version that no entry wrote is a phantom.
 
 UNSEEN: Final = "somebody unseen"
 BEFORE: Final = 0  # before the first event, where unseen operations may have begun
@@ -80,10 +81,10 @@ class _Change(NamedTuple):
     expected: int | None
 
 
-def variable_history(calls: Sequence[Call], applied: Iterable[Record], decode: Decode) -> list[Operation]:
+def variable_history(calls: Sequence[Call], applied: Iterable[Record], decode: Decode, whole: bool) -> list[Operation]:
     """Operations for a `Map`, with event numbers as times. `decode` splits a command into its parts.
 
-    `applied`: the first apply of each entry. Raises NotJudged.
+    `applied`: the first apply of each entry; `whole`: of all entries since the cluster began. Raises NotJudged.
     """
     changes = {call.command: _change(call.asked, call.command, decode) for call in calls if call.command}
     written: dict[Version, str | None] = {}
@@ -100,7 +101,7 @@ def variable_history(calls: Sequence[Call], applied: Iterable[Record], decode: D
     for version, value in _known(calls, changes.values()):
         if version not in written:
             written[version] = value
-            unseen.append((version[0], value))
+            unseen += [] if whole else [(version[0], value)]
     operations = [_operation(UNSEEN, _Change(key, value, None), BEFORE) for key, value in unseen]
     for tries in _deeds(calls):
         change = changes.get(tries[0].command)
@@ -204,6 +205,7 @@ class Requests:
         self._free: list[int] = []
         self._waiting: dict[tuple[str, int], tuple[int, Call]] = {}
         self._applied: dict[int, Record] = {}  # the first apply of each index
+        self._has_all_entries = True  # after a recovery, an index can get a second entry
 
     def note(self, record: Record) -> None:
         if record.kind == REQUEST:
@@ -215,10 +217,13 @@ class Requests:
             for place in [place for place in self._waiting if place[0] == record.node]:
                 self._end(place, record)
         elif record.kind == APPLY:
-            self._applied.setdefault(record.fields[0], record)
+            self._has_all_entries &= self._applied.setdefault(record.fields[0], record).fields == record.fields
 
-    def result(self, end_s: float, decode: Decode) -> Clients | None:
-        """`decode` splits a command into its parts, for the linearizability check. None if there was no request."""
+    def result(self, end_s: float, decode: Decode, *, complete: bool = False) -> Clients | None:
+        """`decode` splits a command into its parts, for the linearizability check. None if there was no request.
+
+        `complete`: the trace has all events since the cluster began.
+        """
         if not self._calls:
             return None
         asked: dict[str, list[Asked]] = {}
@@ -227,7 +232,7 @@ class Requests:
             function = _FUNCTIONS[call.asked.fields[1]["type"]]
             asked.setdefault(call.client, []).append(Asked(function, call.asked.time, returned_s, call.ended))
         felt = longest_waits(asked, end_s), latencies(asked), standstill(asked, end_s)
-        judgement = self._judge(decode)
+        judgement = self._judge(decode, complete=complete and self._has_all_entries)
         if isinstance(judgement, str):
             return Clients("", judgement, (), *felt)
         records = [record for call in self._calls for record in (call.asked, call.answer) if record is not None]
@@ -249,12 +254,12 @@ class Requests:
             call.answer = record
             heappush(self._free, number)
 
-    def _judge(self, decode: Decode) -> Judgement | str:
+    def _judge(self, decode: Decode, *, complete: bool) -> Judgement | str:
         """Check the history, or return the reason why that is not possible."""
         if len(self._calls) > MAX_JUDGED:
             return f"not judged: more than {MAX_JUDGED:,} operations"
         try:
-            return linearizable(variable_history(self._calls, self._applied.values(), decode), Map())
+            return linearizable(variable_history(self._calls, self._applied.values(), decode, complete), Map())
         except NotJudged as error:
             return f"not judged: {error}"
 

@@ -44,8 +44,8 @@ class Story:
     def end(self, number: int, kind: str, found: Any, at: float | None = None) -> None:
         self._note(OUTCOME, [number, {"type": "Outcome", "kind": kind, "reason": "", "value": found}], at)
 
-    def clients(self) -> Clients:
-        found = self._requests.result(self.now, decode_command)
+    def clients(self, *, complete: bool = False) -> Clients:
+        found = self._requests.result(self.now, decode_command, complete=complete)
         assert found is not None
         return found
 
@@ -81,6 +81,16 @@ def test_unseen_requests_are_no_violation() -> None:
     story.get(2)
     story.answer(2)
     assert story.clients().verdict == "ok"
+
+
+def test_a_complete_trace_has_the_entry_of_each_version() -> None:
+    story = Story()
+    story.apply(7, put_command("default", "y", {"value": "lost"}, None, 0))
+    story.get(1)
+    story.answer(1, value="new", ModifyIndex=7)
+    assert story.clients(complete=True).verdict == "violated"
+    story.apply(7, put_command("default", "x", {"value": "new"}, None, 0))  # after a recovery
+    assert story.clients(complete=True).verdict == "ok"
 
 
 def test_no_part_of_a_good_run_looks_wrong(tmp_path: Path) -> None:
