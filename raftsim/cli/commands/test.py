@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import os
 import sys
+from functools import partial
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Final
 
 import click
@@ -18,6 +20,11 @@ from raftsim.cli.runs.scenario_arguments import MAX_SEED
 PASS, BROKEN = 0, 1
 MAX_SEEDS: Final = 1_000_000
 MAX_SERVERS: Final = 9
+SEEDS: Final = 200
+FIRST_VERDICT: Final = 10  # seeds
+PARTS: Final = ("elections", "replication", "persistence", "snapshots")
+# Raft was lab 2 until 2023, and is lab 3 since.
+PARTS_OF_LAB: Final = {lab + letter: part for lab in "23" for letter, part in zip("ABCD", PARTS, strict=True)}
 
 
 @command(
@@ -26,19 +33,20 @@ MAX_SERVERS: Final = 9
     ("Judge leader elections alone, before there is a log", "raftsim test my_raft.py -only=elections"),
     ("Judge another class in the file, with five servers", "raftsim test my_raft.py:Other -servers=5"),
     ("Judge a program in another language", "raftsim test -exec='node raft.js'"),
+    ("Judge part 3A of a solution of the MIT lab", "raftsim test -lab=src/raft1 -only=3A"),
     ("Begin a Raft of your own", "raftsim test -new my_raft.py"),
     ("Repeat a run, and see what your code prints in it", "raftsim test my_raft.py -seed=17"),
     usage_code=BAD_INPUT,
 )
 @click.argument("file", metavar="[FILE[:CLASS]]", required=False)
 @option("exec", value="COMMAND", dest="program", help="Judge a program that answers lines of JSON.")
+@option("lab", value="FOLDER", help="Judge a solution of the Raft lab of MIT 6.5840 (6.824), unchanged. Needs Go 1.25.")
 @option("new", help="Write FILE, a first .py, .js or .go file to fill in.")
 @option(
     "seeds",
     value="N",
     type=click.IntRange(1, MAX_SEEDS),
-    default=200,
-    help="Play the runs of the seeds 0 to N-1, until one fails. Default: 200.",
+    help=f"Play the runs of the seeds 0 to N-1, until one fails. Default: {SEEDS}; with -lab, until Ctrl-C.",
 )
 @option(
     "seed",
@@ -46,13 +54,18 @@ MAX_SERVERS: Final = 9
     type=click.IntRange(0, MAX_SEED),
     help="Play the run of this seed alone. What your code prints appears with the time and the server.",
 )
-@option("servers", value="N", type=click.IntRange(1, MAX_SERVERS), default=3, help="Servers in a cluster. Default: 3.")
+@option(
+    "servers",
+    value="N",
+    type=click.IntRange(1, MAX_SERVERS),
+    help="Servers in a cluster. Default: 3; with -lab, 3 and 5 in turn.",
+)
 @option(
     "only",
     value="PART",
-    type=click.Choice(("elections", "replication", "persistence", "snapshots")),
+    type=click.Choice((*PARTS, *PARTS_OF_LAB)),
     help="Judge one part: 'elections' has no commands, 'replication' has no crashes, 'persistence' has both, and"
-    " 'snapshots' shortens the logs as well.",
+    " 'snapshots' shortens the logs as well. The MIT lab calls them 3A to 3D, or 2A to 2D.",
 )
 @option("trace", value="FILE", default="", help="Write the shortest run that fails, or that of -seed, to this file.")
 @option("json", dest="as_json", help="Output the result as JSON.")
@@ -62,10 +75,11 @@ def test(
     *,
     file: str | None,
     program: str | None,
+    lab: str | None,
     new: bool,
-    seeds: int,
+    seeds: int | None,
     seed: int | None,
-    servers: int,
+    servers: int | None,
     only: str | None,
     trace: str,
     as_json: bool,
@@ -86,23 +100,32 @@ def test(
     from raftsim.cli.runs import test_output
     from raftsim.experiments.user_raft.implementation import BadImplementation
     from raftsim.experiments.user_raft.judgement import UserRaft, judge
-    from raftsim.experiments.user_raft.user_run import Options
+    from raftsim.experiments.user_raft.lab import build
+    from raftsim.experiments.user_raft.user_run import MIXED, Options
 
-    if new and file and not program:
-        return _write_template(file)
-    if new or (file is None) == (program is None):
-        click.get_current_context().fail("This command takes either a file, or -exec=COMMAND, or -new with a file")
-    source = file or program or ""
+    context = click.get_current_context()
+    if [file, program, lab].count(None) != 2 or (new and not file):
+        context.fail("This command takes either a file, or -exec=COMMAND, or -lab=FOLDER, or -new with a file")
+    source = file or program or lab or ""
+    if new:
+        return _write_template(source)
     refuse_input_as_output([source], {"trace": trace, "junit": junit})
     for name, written in (("trace", trace), ("junit", junit)):
         if written:
             check_writable(name, written)
     _fix_order_of_sets()
-    subject = UserRaft(source, Options(servers, only or ""), is_program=file is None)
-    numbers = range(seeds) if seed is None else range(seed, seed + 1)
+    options = Options(servers or (MIXED if lab else Options().servers), PARTS_OF_LAB.get(only or "", only or ""))
+    is_endless = lab is not None and seeds is None and seed is None
+    numbers = range(seeds or (MAX_SEEDS if is_endless else SEEDS)) if seed is None else range(seed, seed + 1)
     try:
         with Progress() as progress:
-            judgement = judge(subject, numbers, progress.show, j or os.cpu_count() or 1)
+            built: tuple[str, ...] = ()
+            if lab is not None:
+                progress.show("building; the first time, Go compiles its library, too")
+                built = build(lab, Path(context.with_resource(TemporaryDirectory(prefix="raftsim-lab-"))))
+            subject = UserRaft(source, options, is_program=file is None, lab=built)
+            passed = partial(_show_passed, progress) if is_endless else None
+            judgement = judge(subject, numbers, progress.show, j or os.cpu_count() or 1, passed)
     except BadImplementation as bad:
         raise Failure(str(bad), code=BAD_INPUT) from None
     recorded = None
@@ -113,6 +136,13 @@ def test(
         Path(junit).write_text(test_output.junit(judgement), encoding="utf-8")
     test_output.show(judgement, recorded, as_json=as_json)
     return PASS if judgement.failure is None else BROKEN
+
+
+def _show_passed(progress: Progress, seeds: int) -> None:
+    if seeds == FIRST_VERDICT:
+        # It is longer than the line of the progress, which it covers.
+        print(f"\rThe first {seeds} seeds pass. Rare bugs need hundreds: more follow until Ctrl-C.", file=sys.stderr)
+    progress.show(f"{seeds:,} seeds pass")
 
 
 def _fix_order_of_sets() -> None:

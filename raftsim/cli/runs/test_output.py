@@ -84,6 +84,7 @@ def _lines(judgement: Judgement, shown: Shown | None) -> list[str]:
         lines = [f"PASS  {subject.name}: {count}, {len(judgement.judged)} rules"]
     else:
         run = shown.run
+        traceback = run.ending.tracebacks[-1].expandtabs(4).splitlines() if run.ending.tracebacks else []
         lines = [
             f"FAIL  {subject.name}, seed {judgement.seed}: {violation.sentence}",
             f"      The rule ({violation.invariant}): {SAYS[violation.invariant]}",
@@ -93,7 +94,8 @@ def _lines(judgement: Judgement, shown: Shown | None) -> list[str]:
             *([f"{violation.time:9.3f}s  the rule is broken"] if run.steps else []),
             "",
             *([f"In your code: {run.place}", f"    {run.code}", ""] if run.place else []),
-            *([*run.ending.tracebacks[-1].splitlines(), ""] if run.ending.tracebacks else []),
+            *([*traceback, ""] if traceback else []),
+            *(["The last lines that your code printed:", *run.printed, ""] if run.printed else []),
             f"Repeat it: {subject.replay(judgement.seed)}",
             f"See it:    {shown.page}",
         ]
@@ -129,7 +131,7 @@ def _write_page(file: Path, judgement: Judgement, run: Recorded, trace: str) -> 
         file=subject.source,
         about="The shortest run found that breaks the rule.",
         paper="",
-        scenario="\n".join(f"{time:.3f}s  {step}" for time, step in run.steps),
+        scenario="\n".join([*(f"{time:9.3f}s  {step}" for time, step in run.steps), "", *run.printed]).rstrip(),
         verdict="violated",
         word="FAIL",
         exit_code=1,

@@ -12,5 +12,6 @@ object `node` that it is given. An implementation in another language is a class
 - `shortest_run.py`: leaves out faults that a failure does not need, and records the run
 - `judgement.py`: plays seeds until one fails, and has the result; it does so for the editor on the page, too
 - `program.py`: a program in another language behind such a class, with a limit for the time of each call
+- `lab.py`, `go/`: make such a program of a solution of the MIT lab
 - `templates/`: the files that `raftsim test -new` writes
 """

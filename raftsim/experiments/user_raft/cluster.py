@@ -122,6 +122,7 @@ class Cluster:
     calls: int = 0
     calling: str = ""  # the server whose code is running
     timeout_s: float = 1.0  # the election timeout, when it is known
+    stall_s: float = 0.0  # how long a thread of a program may wait for a lock that is free
     _period: tuple[int, int] = -1, 0  # the present tenth of it, and the number of calls before that
 
     def __post_init__(self) -> None:
@@ -209,7 +210,9 @@ class StateEvents:
         """The commit index after a call."""
         if facts.commit is None or not {COMMIT, LOG, TERM} <= self._user.facts:
             return
-        index = facts.commit + self._user.numbering.commit
+        self._commit_up_to(facts.commit + self._user.numbering.commit)
+
+    def _commit_up_to(self, index: int) -> None:
         if index > self._commit:
             self._commit = index
             self._emit(events.COMMIT, Committed(index, self.role, self.term))
@@ -252,6 +255,8 @@ class StateEvents:
     def restored(self, index: int, digest: str) -> None:
         """The state machine was replaced by the snapshot at `index`."""
         self.received(index)
+        if {COMMIT, LOG, TERM} <= self._user.facts:
+            self._commit_up_to(index)  # Figure 13 does not raise the commit index
         self._emit(events.RESTORE, self._snapshot(index))
         self.has_snapshot(index, digest)
 

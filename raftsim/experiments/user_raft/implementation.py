@@ -85,6 +85,8 @@ class Node:
         self.peers = [*peers]
         self.now = 0.0
         self.random = random
+        self.stall_s = 0.0  # for programs: see `Cluster`
+        self.place = ""  # for programs: the line behind the next call
         self._peers = frozenset(peers)
         self._shift = shift  # 1 if the implementation applies from index 0 on
         self._outputs: list[Output] = []
@@ -132,7 +134,7 @@ class Node:
     def observe(self, note: Callable[[str, Any, Any], Any], place: Callable[[], str]) -> None:
         """For raftsim: call `note` with each message and state, and `place` for the line of each call."""
         self._note = note
-        self._place = place
+        self._place = lambda: self.place or place()
 
 
 def packed(value: Any, what: str) -> bytes:
@@ -179,6 +181,7 @@ class Implementation:
     `unused`: 1 if the first element of its log is none, as in logs that begin with index 0. `first_index`: as it is
     before any snapshot. `hides_first_index`: it has no such attribute.
     `file` is the path of its source, or "". `limit_s`: the seconds that a call may take; 0: no limit here.
+    `is_lab`: it is a solution of the MIT lab.
     """
 
     make: Callable[[Node, Any], Raft]
@@ -190,6 +193,7 @@ class Implementation:
     hides_first_index: bool
     file: str
     limit_s: int
+    is_lab: bool = False
 
     def has_code_in(self, path: str) -> bool:
         """Whether this file is the user's: the source, or one that lies beside it."""
@@ -403,6 +407,16 @@ ENABLED_BY_PROGRAMS: Final[Mapping[str, str]] = {
     MESSAGES: "messages with the names and all keys of Figure 2 of the paper, such as"
     ' {"type":"RequestVoteReply","term":3,"voteGranted":true}',
     SNAPSHOT: '"snapshots":true in the answer to "start"',
+}
+
+ENABLED_BY_LABS: Final[Mapping[str, str]] = {
+    TERM: "GetState",
+    ROLE: "GetState",
+    VOTE: "the field votedFor",
+    LOG: "a log that is a slice of structs with a term and a command, and has only the commands of Start",
+    COMMIT: "the field commitIndex",
+    MESSAGES: "the fields of Figure 2 of the paper in the arguments and replies of RPCs",
+    SNAPSHOT: "the method Snapshot",
 }
 
 

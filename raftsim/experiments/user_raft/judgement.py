@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import lru_cache
@@ -20,6 +20,7 @@ from raftsim.experiments.sweep.seed_result import FAILED, PASS, Result
 from raftsim.experiments.user_raft.cluster import UnreadableLog
 from raftsim.experiments.user_raft.implementation import (
     ENABLED_BY,
+    ENABLED_BY_LABS,
     ENABLED_BY_PROGRAMS,
     MESSAGES,
     SAYS,
@@ -28,14 +29,16 @@ from raftsim.experiments.user_raft.implementation import (
     BadImplementation,
     Implementation,
     Unchecked,
+    implementation,
     load,
     load_program,
     unchecked,
 )
-from raftsim.experiments.user_raft.program import MAX_PRINTED
+from raftsim.experiments.user_raft.lab import LabServer
+from raftsim.experiments.user_raft.program import MAX_PRINTED, Programs
 from raftsim.experiments.user_raft.shortest_run import Recorded, Search, record
 from raftsim.experiments.user_raft.state_facts import LOG, ROLE, TERM, VOTE, Numbering
-from raftsim.experiments.user_raft.user_run import ELECTIONS, SNAPSHOTS, Options, Plan, Run
+from raftsim.experiments.user_raft.user_run import ELECTIONS, MIXED, SNAPSHOTS, Options, Plan, Run
 from raftsim.scenario.library import shell_word
 from raftsim.scenario.runner import EXEC
 from raftsim.trace.events import SEND, Event
@@ -44,21 +47,23 @@ from raftsim.trace.events import SEND, Event
 
 _CLOCKS: Final = {time.time, time.monotonic, time.perf_counter, time.sleep, datetime.now}
 _NUMBERINGS: Final = (Numbering(), *(Numbering(1, commit, apply) for apply in (0, 1) for commit in (1, 0)))
-UNREPEATABLE: Final = (
-    "its runs cannot be repeated. It must use node.now and node.random in place of any other clock and random numbers,"
-    " no threads, and no variables outside its objects"
-)
+UNREPEATABLE: Final = {  # by `is_lab`
+    False: "its runs cannot be repeated. It must use node.now and node.random in place of any other clock and random"
+    " numbers, no threads, and no variables outside its objects",
+    True: "its runs cannot be repeated. It must use math/rand in place of crypto/rand, and must not read files",
+}
 
 
 @dataclass(frozen=True, slots=True)
 class UserRaft:
     """The implementation in `source`, a file or the command line of a program. The facts of its results are the rules
-    that were checked.
+    that were checked. With `lab`, the command from `lab.build`, `source` is the folder of a solution of the MIT lab.
     """
 
     source: str
     options: Options
     is_program: bool = False
+    lab: tuple[str, ...] = ()
     facts: ClassVar[Sequence[str]] = ()
 
     @property
@@ -71,11 +76,11 @@ class UserRaft:
     @property
     def enabled_by(self) -> Mapping[str, str]:
         """For each fact, how the implementation can show it."""
-        return ENABLED_BY_PROGRAMS if self.is_program else ENABLED_BY
+        return ENABLED_BY_LABS if self.lab else ENABLED_BY_PROGRAMS if self.is_program else ENABLED_BY
 
     def load(self) -> Implementation:
         """Raises BadImplementation."""
-        return _loaded(self.source, self.is_program)
+        return _loaded(self.source, self.is_program, self.lab)
 
     def run(self, seed: int) -> Result:
         ending = Run(self.load(), seed, self.options).play()
@@ -101,8 +106,9 @@ class UserRaft:
 
     def replay(self, seed: int) -> str:
         """The command that repeats the run of a seed."""
-        servers = "" if self.options.servers == Options().servers else f" -servers={self.options.servers}"
-        source = f"-exec={shell_word(self.source)}" if self.is_program else shell_word(self.source)
+        usual = MIXED if self.lab else Options().servers
+        servers = "" if self.options.servers == usual else f" -servers={self.options.servers}"
+        source = ("-lab=" if self.lab else EXEC if self.is_program else "") + shell_word(self.source)
         only = f" -only={self.options.only}" if self.options.only else ""
         return f"raftsim test {source}{servers}{only} -seed={seed}"
 
@@ -112,19 +118,23 @@ class UserRaft:
 
 
 @lru_cache(maxsize=4)
-def _loaded(source: str, is_program: bool) -> Implementation:
+def _loaded(source: str, is_program: bool, lab: tuple[str, ...]) -> Implementation:
     """The implementation, once in each process, with the facts that only a run shows: the forms of log and messages.
 
     If a run without faults breaks a rule, and breaks none with indexes that are counted in another way, that way holds.
 
     Raises BadImplementation, also if the same run is another one the second time.
     """
-    user = load_program(source) if is_program else load(source)
+    if lab:
+        file = str(Path(source, "raft.go").resolve())
+        user = replace(implementation(Programs(lab, LabServer).start, file=file, limit_s=0), is_lab=True)
+    else:
+        user = load_program(source) if is_program else load(source)
     trial = replace(user, facts=user.facts | {MESSAGES})
     with _no_real_clock(user):
         first = _Trial(trial)
     if first.events != _Trial(trial).events:
-        raise BadImplementation(f"{source}: {UNREPEATABLE}")
+        raise BadImplementation(f"{source}: {UNREPEATABLE[user.is_lab]}")
     while trial.facts & first.unreadable:
         first = _Trial(trial := replace(trial, facts=trial.facts - first.unreadable))
     for numbering in (*_NUMBERINGS, Numbering(nothing=-1)) if first.breaks_rule else ():
@@ -221,7 +231,8 @@ class Judgement:
         source = f"{EXEC}{subject.source}" if subject.is_program else Path(user.file).name
         run = record(user, self.seed, subject.options, self.plan, trace, source, output)
         if self.failure is not None and run.ending.violation is None:
-            raise BadImplementation(f"{subject.name}, seed {self.seed}: {self.failure.text}\nBut {UNREPEATABLE}")
+            why = UNREPEATABLE[user.is_lab]
+            raise BadImplementation(f"{subject.name}, seed {self.seed}: {self.failure.text}\nBut {why}")
         return run
 
     def document(self, run: Recorded | None, page: str = "") -> dict[str, Any]:
@@ -255,21 +266,32 @@ class Judgement:
         }
 
 
-def judge(subject: UserRaft, seeds: Sequence[int], progress: Callable[[str], None], workers: int = 1) -> Judgement:
+def judge(
+    subject: UserRaft,
+    seeds: Sequence[int],
+    progress: Callable[[str], None],
+    workers: int = 1,
+    passed: Callable[[int], None] | None = None,
+) -> Judgement:
     """Judge an implementation in so many processes. `progress` is called with a few words, often.
 
+    With `passed`, the seeds go on until Ctrl-C, and their count goes to that function as long as they pass.
     Raises BadImplementation if the source cannot be used.
     """
-    progress(f"0 of {len(seeds):,} seeds")
+    tell = passed or (lambda count: progress(f"{count:,} of {len(seeds):,} seeds"))
+    tell(0)
     subject.check()
-    results = _play(subject, seeds, progress, workers)
+    results = [subject.run(seeds[0])]  # most bugs show here, and processes take time to start
+    if not results[0].judge and len(seeds) > 1:
+        with suppress(KeyboardInterrupt) if passed else nullcontext():
+            _play(subject, seeds, results, tell, workers)
+        results.sort(key=lambda result: result.seed)
     failure = min((result for result in results if result.judge), key=lambda result: result.seed, default=None)
     seed = seeds[0] if failure is None else failure.seed
     plan = subject.plan(seed)
     if failure is not None:
-        search = Search(
-            subject.load(), seed, subject.options, lambda runs: progress(f"looking for the shortest run: {runs}")
-        )
+        found = f"seed {seed} breaks the rule '{failure.judge}'; looking for the shortest run"
+        search = Search(subject.load(), seed, subject.options, lambda runs: progress(f"{found}: {runs}"))
         plan = search.shortest(plan, failure.judge)
     return Judgement(subject, results, failure, seed, plan)
 
@@ -278,11 +300,10 @@ class _Decided(Exception):
     """A seed has failed, and all before it have passed."""
 
 
-def _play(subject: UserRaft, seeds: Sequence[int], progress: Callable[[str], None], workers: int) -> list[Result]:
-    """Play the seeds in order until one fails. All seeds before that one are played, too."""
-    results = [subject.run(seeds[0])]  # most bugs show here, and processes take time to start
-    if results[0].judge or len(seeds) == 1:
-        return results
+def _play(
+    subject: UserRaft, seeds: Sequence[int], results: list[Result], passed: Callable[[int], None], workers: int
+) -> None:
+    """Add the results of the seeds after the first, until one fails. All seeds before that one are played, too."""
     failed: list[int] = []  # seeds
 
     def until_failure() -> Iterator[int]:
@@ -293,16 +314,16 @@ def _play(subject: UserRaft, seeds: Sequence[int], progress: Callable[[str], Non
 
     def take(result: Result) -> None:
         results.append(result)
-        progress(f"{len(results):,} of {len(seeds):,} seeds")
         if result.judge:
             failed.append(result.seed)
-        if failed and sum(result.seed < min(failed) for result in results) == min(failed) - seeds[0]:
+        if not failed:
+            passed(len(results))
+        elif sum(result.seed < min(failed) for result in results) == min(failed) - seeds[0]:
             raise _Decided
 
     workers = min(workers, len(seeds) - 1)
     with Inline() if workers == 1 else processes(workers) as pool, suppress(_Decided):
         spread(subject, until_failure(), pool, workers, take)
-    return sorted(results, key=lambda result: result.seed)
 
 
 # Judges a Raft that the user writes on the page, in a process of its own: a Web Worker with Python.

@@ -22,7 +22,7 @@ from pathlib import Path
 from threading import Event, Thread
 from time import monotonic, process_time
 from types import CodeType
-from typing import Any, Final, Protocol, Self
+from typing import Any, ClassVar, Final, Protocol, Self
 
 from raftsim import system
 
@@ -193,11 +193,16 @@ class ProgramFailed(Exception):
 class Process:
     """A program that answers every line with a line. After ProgramFailed it has ended."""
 
+    environment: ClassVar[Mapping[str, str] | None] = None  # None: that of raftsim
+    starts_again: ClassVar[bool] = True  # False: each life of a server needs a new process
+
     def __init__(self, command: Sequence[str], *, call_s: float = CALL_S, first_s: float = FIRST_S) -> None:
         """Raises ProgramFailed if there is no such program."""
         pipe = subprocess.PIPE
         try:
-            self._process = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, bufsize=0, process_group=0)
+            self._process = subprocess.Popen(
+                command, stdin=pipe, stdout=pipe, stderr=pipe, bufsize=0, process_group=0, env=self.environment
+            )
         except (OSError, ValueError, IndexError) as error:
             reason = error.strerror if isinstance(error, OSError) else error
             raise ProgramFailed(f"{shlex.join(command)} cannot be started: {reason}") from None
@@ -249,7 +254,7 @@ class Process:
             self._poll.register(self._stdin, system.POLLOUT)
         while not answer.endswith(b"\n"):
             if left_s <= 0:
-                raise ProgramFailed(f"no answer within {self._limit_s:g} s")
+                raise ProgramFailed(self._why_late())
             before = monotonic()
             ready = self._poll.poll(_POLL_S * 1000)
             left_s -= min(monotonic() - before, _POLL_S)  # more has passed if Ctrl-Z stopped raftsim meanwhile
@@ -284,6 +289,9 @@ class Process:
             self._poll.unregister(self._stderr)
         self._printed = (self._printed + chunk)[-MAX_PRINTED:]
         return bool(chunk)
+
+    def _why_late(self) -> str:
+        return f"no answer within {self._limit_s:g} s"
 
     def _why_ended(self) -> str:
         """The program has closed its standard output."""
@@ -325,8 +333,9 @@ class Programs:
     A fork of this process, as workers are, has processes of its own.
     """
 
-    def __init__(self, command: Sequence[str]) -> None:
+    def __init__(self, command: Sequence[str], make: Callable[[Sequence[str]], Process] = Process) -> None:
         self._command = command
+        self._make = make
         self._processes: dict[str, Process] = {}
         self._owner = 0
 
@@ -338,8 +347,10 @@ class Programs:
             self._processes = {}
             Finalize(None, self.close, exitpriority=0)  # at the end of this process, also if it is a worker
         process = self._processes.get(node.id)
+        if process is not None and not process.starts_again:
+            process.kill()
         if process is None or process.ended:
-            process = self._processes[node.id] = Process(self._command)
+            process = self._processes[node.id] = self._make(self._command)
         return ProgramRaft(process, node, saved)
 
     def close(self) -> None:
@@ -385,6 +396,7 @@ class ProgramRaft:
         self._saved = saved
         self._saved_log: Log | None = None  # if the program saves it in parts
         self._log = Log()
+        self.places: dict[str, str] = {}  # the lines that last changed the role and the commit index
         if isinstance(saved, dict) and _PARTS in saved:
             self._saved, parts = saved[_PARTS]
             self._saved_log = Log(*parts)
@@ -413,6 +425,8 @@ class ProgramRaft:
 
     def _call(self, name: str, **arguments: Any) -> Mapping[str, Any]:
         """Raises ProgramFailed with the name of the call."""
+        if self._node.stall_s:
+            arguments["stall"] = self._node.stall_s
         try:
             answer, printed = self._process.ask({"call": name, "now": self._node.now, **arguments})
             if printed:
@@ -430,9 +444,12 @@ class ProgramRaft:
         return answer
 
     def _act(self, action: Any) -> None:
-        if not isinstance(action, list) or not action or ACTIONS.get(str(action[0])) != len(action) - 1:
+        name, *arguments = action if isinstance(action, list) and action else [""]
+        count = ACTIONS.get(str(name), -2)
+        has_place = len(arguments) == count + 1 and isinstance(arguments[-1], str)
+        self._node.place = arguments.pop() if has_place else ""
+        if len(arguments) != count:
             raise ProgramFailed(f'"do" has an action {json.dumps(action)}, which raftsim does not know')
-        name, *arguments = action
         if name == "save":
             self._saved = arguments[0]
             self._save()
@@ -462,6 +479,7 @@ class ProgramRaft:
         for name, attribute in _SHOWN.items():
             if name in state:
                 setattr(self, attribute, state[name])
+                self.places[name] = str(state.get(f"{name}_at", ""))
         change = state.get("log")
         if change is not None:
             if not isinstance(change, dict):

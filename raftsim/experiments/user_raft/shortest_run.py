@@ -9,6 +9,7 @@ from __future__ import annotations
 import linecache
 import re
 import sys
+from collections import deque
 from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
@@ -20,15 +21,18 @@ from raftsim import __version__
 from raftsim.check.ddmin import ddmin
 from raftsim.experiments.user_raft.cluster import Places
 from raftsim.experiments.user_raft.implementation import Implementation, Raft, invariants
+from raftsim.experiments.user_raft.program import ProgramRaft
 from raftsim.experiments.user_raft.state_facts import NAMES
-from raftsim.experiments.user_raft.user_run import Ending, Options, Plan, Run, server_names
+from raftsim.experiments.user_raft.user_run import Ending, Options, Plan, Run
 from raftsim.trace.events import FAULT, PAUSE, RESUME, Event, plain
 from raftsim.trace.file import Header, Record, TraceWriter
 from raftsim.trace.highlights import highlights
 from raftsim.trace.sentences import Names, sentence
 
 MOST_CALLS: Final = 200_000  # of the user's code in one search; a usual run has less than a thousand
+MOST_CALLS_OF_LAB: Final = 50_000  # which take longer
 TRIES: Final = 4  # of a smaller plan
+LAST_PRINTED: Final = 10  # lines
 MOST_LINES: Final = 3  # of the calls that led to a place
 
 
@@ -37,7 +41,7 @@ class Recorded:
     """A run. `steps`: its faults, each with its time in seconds. `event`: the number of the last one that matters.
 
     `place` is the line of the user's code behind a violation, and the calls that led to it; `code` is its text. Both
-    are empty if they are not known.
+    are empty if they are not known. `printed`: the code's last lines, unless all of them went to an output.
     """
 
     ending: Ending
@@ -45,6 +49,7 @@ class Recorded:
     place: str
     code: str
     event: int
+    printed: tuple[str, ...]
 
 
 class Search:
@@ -66,7 +71,7 @@ class Search:
         self._found = plan
         self._fails(plan, rule)  # leaves out the faults after the failure
         if not self._fails(Plan(self._found.faults), rule):
-            for part in ("loss", "duplicate", "late"):
+            for part in ("loss", "duplicate", "late", "echo", "stall"):
                 calmer = replace(self._found, **{part: getattr(Plan(()), part)})
                 if calmer != self._found:
                     self._fails(calmer, rule)
@@ -79,7 +84,7 @@ class Search:
         Without a fault all random numbers after it have other uses, so the same failure may need another luck.
         """
         for luck in range(plan.luck, plan.luck + TRIES):
-            if self._calls >= MOST_CALLS:
+            if self._calls >= (MOST_CALLS_OF_LAB if self._user.is_lab else MOST_CALLS):
                 return False
             self.runs += 1
             self._progress(self.runs)
@@ -107,25 +112,26 @@ def record(
 
     Raises OSError if the trace cannot be written.
     """
-    names, witness, places = server_names(options.servers), _Witness(), _KnownPlaces(user)
+    names, witness, places = options.names(seed), _Witness(), _KnownPlaces(user)
     with ExitStack() as stack:
         ids, rules = {name: name for name in names}, [rule.name for rule in invariants(user.facts)]
         writer = stack.enter_context(TraceWriter(trace, Header(source, "", seed, ids, __version__, rules=rules)))
         run = witness.run = Run(places.user, seed, options, plan, [writer, witness.observe], places)
-        ending = run.play(None if output is None else _Prefixed(output, run))
+        printed = _Prefixed(output, run)
+        ending = run.play(printed)
         violation = ending.violation
         reason = "" if violation is None else f"invariant {violation}"
         writer.end("pass" if violation is None else "violated", reason, run.judges.judged)
     line = re.match(r"(.*?):(\d+)", witness.place)
     steps = [(record.time, sentence(record, Names(ids))) for record in highlights(witness.faults)]
-    if messages := plan.fate_of_messages(run.cluster.timeout_s):
-        steps.insert(0, (0.0, messages))
+    steps[:0] = [(0.0, condition) for condition in plan.conditions(run.cluster.timeout_s)]
     return Recorded(
         ending,
         (*steps,),
         place=witness.place,
         code=linecache.getline(str(Path(user.file).with_name(line[1])), int(line[2])).strip() if line else "",
         event=witness.event or witness.events,
+        printed=() if output else (*printed.last,),
     )
 
 
@@ -173,7 +179,7 @@ class _KnownPlaces(Places):
         return ", called from ".join(lines[:MOST_LINES])
 
     def changed(self, node: Raft | None, fact: str) -> str:
-        return self._changed.get((id(node), fact), "")
+        return node.places.get(fact, "") if isinstance(node, ProgramRaft) else self._changed.get((id(node), fact), "")
 
     def _watched(self, kind: Any) -> Any:
         fact_of = {name: fact for fact, names in NAMES.items() for name in names}
@@ -188,18 +194,20 @@ class _KnownPlaces(Places):
 
 
 class _Prefixed(StringIO):
-    """Writes each line with the time and the server that prints it."""
+    """Writes each line with the time and the server that prints it, and keeps the `last` ones."""
 
-    def __init__(self, output: TextIO, run: Run) -> None:
+    def __init__(self, output: TextIO | None, run: Run) -> None:
         super().__init__()
         self._output = output
         self._run = run
         self._begins = True
+        self.last: deque[str] = deque(maxlen=LAST_PRINTED)
 
     def write(self, text: str) -> int:
         for line in text.splitlines(keepends=True):
-            if self._begins:
-                self._output.write(f"{self._run.world.now:9.3f}s  {self._run.cluster.calling}  ")
-            self._output.write(line)
+            prefix = f"{self._run.world.now:9.3f}s  {self._run.cluster.calling}  " if self._begins else ""
+            self.last.append((prefix or self.last.pop()) + line.rstrip("\n").expandtabs(4))
+            if self._output is not None:
+                self._output.write(prefix + line)
             self._begins = line.endswith("\n")
         return len(text)

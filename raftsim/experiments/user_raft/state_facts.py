@@ -182,6 +182,7 @@ class CustomMessage:
 
 Sent = Vote | VoteReply | Append | AppendReply | CustomMessage
 
+HIDDEN: Final = "_"  # the key for the part of a message that people need not see
 _TYPE: Final = ("type", "kind", "rpc")
 _TERM: Final = ("term",)
 _ENTRIES: Final = ("entries",)
@@ -273,6 +274,8 @@ _KINDS: Final = {
 
 
 def _text(message: Any) -> str:
+    if isinstance(message, dict) and HIDDEN in message:
+        message = {key: value for key, value in message.items() if key != HIDDEN}
     try:
         return compact(message)
     except TypeError:  # a set, for example, which Python alone has

@@ -220,7 +220,7 @@ class UserHost:
         """Call the implementation and carry out its output. An exception stops the server."""
         cluster, calls = self._cluster, self._calls
         cluster.count_call()
-        calls.now = self.clock.now()
+        calls.now, calls.stall_s = self.clock.now(), cluster.stall_s
         cluster.calling = self.name
         try:
             cluster.limit.begin()
@@ -273,10 +273,11 @@ class UserHost:
         facts = cluster.user.reader.read(self.node)
         if facts.role != LEADER:
             self._tell_role(facts)
+        saves = [output for output in outputs if output.kind == implementation.SAVE]
         if not cluster.persists:
+            self.place = saves[-1].place if saves else ""
             state.saved(facts)
         end = len(outputs)
-        saves = [output for output in outputs if output.kind == implementation.SAVE]
         if self._crash_after is not None and saves:
             end = int(self._crash_after * end)
         told = False

@@ -30,6 +30,7 @@ from raftsim.server.requests import OK, Command, Outcome, Query
 from raftsim.sim.clients import ITEM, NAMESPACE, Clients, Load, Mix
 from raftsim.sim.server_config import Observer
 from raftsim.sim.simulation import Simulation
+from raftsim.trace.events import DUPLICATE, SEND, Event
 
 # The faults of a run, drawn from its seed as a list, of which any part can be played.
 #
@@ -46,7 +47,11 @@ MEDIAN_DELAY: Final = 0.02
 CALM_LATE: Final = 0.1
 MEAN_GAP: Final = 1.5
 LONGEST: Final = 6.0
+LONGEST_STALL: Final = 3.0
+DEPOSING: Final = 0.3  # the share of runs in which leaders are deposed, in place of other faults
+BURST: Final = 8  # commands, at most, that a deposed leader takes
 SLOWEST: Final = 0.5  # of a disk, for one state
+_WRITE: Final = Command(put_command(NAMESPACE, "last", {ITEM: "write"}, None, 0))  # no client reads this key
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,6 +74,8 @@ class Fault:
 class Plan:
     """`loss`, `duplicate` and `late` are of all messages while there are faults: one in a hundred takes longer than
     `late`, so that it can arrive after an election. Another `luck` is another run with the same faults.
+    `echo`: the share of messages that arrive once more, up to LONGEST later.
+    `stall`: the longest time for which a goroutine of the lab waits for a lock that is free; some replies wait longer.
     """
 
     faults: tuple[Fault, ...]
@@ -76,21 +83,38 @@ class Plan:
     duplicate: float = 0.0
     late: float = CALM_LATE
     luck: int = 0
+    echo: float = 0.0
+    stall: float = 0.0
 
-    def fate_of_messages(self, unit_s: float) -> str:
-        """In words, with `unit_s` as the election timeout; "" in a calm network."""
+    def conditions(self, unit_s: float) -> list[str]:
+        """The faults that last for the whole run, in words, with `unit_s` as the election timeout."""
         parts = [f"{self.loss:.0%} are lost"] if self.loss else []
         if self.duplicate:
             parts.append(f"{self.duplicate:.0%} arrive twice")
         if self.late != CALM_LATE:
             parts.append(f"1% take longer than {self.late * unit_s:.3g} s")
-        return f"of all messages, {', '.join(parts)}" if parts else ""
+        if self.echo:
+            parts.append(f"{self.echo:.0%} arrive again up to {LONGEST * unit_s:.3g} s later")
+        stalls = ["some goroutines are slow to get a lock, or the reply to an RPC"] * bool(self.stall)
+        return [f"of all messages, {', '.join(parts)}"] * bool(parts) + stalls
 
 
-def draw(rng: Random, names: Sequence[str], *, crashes: bool) -> Plan:
+def draw(rng: Random, names: Sequence[str], *, crashes: bool, stalls: bool) -> Plan:
     """The plan of a run."""
-    faults = _faults(rng, names, crashes=crashes)
-    return Plan(faults, rng.choice([0.0, 0.0, 0.05, 0.2]), rng.choice([0.0, 0.1]), rng.choice([CALM_LATE, 1.0, 5.0]))
+    faults = _depositions(rng, names) if rng.random() < DEPOSING else _faults(rng, names, crashes=crashes)
+    plan = Plan(faults, rng.choice([0.0, 0.0, 0.05, 0.2]), rng.choice([0.0, 0.1]), rng.choice([CALM_LATE, 1.0, 5.0]))
+    return replace(plan, echo=rng.choice([0.0, 0.0, 0.2]), stall=rng.choice([0.0, LONGEST_STALL * stalls]))
+
+
+def _depositions(rng: Random, names: Sequence[str]) -> tuple[Fault, ...]:
+    """One leader after another is cut off with commands that it cannot commit, as in Figure 8 of the paper."""
+    faults, at = [], FIRST
+    while at < FAULTS:
+        length = rng.uniform(1.0, 3.0)
+        server, other = rng.choice(names), rng.choice(names)
+        faults.append(Fault("depose", at, length, server, other, at_leader=True, part=round(rng.random(), 2)))
+        at += length + rng.uniform(0.0, 0.7)
+    return (*faults,)
 
 
 def _faults(rng: Random, names: Sequence[str], *, crashes: bool) -> tuple[Fault, ...]:
@@ -110,9 +134,16 @@ def _faults(rng: Random, names: Sequence[str], *, crashes: bool) -> tuple[Fault,
 
 
 class FaultPlayer:
-    """Lets faults happen in a simulation. `leader` returns the name of the present leader, or None."""
+    """Lets faults happen in a simulation. `leader` returns the name of the present leader, or None.
 
-    def __init__(self, world: Simulation[UserHost], unit_s: float, leader: Callable[[], str | None]) -> None:
+    `burst`: the most commands for a deposed leader.
+    """
+
+    def __init__(
+        self, world: Simulation[UserHost], unit_s: float, leader: Callable[[], str | None], burst: int
+    ) -> None:
+        self._burst = burst
+        self._echoes: list[Event] = []  # that wait for a server
         self._world = world
         self._unit_s = unit_s
         self._leader = leader
@@ -123,6 +154,24 @@ class FaultPlayer:
         """Let these faults happen from now on."""
         for fault in faults:
             self._world.after(fault.at * self._unit_s, lambda fault=fault: self._begin(fault))  # type: ignore[misc]
+
+    def echo(self, share: float, rng: Random) -> None:
+        """Let this share of all messages arrive once more, much later."""
+
+        def sent(event: Event) -> None:
+            if not self.over and rng.random() < share:
+                self._world.hosts[event.node].emit(DUPLICATE, event.subject)
+                self._later(rng.random() * LONGEST * self._unit_s, partial(self._arrive, event))
+
+        self._world.listeners[SEND].append(sent)
+
+    def _arrive(self, sent: Event) -> None:
+        """An old message waits for a server that is down: that server has forgotten the most."""
+        message: Any = sent.subject
+        if message.dst in self._world.alive:
+            self._world.hosts[message.dst].deliver(message)
+        else:
+            self._echoes.append(sent)
 
     def end(self) -> None:
         """Repair everything."""
@@ -161,6 +210,11 @@ class FaultPlayer:
             case "split":
                 world.partition([[server, fault.other]])
                 self._later(length_s, world.heal)
+            case "depose" if len(world.names) > 1:
+                world.partition([sorted({server, fault.other}) if len(world.names) > 4 else [server]])
+                for _ in range(int(fault.part * self._burst)):
+                    world.submit(server, _WRITE)
+                self._later(length_s, world.heal)
             case "cut":
                 world.cut(server, fault.other if fault.other != server else fault.server)
                 self._later(length_s, world.heal)
@@ -182,6 +236,9 @@ class FaultPlayer:
         self._world.hosts[name].crash_in_call(None)
         if self._world.hosts[name].node is None:
             self._world.restart(name)
+        echoes, self._echoes = self._echoes, []
+        for sent in sorted(echoes, key=lambda sent: sent.time):
+            self._arrive(sent)
 
     def _resume(self, name: str) -> None:
         if self._world.hosts[name].paused:
@@ -190,6 +247,7 @@ class FaultPlayer:
 
 CLIENTS: Final = 2
 FIRST_ELECTION: Final = 1000.0  # in times of the first timer: without one until then, that is the election timeout
+LAB_TIMEOUT_S: Final = 0.3  # the least for the MIT lab, in which a server may stand for election at its start
 # Times in election timeouts
 FAULTS: Final = 25.0
 ANSWER: Final = 60.0  # until a request is answered when all faults are over
@@ -200,6 +258,7 @@ TRY: Final = 4.0  # until a client asks another server
 ELECTIONS: Final = "elections"  # no commands and no crashes
 REPLICATION: Final = "replication"  # no crashes; "persistence" has both, but no snapshots
 SNAPSHOTS: Final = "snapshots"
+MIXED: Final = 0  # in place of a number of servers: 3 and 5 in turn
 SNAPSHOT_ENTRIES: Final = (4, 12)  # possible distances of snapshots
 
 
@@ -209,6 +268,11 @@ class Options:
 
     servers: int = 3
     only: str = ""
+
+    def names(self, seed: int) -> tuple[str, ...]:
+        """The servers in the run of a seed."""
+        count = (3, 5)[seed % 2] if self.servers == MIXED else self.servers
+        return tuple(f"n{number + 1}" for number in range(count))
 
     @property
     def crashes(self) -> bool:
@@ -247,8 +311,8 @@ class Run:
         observers: Iterable[Observer] = (),
         places: Places | None = None,
     ) -> None:
-        names = server_names(options.servers)
-        self.plan = plan or draw(Random(f"{seed}/faults"), names, crashes=options.crashes)
+        names = options.names(seed)
+        self.plan = plan or draw(Random(f"{seed}/faults"), names, crashes=options.crashes, stalls=user.is_lab)
         chances = seed + (self.plan.luck << 64)  # the seed of everything but the faults
         self.judges = Judges(invariants=invariants(user.facts))
         self.world: Simulation[UserHost] = Simulation(
@@ -296,20 +360,23 @@ class Run:
         unit_s = self.cluster.timeout_s = self._election_timeout(max(timers))
         plan = self.plan
         world.network.model = NetworkModel(_delay(plan.late, unit_s), plan.loss, plan.duplicate)
+        self.cluster.stall_s = plan.stall * unit_s
         only_elections = self._options.only == ELECTIONS
         clients = Clients(world, replace(_load(unit_s), clients=0 if only_elections else CLIENTS), self._seed)
-        player = FaultPlayer(world, unit_s, self._leader)
+        player = FaultPlayer(world, unit_s, self._leader, 0 if only_elections else BURST)
         self._begun = player.begun
         player.play(plan.faults)
+        player.echo(plan.echo, Random(f"{self._seed}/echo"))
         world.run(FAULTS * unit_s)
         clients.stop()
         world.network.model = NetworkModel(_delay(CALM_LATE, unit_s))
+        self.cluster.stall_s = 0.0
         player.end()
         if only_elections:
             self._elect(unit_s)
             self._of_clients = frozenset({implementation.SERVICE})
             return
-        self._answer(Command(put_command(NAMESPACE, "last", {ITEM: "write"}, None, 0)), unit_s)
+        self._answer(_WRITE, unit_s)
         world.run_until(lambda: clients.idle, 2 * PATIENCE * unit_s)  # the last values are read after all writes
         final = self._read(unit_s, clients.load.mix)
         self._judge(clients, final)
@@ -317,7 +384,7 @@ class Run:
     def _election_timeout(self, timer_s: float) -> float:
         """The first timer, or the time until the first election if a server looks at its clock more often."""
         elected = self.world.run_until(self._has_election, FIRST_ELECTION * timer_s)
-        return max(timer_s, self.world.now) if elected else timer_s
+        return max(timer_s, self.world.now * elected, LAB_TIMEOUT_S * self.cluster.user.is_lab)
 
     def _has_election(self) -> bool:
         return bool(self.cluster.texts) or self._leader() is not None  # a single server sends nothing
@@ -384,10 +451,6 @@ class _Nowhere(StringIO):
 
     def write(self, text: str) -> int:
         return len(text)
-
-
-def server_names(count: int) -> tuple[str, ...]:
-    return tuple(f"n{number + 1}" for number in range(count))
 
 
 def _delay(late: float, unit_s: float) -> LongTail:

@@ -130,7 +130,7 @@ def test_a_text_is_judged_as_the_command_judges_a_file(tmp_path, monkeypatch) ->
     assert answer.pop("trace") == Path("command.jsonl").read_text()
     assert answer.pop("printed") == ""
     assert answer == result
-    assert "looking for the shortest run: 1" in progress
+    assert "seed 0 breaks the rule 'state machine safety'; looking for the shortest run: 1" in progress
 
 
 class Busy(Boss):

@@ -1,0 +1,104 @@
+package raftsim
+
+// Finds fields of a solution's structs by their names and types.
+
+import (
+	"reflect"
+	"regexp"
+	"strings"
+)
+
+// The numbers of fields, from a struct down through the structs in it. It is nil if there is no such field.
+type path []int
+
+// A test of fields. Its key stands for it in the cache of paths.
+type filter struct {
+	key  any
+	fits func(reflect.StructField) bool
+}
+
+var paths = map[[2]any]path{}
+
+func named(name *regexp.Regexp) filter {
+	return filter{name, func(field reflect.StructField) bool {
+		kind := pointee(field.Type).Kind()
+		isScalar := kind <= reflect.Uint64 || field.Type.PkgPath() == "sync/atomic"
+		return isScalar && name.MatchString(strings.ReplaceAll(strings.ToLower(field.Name), "_", ""))
+	}}
+}
+
+// A log is a slice of structs with a term and a command. A queue of ApplyMsg is none.
+var isLog = filter{"log", func(field reflect.StructField) bool {
+	if field.Type.Kind() != reflect.Slice || pointee(field.Type.Elem()).Name() == "ApplyMsg" {
+		return false
+	}
+	term, command := entryFields(field.Type)
+	return term != nil && command != nil
+}}
+
+var entryTermName = regexp.MustCompile(`term`)
+
+func entryFields(log reflect.Type) (term, command path) {
+	isCommand := func(field reflect.StructField) bool { return field.Type.Kind() == reflect.Interface }
+	return pathTo(log.Elem(), named(entryTermName)), pathTo(log.Elem(), filter{"command", isCommand})
+}
+
+// pathTo returns the least deep field that fits. It looks only into types of the solution.
+func pathTo(root reflect.Type, wanted filter) path {
+	key := [2]any{root, wanted.key}
+	if found, isKnown := paths[key]; isKnown {
+		return found
+	}
+	paths[key], root = nil, pointee(root)
+	for queue := []path{{}}; len(queue) > 0 && root.Kind() == reflect.Struct; queue = queue[1:] {
+		outer, kind := queue[0], root
+		if len(outer) > 0 {
+			kind = pointee(root.FieldByIndex(outer).Type)
+		}
+		for i := range kind.NumField() {
+			field, inner := kind.Field(i), append(outer[:len(outer):len(outer)], i)
+			if wanted.fits(field) {
+				paths[key] = inner
+				return inner
+			}
+			if kind := pointee(field.Type); kind.Kind() == reflect.Struct && kind.PkgPath() == root.PkgPath() && len(inner) < 3 {
+				queue = append(queue, inner)
+			}
+		}
+	}
+	return nil
+}
+
+// in returns the field of a struct or of a pointer to one. The field is invalid behind a nil pointer.
+func (p path) in(value any) reflect.Value {
+	field, _ := reflect.Indirect(reflect.ValueOf(value)).FieldByIndexErr(p)
+	return field
+}
+
+func find(value any, wanted filter) reflect.Value {
+	if found := pathTo(reflect.TypeOf(value), wanted); found != nil {
+		return found.in(value)
+	}
+	return reflect.Value{}
+}
+
+func pointee(kind reflect.Type) reflect.Type {
+	if kind.Kind() == reflect.Pointer {
+		return kind.Elem()
+	}
+	return kind
+}
+
+// number reads any integer, also an atomic one. It is -1 for a nil pointer.
+func number(field reflect.Value) int {
+	if field = reflect.Indirect(field); field.Kind() == reflect.Struct {
+		field = field.FieldByName("v")
+	}
+	switch {
+	case field.CanInt():
+		return int(field.Int())
+	case field.CanUint():
+		return int(field.Uint())
+	}
+	return -1
+}

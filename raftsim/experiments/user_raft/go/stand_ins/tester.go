@@ -1,0 +1,23 @@
+// In place of the package tester1 of the labs from 2025 on. Annotations become lines of the log.
+
+package tester
+
+import (
+	"fmt"
+	raftsim "testing/synctest"
+	"time"
+)
+
+type Persister = raftsim.Persister
+
+func Annotate(tag, title, details string)                         { fmt.Println(tag, title, details) }
+func AnnotatePointColor(tag, title, details, color string)        { Annotate(tag, title, details) }
+func AnnotateContinuous(tag, title, details string)               { Annotate(tag, title, details) }
+func AnnotateContinuousColor(tag, title, details, color string)   { Annotate(tag, title, details) }
+func AnnotateContinuousEnd(tag string)                            {}
+func AnnotateInterval(tag string, _ int64, title, details string) { Annotate(tag, title, details) }
+func AnnotateIntervalColor(tag string, _ int64, title, details, color string) {
+	Annotate(tag, title, details)
+}
+func AnnotateInfo(title, details string) { fmt.Println(title, details) }
+func GetAnnotateTimestamp() int64        { return time.Now().UnixNano() }

@@ -1,0 +1,283 @@
+package raftsim
+
+// Reads the state of Figure 2 from the private fields of a solution, and stands in for the lab's persister.
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"internal/synctest"
+	"maps"
+	"math"
+	"reflect"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+)
+
+type entry struct {
+	term    int
+	command string // empty if it is no command of a client
+}
+
+func (e entry) MarshalJSON() ([]byte, error) {
+	return fmt.Appendf(nil, "[%d,%s]", e.term, commandJSON(e.command)), nil
+}
+
+// The facts that messages and earlier states have shown. They are saved with the state.
+type history struct {
+	Term, VoteField int    // as last read
+	Vote            string // in that term
+	Base            int    // the index of the last snapshot that was saved
+}
+
+// The index of a command that Start is just adding to the log.
+const unplaced = math.MaxInt
+
+var (
+	seen history
+	// The index of each command, by its id. It travels with the command, because solutions keep the index of their
+	// first entry under any name, with or without a dummy entry before it.
+	indexes   = map[string]int{}
+	idPattern = regexp.MustCompile(`id\\?":(\d+)`)
+	askedTerm int // of this server's last RequestVote
+	ledTerm   int // of the last AppendEntries
+	ledBy     string
+
+	termField, voteField, commitField, baseField, logField path
+
+	leads       bool
+	askingSince time.Time // zero unless GetState is blocked
+	shown       map[string]any
+	shownLog    []entry
+	shownFirst  int
+)
+
+func findFields() {
+	kind := reflect.TypeOf(rf).Elem()
+	termField = pathTo(kind, named(termName))
+	voteField = pathTo(kind, named(regexp.MustCompile(`^voted?(for|to)(id)?$`)))
+	commitField = pathTo(kind, named(regexp.MustCompile(`^(last|highest|max)?commit(t?ed)?(log)?(index|idx)?$`)))
+	baseField = pathTo(kind, named(regexp.MustCompile(`^lastincluded?(index|idx)$`)))
+	logField = pathTo(kind, isLog)
+	findLocks()
+}
+
+// changedState is the state for an answer. It has the log only if that has changed.
+func changedState() map[string]any {
+	term := getState()
+	state := map[string]any{"term": term, "role": "follower", "role_at": places["role"], "commit_at": places["commit"]}
+	if leads {
+		state["role"] = "leader"
+	} else if askedTerm == term && ledTerm < term {
+		state["role"] = "candidate"
+	}
+	if voteField != nil {
+		state["vote"] = readVote(term)
+	}
+	if commitField != nil {
+		state["commit"] = number(commitField.in(rf))
+	}
+	first, entries := readLog()
+	logChanged := logField != nil && (first != shownFirst || !slices.Equal(entries, shownLog))
+	releaseStalled(logChanged || !maps.Equal(state, shown))
+	shown, shownFirst, shownLog = maps.Clone(state), first, entries
+	if logChanged {
+		state["log"] = map[string]any{"from": first, "entries": logJSON(entries)}
+	}
+	return state
+}
+
+// getState returns the term and sets leads. GetState blocks while a goroutine waits with the lock in its hand.
+func getState() (term int) {
+	if askingSince.IsZero() {
+		askingSince = time.Now()
+		go func() {
+			term, leads = rf.GetState()
+			askingSince = time.Time{}
+		}()
+		synctest.Wait()
+		if askingSince.IsZero() {
+			return term
+		}
+	}
+	if time.Since(askingSince) > deadlockAfter {
+		stacks := make([]byte, 1<<15)
+		fail("deadlock: GetState has waited for %v\n\n%s", deadlockAfter, stacks[:runtime.Stack(stacks, true)])
+	}
+	before, _ := shown["term"].(int)
+	now := before
+	if termField != nil {
+		now = number(termField.in(rf))
+	}
+	leads = leads && now == before || ledBy == names[me] && ledTerm == now
+	return now
+}
+
+func noteRequest(sender string, request map[string]any) {
+	term, _ := request["term"].(int)
+	if request["type"] == "AppendEntries" && term > ledTerm {
+		ledBy, ledTerm = sender, term
+	} else if request["type"] == "RequestVote" && sender == names[me] {
+		askedTerm = max(askedTerm, term)
+		noteVote(term, sender, place())
+	}
+}
+
+// readVote returns the name of the server that got this server's vote in this term, or nil. The field alone does not
+// tell: solutions keep an old vote in it, or write the leader into it.
+func readVote(term int) any {
+	field := number(voteField.in(rf))
+	if term != seen.Term || field < 0 {
+		seen.Vote = ""
+	}
+	if len(names) == 1 && term > 0 { // it asks no other server
+		seen.Vote = names[me]
+	}
+	if seen.Term, seen.VoteField = term, field; seen.Vote == "" {
+		return nil
+	}
+	return seen.Vote
+}
+
+// noteVote is called before a message shows a vote. The vote is durable if the field was saved as it is now.
+func noteVote(term int, candidate, place string) {
+	if voteField == nil || term < seen.Term || term == seen.Term && candidate == seen.Vote {
+		return
+	}
+	seen.Term, seen.Vote = term, candidate
+	if saved := persister.Seen; saved.Term == term && saved.VoteField == number(voteField.in(rf)) {
+		persister.report(place)
+	}
+}
+
+// readLog returns the entries after the snapshot, and the index of the first.
+func readLog() (first int, entries []entry) {
+	if logField == nil {
+		return 1, nil
+	}
+	base := seen.Base
+	if baseField != nil {
+		base = max(base, number(baseField.in(rf)))
+	}
+	entries = readEntries(logField.in(rf))
+	for len(entries) > 0 && indexes[commandID(entries[0].command)] <= base {
+		hasOwnEntries = hasOwnEntries || entries[0].term > 0 && base == 0 && len(indexes) == 0
+		entries = entries[1:]
+	}
+	first = base + 1
+	for i, entry := range entries {
+		if id := commandID(entry.command); indexes[id] == unplaced {
+			indexes[id] = first + i
+		} else if i == 0 {
+			first = indexes[id]
+		}
+	}
+	return first, entries
+}
+
+// The lab's tests allow no entry but commands. A solution that adds its own hides them behind a second kind of index.
+var hasOwnEntries bool
+
+// logJSON lets raftsim find the log unreadable if its indexes are not those of applyCh.
+func logJSON(entries []entry) any {
+	if hasOwnEntries {
+		return []any{nil}
+	}
+	return entries
+}
+
+func readEntries(log reflect.Value) []entry {
+	entries := []entry{}
+	if !log.IsValid() {
+		return entries
+	}
+	term, command := entryFields(log.Type())
+	for i := range log.Len() {
+		element := reflect.Indirect(log.Index(i))
+		entries = append(entries, entry{})
+		if element.IsValid() {
+			entries[i].term = number(element.FieldByIndex(term))
+			if text := element.FieldByIndex(command).Elem(); text.Kind() == reflect.String && commandID(text.String()) != "" {
+				entries[i].command = text.String()
+			}
+		}
+	}
+	return entries
+}
+
+// A command is a text with JSON, because gob carries only registered types in an interface.
+func commandJSON(command string) json.RawMessage {
+	if commandID(command) == "" {
+		command = "null"
+	}
+	return json.RawMessage(command)
+}
+
+func commandID(command string) string {
+	rest, isCommand := strings.CutPrefix(command, `{"id":`)
+	if id, _, _ := strings.Cut(rest, ","); isCommand {
+		return id
+	}
+	return ""
+}
+
+// indexesIn returns the indexes of the commands in a message or a saved state.
+func indexesIn(content []byte) map[string]int {
+	found := map[string]int{}
+	for _, match := range idPattern.FindAllSubmatch(content, -1) {
+		found[string(match[1])] = indexes[string(match[1])]
+	}
+	return found
+}
+
+type Persister struct {
+	State, Snapshot []byte
+	Indexes         map[string]int
+	Seen            history
+}
+
+var (
+	persister   Persister
+	savedInMake bool
+)
+
+func (p *Persister) ReadRaftState() []byte                       { return bytes.Clone(p.State) }
+func (p *Persister) ReadSnapshot() []byte                        { return bytes.Clone(p.Snapshot) }
+func (p *Persister) RaftStateSize() int                          { return len(p.State) }
+func (p *Persister) SnapshotSize() int                           { return len(p.Snapshot) }
+func (p *Persister) SaveRaftState(state []byte)                  { p.Save(state, p.Snapshot) }
+func (p *Persister) SaveStateAndSnapshot(state, snapshot []byte) { p.Save(state, snapshot) }
+
+// Save reports nothing for the same bytes: a field that changed meanwhile is not among them, so it is not saved.
+func (p *Persister) Save(state, data []byte) {
+	if bytes.Equal(state, p.State) && bytes.Equal(data, p.Snapshot) {
+		return
+	}
+	p.State, p.Snapshot = bytes.Clone(state), bytes.Clone(data)
+	var saved snapshot
+	json.Unmarshal(data, &saved)
+	seen.Base = max(seen.Base, saved.Index)
+	if savedInMake = rf == nil; !savedInMake {
+		p.report(place())
+	}
+}
+
+// report saves the bytes, with the fields as they are at this moment.
+func (p *Persister) report(place string) {
+	saved := map[string]any{}
+	if termField != nil {
+		term := number(termField.in(rf))
+		if saved["term"] = term; voteField != nil {
+			saved["vote"] = readVote(term)
+		}
+	}
+	if first, entries := readLog(); logField != nil {
+		saved["first_index"], saved["log"] = first, logJSON(entries)
+	}
+	p.Indexes, p.Seen = indexesIn(p.State), seen
+	saved["persister"] = *p
+	act("save", saved, place)
+}

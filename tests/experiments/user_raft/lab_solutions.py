@@ -1,0 +1,118 @@
+"""Solutions of the MIT lab, each as edits of lab_solution/raft.go: a text in it and its replacement, in turn."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+RIGHT = Path(__file__).with_name("lab_solution") / "raft.go"
+
+EMPTY_HEARTBEATS = (
+    "rf.replicateTo(peer)\n\t\t}",
+    "rf.replicateTo(peer, rf.matchIndex[peer]+1 == rf.nextIndex[peer])\n}",
+    "rf.replicateTo(peer)",
+    "rf.replicateTo(peer, true)",
+    "replicateTo(peer int)",
+    "replicateTo(peer int, withEntries bool)",
+    "args := AppendEntriesArgs{",
+    "if !withEntries {\nentries = nil\n}\nargs := AppendEntriesArgs{",
+)
+
+# Right solutions, as other people write them
+FORMS = {
+    "the leader in votedFor, and an old vote": (
+        "Term, PrevLogIndex,",
+        "LeaderId, Term, PrevLogIndex,",
+        "AppendEntriesArgs{rf.currentTerm",
+        "AppendEntriesArgs{rf.me, rf.currentTerm",
+        "\tindex := args.PrevLogIndex",
+        "if rf.votedFor == -1 {\nrf.votedFor = args.LeaderId\nrf.persist()\n}\nindex := args.PrevLogIndex",
+        "reply.Term = rf.currentTerm\n\tlastTerm",
+        "reply.Term = rf.currentTerm\nif rf.votedFor >= 0 {\nreturn\n}\nlastTerm",
+        "rf.currentTerm, rf.votedFor = term, -1",
+        "rf.currentTerm = term\nrf.persist()\nrf.votedFor = -1",
+    ),
+    "other names, and the last command in the dummy entry": (
+        *("currentTerm", "term", "commitIndex", "committedIdx", "rf.log", "rf.entries", "VoteGranted", "Granted"),
+        *("log                   []", "entries []", "log: []", "entries: []"),
+        "rf.entries[index+1-rf.base:]...)",
+        "rf.entries[index+1-rf.base:]...)\nkept[0] = rf.entries[index-rf.base]",
+        *EMPTY_HEARTBEATS,
+    ),
+    "chance from maps and the clock": (
+        "func (rf *Raft) waitForLeader() {",
+        "var random = rand.New(rand.NewSource(time.Now().UnixNano()))\nfunc (rf *Raft) waitForLeader() {",
+        "rand.Intn",
+        "random.Intn",
+        "rf.heartbeat.Reset(100 * time.Millisecond)\n\tfor peer := range rf.peers {",
+        "rf.heartbeat.Reset(100 * time.Millisecond)\nfor peer := range rf.peerSet() {",
+        "// Elections",
+        "func (rf *Raft) peerSet() map[int]int {\ns := map[int]int{}\nfor i := range rf.peers {\ns[i]++\n}\nreturn s\n}",
+    ),
+}
+
+MISTAKES = {
+    "votes without a look at the log": (" && upToDate {", " && (upToDate || true) {"),
+    "votes for longer logs, whatever their terms": (
+        "args.LastLogTerm > lastTerm || args.LastLogTerm == lastTerm &&",
+        "lastTerm >= 0 &&",
+    ),
+    "a heartbeat resets votedFor": ("rf.role = follower\n\trf.wait", "rf.role, rf.votedFor = follower, -1\n\trf.wait"),
+    "votes of an older term count": ("rf.role != candidate || rf.currentTerm != args.Term", "rf.role != candidate"),
+    "the term is not checked again after a lock": (
+        "\t\trf.lead()\n",
+        "go func() {\nrf.mu.Lock()\ndefer rf.mu.Unlock()\nif rf.role == candidate {\nrf.lead()\n}\n}()\n",
+    ),
+    "a leader stays in a later term": ("term, -1\n\t\trf.role = follower", "term, -1"),
+    "votedFor is not persisted": ("&rf.currentTerm, &rf.votedFor, ", "&rf.currentTerm, "),
+    "a follower does not persist entries": ("len(args.Entries) > 0", "false"),
+    "prevLogTerm is not compared": (" || index >= rf.base && rf.termAt(index) != args.PrevLogTerm", ""),
+    "every AppendEntries truncates": (" && (index > rf.lastIndex() || rf.termAt(index) != entry.Term)", ""),
+    "a follower commits entries that the message did not confirm": (
+        "min(args.LeaderCommit, index)",
+        "min(args.LeaderCommit, rf.lastIndex())",
+        *EMPTY_HEARTBEATS,  # or each message would confirm the leader's whole log
+    ),
+    "a leader commits entries of older terms": (" && rf.termAt(index) == rf.currentTerm", ""),
+    "matchIndex is the end of the leader's log": ("max(rf.matchIndex[peer], last)", "rf.lastIndex()"),
+    "replies of an older term count": ("rf.role != leader || rf.currentTerm != term", "rf.role != leader"),
+    "matchIndex survives an election": (
+        "rf.nextIndex, rf.matchIndex = make([]int, len(rf.peers)), make([]int, len(rf.peers))",
+        "if rf.nextIndex == nil {\nrf.nextIndex, rf.matchIndex = make([]int, 9), make([]int, 9)\n}",
+    ),
+    "applyCh is written with the lock held": (
+        "rf.mu.Unlock()\n\t\tapplyCh <- message\n\t\trf.mu.Lock()",
+        "applyCh <- message",
+    ),
+    "an old AppendEntries reaches before the snapshot": (
+        "index >= rf.base && rf.termAt(index) !=",
+        "rf.termAt(index) !=",
+    ),
+    "an old snapshot is installed": (" && args.LastIncludedIndex > rf.commitIndex", ""),
+    "persist forgets the snapshot after a restart": ("rf.snapshot = persister.ReadSnapshot()", ""),
+    "lastApplied begins at 0 after a snapshot": (
+        "rf.commitIndex, rf.lastApplied = rf.base, rf.base",
+        "",
+        "if rf.lastApplied >= rf.base {",
+        "if rf.lastApplied >= rf.base || rf.lastApplied == 0 {",
+    ),
+}
+
+
+def solution(root: Path, *edits: str, year: int = 2023) -> Path:
+    """Write the solution in the layout of that year's lab. Returns its folder."""
+    source = RIGHT.read_text()
+    for old, new in zip(edits[::2], edits[1::2], strict=True):
+        assert old in source, old
+        source = source.replace(old, new)
+    folder = root / "src" / ("raft1" if year >= 2025 else "raft")
+    folder.mkdir(parents=True)
+    if year == 2020:
+        source = source.replace('"lab/', '"../')
+    else:
+        (root / "src" / "go.mod").write_text("module lab\n\ngo 1.22\n\nrequire example.com/checker v1.0.0\n")
+    if year >= 2025:
+        source = source.replace("*Persister", "*tester.Persister").replace('labrpc"', 'labrpc"\n"lab/tester1"')
+    for name in ("server.go", "test.go", "proxy.go") if year >= 2025 else ("config.go", "persister.go"):
+        (folder / name).write_text('package raft\nimport _ "example.com/checker"\n')  # must be left out
+    (folder / "raft.go").write_text(source)
+    return folder

@@ -1,0 +1,159 @@
+"""`raftsim test -lab` judges a solution of the MIT lab as it is: in each layout and form, and the same each time."""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import signal
+import subprocess
+import sys
+
+import pytest
+
+from raftsim.experiments.user_raft.implementation import BadImplementation, implementation
+from raftsim.experiments.user_raft.judgement import UserRaft
+from raftsim.experiments.user_raft.lab import LabServer, build
+from raftsim.experiments.user_raft.program import Programs
+from raftsim.experiments.user_raft.user_run import MIXED, Options, Run
+from tests.docs.pages import DOCS, blocks
+from tests.experiments.user_raft.lab_solutions import FORMS, MISTAKES, solution
+
+COMMAND = [sys.executable, "-m", "raftsim", "test"]
+ALL_FACTS = {"term", "role", "vote", "commit", "log", "messages", "snapshot"}
+
+
+def needs_go(test):
+    """All in one process: the first build compiles Go's library, and the others would do so at the same time."""
+    installed = pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
+    return pytest.mark.slow(pytest.mark.xdist_group("lab")(installed(test)))
+
+
+def loaded(folder):
+    (into := folder.parents[1] / "built").mkdir()
+    return UserRaft(str(folder), Options(MIXED), is_program=True, lab=build(str(folder), into)).load()
+
+
+def first_violation(user, seeds):
+    endings = (Run(user, seed, Options(MIXED)).play() for seed in range(seeds))
+    return next((ending for ending in endings if ending.violation), None)
+
+
+def judged(folder, *options):
+    return subprocess.run([*COMMAND, f"-lab={folder}", "-j=1", *options], capture_output=True, text=True, check=False)
+
+
+def contents(root):
+    return {file: file.read_bytes() for file in root.rglob("*") if file.is_file()}
+
+
+@needs_go
+@pytest.mark.parametrize("year", [2020, 2023, 2025])
+def test_a_right_solution_passes_and_its_folder_stays_as_it_is(tmp_path, year) -> None:
+    folder = solution(tmp_path, year=year)
+    before = contents(tmp_path / "src")
+    result = judged(folder, "-seeds=3", "-json")
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert not [group for group in json.loads(result.stdout)["not_checked"] if group["needs"]]
+    assert contents(tmp_path / "src") == before
+
+
+@needs_go
+@pytest.mark.parametrize("form", FORMS)
+def test_a_right_solution_passes_in_each_form(tmp_path, form) -> None:
+    user = loaded(solution(tmp_path, *FORMS[form]))
+    assert user.facts == ALL_FACTS
+    assert first_violation(user, 4) is None
+
+
+@needs_go
+def test_a_seed_repeats_its_run(tmp_path) -> None:
+    user = loaded(solution(tmp_path, *FORMS["chance from maps and the clock"]))
+
+    def events(seed):
+        seen = []
+        Run(user, seed, Options(MIXED), observers=[lambda event: seen.append(repr(event))]).play()
+        return seen
+
+    seed = next(seed for seed in range(20) if Run(user, seed).plan.stall)
+    assert events(seed) == events(seed) != events(seed + 1)
+
+
+@needs_go
+def test_a_failure_has_the_rule_the_line_and_the_log(tmp_path) -> None:
+    folder = solution(tmp_path, *MISTAKES["every AppendEntries truncates"], year=2025)
+    result = judged(folder, "-only=3B", "-seeds=300")
+    assert result.returncode == 1, result.stderr
+    (example,) = (block.body for block in blocks(DOCS / "how-to" / "judge-the-mit-lab.md") if block.language == "text")
+    assert f"{example[1]}\n" in result.stdout  # the rule
+    assert f"{example[3]}\n    rf.persister.Save(" in result.stdout
+    assert "The last lines that your code printed:" in result.stdout
+    assert f"Repeat it: raftsim test -lab={folder} -only=replication -seed=" in result.stdout
+
+
+@needs_go
+def test_seeds_go_on_until_ctrl_c(tmp_path) -> None:
+    command = [*COMMAND, f"-lab={solution(tmp_path)}", "-only=3A", "-j=2"]
+    pipe = subprocess.PIPE
+    with subprocess.Popen(command, stdout=pipe, stderr=pipe, text=True, preexec_fn=_heed_ctrl_c) as process:  # noqa: PLW1509
+        try:
+            assert "The first 10 seeds pass" in next(line for line in process.stderr if line.strip())
+        finally:
+            process.send_signal(signal.SIGINT)
+        assert process.stdout.read().startswith("PASS")
+    assert process.returncode == 0
+
+
+def _heed_ctrl_c() -> None:
+    signal.signal(signal.SIGINT, signal.SIG_DFL)  # a job in the background ignores it
+
+
+@needs_go
+@pytest.mark.parametrize(
+    ("statement", "told", "stack"),
+    [
+        ("_ = rf.log[9]", "panic: runtime error: index out of range [9]", "in lead, called from raft.go:"),
+        ("rf.mu.Lock()", "deadlock: GetState has waited for 10s", "[sync.Mutex.Lock]: raft.go:"),
+        ("for rf.me >= 0 {\n}", "a loop never sleeps", ""),
+    ],
+    ids=["panic", "deadlock", "endless loop"],
+)
+def test_a_crash_is_told_with_the_lines_of_the_solution(tmp_path, statement, told, stack) -> None:
+    folder = solution(tmp_path, "rf.role = leader\n", f"{statement}\nrf.role = leader\n")
+    programs = Programs(build(str(folder), tmp_path), LabServer)
+    ending = Run(implementation(programs.start, limit_s=0), 0).play()
+    assert told in ending.violation.sentence
+    assert stack in ending.tracebacks[-1]
+    assert "runtime/" not in ending.tracebacks[-1]
+
+
+@needs_go
+def test_a_mistake_of_syntax_is_told_with_its_line(tmp_path) -> None:
+    with pytest.raises(BadImplementation, match=r"raft.go:\d+:\d+: undefined: nothing"):
+        loaded(solution(tmp_path, "rf.currentTerm++", "nothing++"))
+
+
+@needs_go
+@pytest.mark.soak
+@pytest.mark.timeout(0)
+@pytest.mark.parametrize("mistake", MISTAKES)
+def test_each_usual_mistake_is_found(tmp_path, mistake) -> None:
+    assert first_violation(loaded(solution(tmp_path, *MISTAKES[mistake])), 300) is not None
+
+
+@pytest.mark.parametrize(
+    ("version", "told"),
+    [(None, "there is no command go"), ("go1.22.5", "go1.22.5 does not have"), ("go1.99", "no run could be repeated")],
+)
+def test_without_the_right_go_the_way_to_it_is_told(tmp_path, monkeypatch, version, told) -> None:
+    if version:
+        (tmp_path / "go").write_text(f"#!/bin/sh\necho '{tmp_path}'; echo {version}\n")
+        (tmp_path / "go").chmod(0o755)
+    monkeypatch.setitem(os.environ, "PATH", str(tmp_path))
+    with pytest.raises(BadImplementation, match=f"{told}.* Install Go 1.25"):
+        build(str(solution(tmp_path)), tmp_path)
+
+
+def test_a_folder_without_a_solution_is_refused(tmp_path) -> None:
+    with pytest.raises(BadImplementation, match="such as src/raft or src/raft1"):
+        build(str(solution(tmp_path).parent), tmp_path)
