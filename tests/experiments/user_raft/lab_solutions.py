@@ -44,9 +44,9 @@ FORMS = {
         "rand.Intn",
         "random.Intn",
         "rf.heartbeat.Reset(100 * time.Millisecond)\n\tfor peer := range rf.peers {",
-        "rf.heartbeat.Reset(100 * time.Millisecond)\nfor peer := range rf.peerSet() {",
+        "rf.heartbeat.Reset(100 * time.Millisecond)\nfor peer := range rf.set() {",
         "// Elections",
-        "func (rf *Raft) peerSet() map[int]int {\ns := map[int]int{}\nfor i := range rf.peers {\ns[i]++\n}\nreturn s\n}",
+        "func (rf *Raft) set() (s map[int]int) {\ns = map[int]int{}\nfor i := range rf.peers {\ns[i]++\n}\nreturn\n}",
     ),
 }
 
