@@ -54,6 +54,10 @@ def record(*, name: str | None, file: str) -> None:
     with failing(ClusterError, code=UNREACHABLE):
         directory = existing_cluster(name)
         plan = load_plan(directory)
+    if plan.spec.program:
+        raise Failure(
+            f"only the logs of raftsim's own servers can be recorded, not {plan.spec.program}", code=BAD_INPUT
+        )
     story = ScenarioFromLog(plan, moments(directory, plan))
     if not story.deeds:
         raise Failure(

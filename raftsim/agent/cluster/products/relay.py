@@ -166,6 +166,7 @@ class Relay(Thread):
                     with suppress(OSError):
                         if os.readlink(file.path) == wanted:
                             return node.plan.id
+        _inode(source, target)  # a server may have closed it meanwhile
         return ""
 
 
