@@ -38,7 +38,7 @@ from raftsim.server.known_servers import FailureDetector, OldProtocolMachine, Ro
 from raftsim.server.lock_expiry import LockExpiry, TokenExpiry
 from raftsim.server.membership import MembershipCleanup
 from raftsim.server.node_view import LatencySamples, NodeView
-from raftsim.server.pending_requests import PROPOSED, PendingRequests
+from raftsim.server.pending_requests import PendingRequests
 from raftsim.server.ports import Clock, Disk, MemberInfo, Network, Observer, PeerInfo, PeerMessage, Ping
 from raftsim.server.read_requests import AtOnce
 from raftsim.server.request_router import RequestRouter
@@ -336,7 +336,7 @@ class Node:
 
     def _replay(self, first: int, entries: list[Entry]) -> int:
         """Apply the leading commands in the faster way, if no request can wait for their results. Returns how many."""
-        if self.replay is None or (entries[-1].term == self.raft.term and self.router.jobs.at(PROPOSED)):
+        if self.replay is None or any(index < first + len(entries) for index in self.router.proposed):
             return 0
         commands = [entry.data for entry in entries if entry.kind == COMMAND and isinstance(entry.data, bytes)]
         return self.replay(first, commands) if len(commands) == len(entries) else 0

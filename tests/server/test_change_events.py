@@ -15,7 +15,7 @@ from raftsim.raft.log import COMMAND, NOOP, Entry
 from raftsim.raft.messages import Append
 from raftsim.server.change_events import ANY, AT_ONCE, MAX_BATCHES, Events, Follower, Gap, Wanted
 from raftsim.server.ports import NodeSettings
-from raftsim.server.requests import OK, Command
+from raftsim.server.requests import OK, UNKNOWN, Command
 from raftsim.sim.world import World
 from tests.server import harness
 
@@ -205,6 +205,17 @@ def test_far_behind_waiting_clients_get_their_results() -> None:
     station.sync()
     harness.acknowledge(station)
     assert [outcome.value["index"] for outcome in outcomes] == list(range(3, 33))
+
+
+@pytest.mark.usefixtures("events")
+@pytest.mark.parametrize("far_behind", [8, 100])
+def test_a_deposed_leader_answers_the_requests_whose_entries_it_applies(far_behind: int) -> None:
+    station = harness.leader_of_three(apply_batch_entries=4)
+    station.node.far_behind = far_behind
+    outcomes = station.ask(*(Command(put(number)) for number in range(30)))
+    term = station.node.raft.term
+    station.receive(Append(term + 1, "b", "a", 32, term, [Entry(term + 1, NOOP, b"")], 33, 1))
+    assert [outcome.kind for outcome in outcomes] == [OK] * 4 + [UNKNOWN] * 26
 
 
 # A cluster: the same events on every server, however its machine got its state, or a reported gap.
