@@ -64,17 +64,19 @@ const DIGIT_S = 1e-6; // the last digit of a time in a caption
 /**
  * The time at which the election timer of a server ends; null if the trace does not have it. A caption lists the timers
  * that ran since the caption before it, as `n1 0.25 1.5`: this one ends 0.25 s after the caption, and began at 1.5 s.
+ * Earlier releases wrote no start: their timers are known only from the caption on.
  * @param {string} name
  * @param {Pick<import("./player.js").Moment, "run" | "state" | "seq" | "time">} moment
  */
 export function timerEnd(name, { run, state, seq, time }) {
-  const caption = run.markers.beside("caption", seq - 1, 1) || run.markers.beside("caption", seq, -1);
-  if (!caption) return null;
-  const told = run.time(caption);
-  if ((state.servers.get(name)?.heard ?? 0) > told) return null; // it began anew after the last caption
-  for (const word of run.event(caption).fields.slice(2).reverse()) {
-    const [server, left_s, since = told] = word.split(" ");
-    if (server === name && Number(since) <= time + DIGIT_S) return told + Number(left_s);
+  for (const caption of [run.markers.beside("caption", seq - 1, 1), run.markers.beside("caption", seq, -1)]) {
+    if (!caption) continue;
+    const told = run.time(caption);
+    if ((state.servers.get(name)?.heard ?? 0) > told) return null; // it began anew after this caption
+    for (const word of run.event(caption).fields.slice(2).reverse()) {
+      const [server, left_s, since = told] = word.split(" ");
+      if (server === name && Number(since) <= time + DIGIT_S) return told + Number(left_s);
+    }
   }
   return null;
 }
