@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 import pytest
@@ -16,6 +17,12 @@ def page(directory: Path, text: str) -> Path:
     file = directory / "page.html"
     file.write_text(text)
     return file
+
+
+async def test_the_browser_is_the_wanted_one(visit: Visit, tmp_path: Path) -> None:
+    found = await visit(page(tmp_path, GOOD))
+    is_firefox = "Firefox/" in await found.evaluate("navigator.userAgent")
+    assert is_firefox == (os.environ.get("RAFTSIM_FIREFOX") == "1")
 
 
 async def test_a_good_page(visit: Visit, tmp_path: Path) -> None:
