@@ -6,6 +6,8 @@ import json
 import sys
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
+from math import ceil
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -91,7 +93,7 @@ def shrink(
 
 def _shrink(subject: Swarm | Story, seed: int, runs: Budget, progress: Progress) -> tuple[Shrinker, int]:
     """Search for the smallest scenario. Returns the shrinker, which has the result, and the exit code."""
-    from raftsim.experiments.shrink.shrink_swarm import SwarmShrinker, restart_scenario
+    from raftsim.experiments.shrink.shrink_swarm import first_that_replays, restart_scenario
     from raftsim.experiments.shrink.shrinker import CandidateRunner, DoesNotFail, Shrinker
     from raftsim.experiments.sweep.subjects import Swarm
     from raftsim.sim.reference_machine import EQUAL_ANSWERS
@@ -104,7 +106,11 @@ def _shrink(subject: Swarm | Story, seed: int, runs: Budget, progress: Progress)
                 simple = Shrinker(restart_scenario(f"swarm-{seed}", subject.machine), 0, runner, runs, progress.show)
                 if simple.first.judge == EQUAL_ANSWERS:
                     return simple, _run(simple.run)
-        acts = SwarmShrinker(recording, seed, runner, runs, progress.show)
+        storm_s = min(subject.storm_s, ceil(recording.end_s))
+        record = partial(runner.record, storm_s=storm_s, machine=subject.machine)
+        acts = first_that_replays(recording, seed, record, runner, runs, progress.show)
+        if acts.seed != seed:
+            progress.hint(f"Seed {seed} fails by a coincidence. This is -seed={acts.seed} -storm={storm_s:g}s instead.")
         ended = _run(acts.run)
         text, seed = acts.scenario()
     else:

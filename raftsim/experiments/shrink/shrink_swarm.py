@@ -133,7 +133,8 @@ class SwarmShrinker:
         if not recording.judge:
             raise DoesNotFail(f"nothing is violated in the swarm's run of seed {seed}")
         self.judge = OF_THE_END.get(recording.judge, recording.judge)
-        self._signature = signature(self.judge, f"invariant {self.judge}, {recording.text}")
+        self._signature = _signature(recording)
+        self.seed = seed
         self._head = recording.head
         self._runner = runner
         self._budget = budget
@@ -199,6 +200,33 @@ class SwarmShrinker:
     def _is_it(self, replayed: Played | Replayed, run: Run) -> bool:
         same = self.judge in OF_THE_END.values() or signature(replayed.judge, replayed.reason) == self._signature
         return replayed.judge == self.judge and same and self._runner.is_to_blame(self.judge, run)
+
+
+def _signature(recording: Recording) -> str:
+    judge = OF_THE_END.get(recording.judge, recording.judge)
+    return signature(judge, f"invariant {judge}, {recording.text}")
+
+
+def first_that_replays(
+    first: Recording, seed: int, record: Callable[[int], Recording], runner: CandidateRunner, budget: Budget, tell: Tell
+) -> SwarmShrinker:
+    """The shrinker of `first`, the recording of `seed`. Raises DoesNotFail, NoScenario and Spent.
+
+    A failure that depends on single lost messages does not happen in a replay. Then half of the budget goes into a
+    search for a later seed that fails in the same way.
+    """
+    try:
+        return SwarmShrinker(first, seed, runner, budget, tell)
+    except NoScenario:
+        for other in range(seed + 1, seed + budget.runs):
+            if first.judge in OF_CLIENTS or 2 * budget.done >= budget.runs:
+                break
+            budget.done += 1
+            tell(f"{budget.done:,} of {budget.runs:,} runs, seed {seed} fails by a coincidence: trying seed {other}")
+            if _signature(recording := record(other)) == _signature(first):
+                with suppress(NoScenario):
+                    return SwarmShrinker(recording, other, runner, budget, tell)
+        raise
 
 
 def _why_not(recording: Recording) -> str:

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from raftsim.experiments.shrink.play_candidate import play
-from raftsim.experiments.shrink.shrink_swarm import NoScenario, SwarmShrinker, scenario_of
+from raftsim.experiments.shrink.shrink_swarm import NoScenario, SwarmShrinker, first_that_replays, scenario_of
 from raftsim.experiments.shrink.shrinker import Budget, CandidateRunner, DoesNotFail, Shrinker
 from raftsim.experiments.shrink.swarm_replay import Act, Recording, record, replay
 from raftsim.experiments.swarm import swarm_run as swarm
@@ -95,6 +95,17 @@ def test_a_replay_follows_the_servers_that_win_its_elections() -> None:
     assert recording.judge == "configuration safety"
     found = [runner.replay(recording.head, recording.acts, seed, recording.judge) for seed in range(10)]
     assert sum(run.judge == recording.judge for run in found) >= 3
+
+
+@pytest.mark.slow
+def test_a_failure_that_does_not_replay_gives_way_to_a_later_seed_that_fails_alike() -> None:
+    runner = CandidateRunner("count-own-unsynced")
+    failing = runner.record(5, 4.0)
+    by_chance = replace(failing, acts=(), head={"name": "x", "cluster": {"nodes": 1}})
+    later = {1: replace(by_chance, judge="", text=""), 2: replace(failing, text="at 1 s: another failure"), 3: failing}
+    assert first_that_replays(by_chance, 0, later.get, runner, Budget(400), lambda _: None).seed == 3
+    with pytest.raises(NoScenario, match="finds nothing when the same is done again"):
+        first_that_replays(by_chance, 0, lambda _: later[1], runner, Budget(400), lambda _: None)
 
 
 def test_acts_without_an_effect_are_skipped() -> None:
