@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from math import ceil
 from typing import TYPE_CHECKING, Final
@@ -13,7 +13,7 @@ from raftsim.scenario.language.read_scenario import MAX_STEPS, headed
 from raftsim.scenario.language.yaml_fields import BadScenario
 from raftsim.scenario.language.yaml_output import Document, Step, duration, write
 from raftsim.scenario.model.fault_table import FaultTable
-from raftsim.scenario.model.target import Held, Reply, Target, TargetError
+from raftsim.scenario.model.target import Reply, Target, TargetError
 from raftsim.scenario.python_api import Cluster
 from raftsim.scenario.steps import operator_actions, run_phases
 from raftsim.scenario.steps.fault_actions import Disk, Release
@@ -157,7 +157,7 @@ class InteractiveSteps:
         self._context = RunContext(target, Report(NAME, NAME, 0), self._lines.append, fault_table=fault_table)
         self._cluster = Cluster(self._context, replace(headed(self._head, NAME), on=on))
         self._script = RecordedSteps([ONE_LEADER])
-        self._holds = InteractiveHolds(self._context.holds)
+        self._hold_arguments: dict[str, Step] = {}  # of each hold that a user has begun, by its name
         self._broken_disks: set[str] = set()  # servers with a broken disk, which may stop by themselves
 
     @property
@@ -178,7 +178,8 @@ class InteractiveSteps:
     @property
     def holds(self) -> dict[str, Step]:
         """See `web.page_actions.StepRunner`."""
-        return self._holds.open()
+        holds = [(name, wish, self._context.holds.get(name)) for name, wish in list(self._hold_arguments.items())]
+        return {name: wish for name, wish, held in holds if held is not None and not held.over}
 
     def do(self, step: Step) -> str:
         """See `web.page_actions.StepRunner.do`.
@@ -212,7 +213,9 @@ class InteractiveSteps:
 
     async def _take(self, words: Step) -> tuple[str, list[Step]]:
         """Take a step. Returns the reply for the page, and the steps that repeat it."""
-        words = self._holds.named(words)
+        if "hold" in words:  # it gets a name, so that later steps can release it
+            hold = f"m{len(self._hold_arguments) + 1}"
+            self._hold_arguments[hold], words = words["hold"], {**words, "as": hold}
         context, step = self._context, self._cluster.read(words)
         if step.verb not in STEPS:
             raise Refused(f"{step.verb!r} is nothing to do by hand: there is {', '.join(STEPS)}")
@@ -225,7 +228,9 @@ class InteractiveSteps:
             words = _without_values(words, step.action) if self._acl else words
             recorded = words if reply.status < 300 else {**words, "status": reply.status}
             return _answer(name, step.action, reply, secret=self._acl), [recorded]
-        before = self._holds.awaited(step.action) if isinstance(step.action, Release) else []
+        before: list[Step] = []
+        if isinstance(step.action, Release) and context.holds[step.action.hold].held:
+            before = [{"until": {"held": step.action.hold}}]  # messages may take longer in a later run
         idle, felt = len(context.vacuous), (len(context.report.faults), len(context.fault_table.rows))
         await run_phases.take(context, step)
         nothing_new = (len(context.report.faults), len(context.fault_table.rows)) == felt
@@ -241,31 +246,6 @@ class InteractiveSteps:
             await run_phases.take(context, self._cluster.read(handed[1]))
             return f"{meant} leads", handed
         return STEPS[step.verb].format(meant) or account[-1], [*before, words]
-
-
-class InteractiveHolds:
-    """Names every hold that a user begins, so that later steps can release it. `held`: the holds of the run."""
-
-    def __init__(self, held: Mapping[str, Held]) -> None:
-        self._held = held
-        self._arguments: dict[str, Step] = {}  # the arguments of each hold, by its name
-
-    def open(self) -> dict[str, Step]:
-        """The arguments of each hold that has not ended."""
-        holds = [(name, wish, self._held.get(name)) for name, wish in list(self._arguments.items())]
-        return {name: wish for name, wish, held in holds if held is not None and not held.over}
-
-    def named(self, words: Step) -> Step:
-        """The step with a name for its hold, if it begins one."""
-        if "hold" not in words:
-            return words
-        name = f"m{len(self._arguments) + 1}"
-        self._arguments[name] = words["hold"]
-        return {**words, "as": name}
-
-    def awaited(self, release: Release) -> list[Step]:
-        """The steps that wait for a message to release, since messages may take longer in a later run."""
-        return [{"until": {"held": release.hold}}] if self._held[release.hold].held else []
 
 
 def _without_values(words: Step, action: Operator) -> Step:

@@ -78,17 +78,10 @@ class SimAgent:
     def tape(self) -> ServerEventBuffer:
         _streamed()
 
-    def follow_log(self, level: str, *, as_json: bool, location: bool) -> LogTap:  # noqa: ARG002 - of the protocol
+    def follow_log(self, *_: Any, **__: Any) -> LogTap:
         _streamed()
 
-    def follow_log_of(
-        self,
-        address: str,  # noqa: ARG002
-        level: str,  # noqa: ARG002
-        *,
-        as_json: bool,  # noqa: ARG002
-        location: bool,  # noqa: ARG002
-    ) -> AsyncGenerator[bytes, None]:
+    def follow_log_of(self, *_: Any, **__: Any) -> AsyncGenerator[bytes, None]:
         _streamed()
 
     def client_request(self, request: Request, done: Callable[[Outcome], None]) -> None:

@@ -19,7 +19,6 @@ from raftsim.scenario.model.target import (
     ClientGroup,
     ClientRun,
     EffectCount,
-    Faults,
     InvariantBroken,
     Pairs,
     ServerFault,
@@ -210,15 +209,11 @@ class SimTarget:
         observers = [self._digest, *observers] if self._digest else observers
         self._world = world_of(scenario, seed, observers, listener, strict=False)
         self.samples = self._world.samples
-        self._faults = SimFaults(self._world, scenario.cluster.zone_of, scenario.network.zones)
+        self.faults = SimFaults(self._world, scenario.cluster.zone_of, scenario.network.zones)
         if scenario.cluster.pings or any(isinstance(step.action, Readdress) for step in scenario.steps):
             self._world.start_pings()  # pings tell the leader the new address of a server
         self._acl = scenario.cluster.acl
         self._clients: dict[str, Clients] = {}
-
-    @property
-    def faults(self) -> Faults:
-        return self._faults
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -305,7 +300,7 @@ class SimTarget:
         return leader if leader in self._world.alive else None
 
     def zone_of(self, name: str) -> str | None:
-        return self._faults.zone_of.get(name)
+        return self.faults.zone_of.get(name)
 
     def digest(self) -> str | None:
         return self._digest.hexdigest() if self._digest else None

@@ -19,14 +19,14 @@ if TYPE_CHECKING:
     from raftsim.testing.strategies import TestedCluster as TestedCluster
     from raftsim.testing.strategies import clusters as clusters
     from raftsim.testing.strategies import faults as faults
-    from raftsim.testing.virtual.refusals import OutsideSimulation as OutsideSimulation
-    from raftsim.testing.virtual.refusals import StandsStill as StandsStill
     from raftsim.testing.virtual.simulate import VirtualCluster as VirtualCluster
     from raftsim.testing.virtual.simulate import simulate as simulate
+    from raftsim.testing.virtual.threads import OutsideSimulation as OutsideSimulation
+    from raftsim.testing.virtual.threads import StandsStill as StandsStill
 
 _LATER: Final = {  # loaded when they are first used: tests with real servers need no simulator, nor hypothesis
-    "OutsideSimulation": "virtual.refusals",
-    "StandsStill": "virtual.refusals",
+    "OutsideSimulation": "virtual.threads",
+    "StandsStill": "virtual.threads",
     "TestedCluster": "strategies",
     "VirtualCluster": "virtual.simulate",
     "clusters": "strategies",

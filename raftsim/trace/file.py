@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 SCHEMA: Final = "raftsim.trace/2"
 MAX_LINE_BYTES: Final = 64 << 20
-_GZIP: Final = b"\x1f\x8b"  # the first bytes of compressed data
+GZIP: Final = b"\x1f\x8b"  # the first bytes of compressed data
 _BUFFER_BYTES: Final = 1 << 16  # a call of the gzip module costs more than a line
 
 _FITS: Final = {kind: fits(FIELDS[kind]) for kind in TOLD_BY_NODE + TOLD_BY_WORLD}
@@ -72,10 +72,13 @@ class Header:
     uncommitted_bytes: int = 0
     rules: list[str] = field(default_factory=list)
 
+    def plain(self) -> dict[str, Any]:
+        values = {"schema": SCHEMA, **{key: getattr(self, key) for key in _HEADER if key != "schema"}}
+        return values | {key: getattr(self, key) for key in _RARE if getattr(self, key)}
+
     def line(self) -> str:
         """The first line of the file."""
-        values = {"schema": SCHEMA, **{key: getattr(self, key) for key in _HEADER if key != "schema"}}
-        return compact(values | {key: getattr(self, key) for key in _RARE if getattr(self, key)})
+        return compact(self.plain())
 
 
 @dataclass(slots=True)  # a frozen one takes five times as long to make
@@ -166,8 +169,8 @@ class TraceWriter(AbstractContextManager["TraceWriter"]):
 def unpacked(path: str | int) -> Iterator[IO[bytes]]:
     """The content of a file, which may be compressed. UTF-16 is read as UTF-8. Raises OSError."""
     with open(path, "rb") as file:
-        start = file.peek(len(_GZIP))
-        if start.startswith(_GZIP):
+        start = file.peek(len(GZIP))
+        if start.startswith(GZIP):
             with gzip.GzipFile(fileobj=file) as content:
                 yield cast("IO[bytes]", content)
         elif start.startswith(UTF16):

@@ -50,20 +50,10 @@ def pick(path: str, wanted: Collection[int]) -> dict[int, Record]:
 
 # The highlights: elections, commits, configurations, faults, and requests that did not end well.
 
-_ALWAYS: Final = frozenset(
-    {
-        events.MEMORY,
-        events.RESTORE,
-        events.START,
-        events.CRASH,
-        events.PAUSE,
-        events.RESUME,
-        events.ERROR,
-        events.HALT,
-        events.WIPE,
-        events.FAULT,
-    }
+INCIDENTS: Final = frozenset(  # faults, and their effects on a server
+    {events.FAULT, events.CRASH, events.PAUSE, events.RESUME, events.HALT, events.ERROR, events.WIPE, events.MEMORY}
 )
+_ALWAYS: Final = INCIDENTS | {events.RESTORE, events.START}
 _PACKETS: Final = (events.SEND, events.DELIVER)
 
 

@@ -57,7 +57,7 @@ class KeptEvents:
         self._header = header
         self._so_far = so_far
         self._judged = judged
-        self._seq = 0
+        self.count = 0  # of all events so far
         self._now_s = 0.0
         self._followers: set[object] = set()  # changed by several threads
         self._over = False
@@ -67,15 +67,10 @@ class KeptEvents:
 
     def add(self, time: float, cause: int | None, event: str) -> None:
         """Keep the next event: its time, the number of its cause, and its text made by `without_number`."""
-        self._seq += 1
+        self.count += 1
         self._now_s = time
         self._newest.size += len(event)
-        self._newest.events.append((self._seq, cause, event))
-
-    @property
-    def count(self) -> int:
-        """The number of events."""
-        return self._seq
+        self._newest.events.append((self.count, cause, event))
 
     @property
     def followed(self) -> bool:
@@ -100,7 +95,7 @@ class KeptEvents:
         if self._newest.size < CHAPTER_BYTES and self._now_s - self._newest.start_s < CHAPTER_S:
             return
         so_far = [*self._so_far()]
-        chapter = Chapter(self._now_s, so_far, self._seq, sum(map(len, so_far)))
+        chapter = Chapter(self._now_s, so_far, self.count, sum(map(len, so_far)))
         self._newest.next = self._newest = chapter
         self._kept.append(chapter)
         while len(self._kept) > 1 and (

@@ -13,10 +13,10 @@ from concurrent.futures import Future
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import IO, Any, Final, Protocol, Self
+from typing import IO, Any, Final, NamedTuple, Protocol, Self
 
 from raftsim.trace.events import compact
-from raftsim.trace.file import Ending, TraceReader
+from raftsim.trace.file import GZIP, Ending, TraceReader
 from raftsim.trace.state_so_far import SCHEMA, Part, parts_file, tail
 
 # Reads single parts of a long trace. Each is a complete trace for the page, and begins with the state so far.
@@ -37,7 +37,7 @@ class TraceParts:
         self._parts = [Part(*json.loads(line)) for line in lines]
         self._places = [part.before for part in self._parts]
         with TraceReader(str(trace)) as reader:
-            self._header = reader.header.line()
+            self._header = reader.header.plain()
 
     @classmethod
     def find(cls, trace: Path) -> Self | None:
@@ -57,12 +57,12 @@ class TraceParts:
         place = max(0, bisect_left(self._places, event) - 1)
         part, following = self._parts[place], self._parts[place + AT_ONCE : place + AT_ONCE + 1]
         with self._trace.open("rb") as file:
-            packed = file.peek(2).startswith(b"\x1f\x8b")
+            packed = file.peek(len(GZIP)).startswith(GZIP)
             file.seek(part.offset)
             content = file.read(following[0].offset - part.offset if following else -1)
         lines = zlib.decompressobj(-zlib.MAX_WBITS).decompress(content, ROOM) if packed else content
         so_far = {"before": part.before, "time": part.time, "events": part.so_far}
-        header = compact({**json.loads(self._header), "so_far": so_far})
+        header = compact({**self._header, "so_far": so_far})
         end = self._end(following[0].before) if following else ""
         return f"{header}\n".encode(errors="backslashreplace") + lines + end.encode(errors="backslashreplace")
 
@@ -240,3 +240,51 @@ def _go_back(past: TimeTravel, runner: StepRunner, clock: Clock, wish: dict[str,
         raise Refused('the past takes {"time": 1.5, "nth": 1} or {"undo": "deed"}')
     yield told
     return {"told": told.result(), **_so_far(runner), "speed": clock.speed}
+
+
+# The commands of the action `search`: their command lines, and their errors in the words of the page.
+#
+# The web worker imports this module, so it starts no processes: Pyodide lacks the modules for them.
+
+RUN: Final = "run"
+JUDGE: Final = "judge"
+COMMANDS: Final = ("inevitable", "shrink", RUN)
+
+
+class SearchCommand(NamedTuple):
+    """Reads `file`: a scenario or a trace. The command line `arguments` prints a JSON object.
+
+    The command `run` also writes `trace`, which is the answer then.
+    """
+
+    name: str
+    file: Path
+    options: list[str]
+
+    @property
+    def trace(self) -> Path:
+        return self.file.with_name("run.jsonl")
+
+    @property
+    def arguments(self) -> list[str]:
+        return [self.name, str(self.file), *self.options, "-json", *[f"-trace={self.trace}"] * (self.name == RUN)]
+
+    def refusal(self, error: str) -> Refused:
+        """The exception for the output on stderr of a command that has failed."""
+        subject = "trace" if self.name == JUDGE else "scenario"
+        line = error.partition("\n")[0].replace(f" {self.trace}", "")
+        return Refused(line.replace(f"{self.file}:", f"the {subject}:"))
+
+
+def search_command(wish: dict[str, Any], folder: str) -> SearchCommand:
+    """The command for `{"search": "shrink", "scenario": "name: …", "seed": "7", "mutant": ""}`.
+
+    `{"search": "judge", "trace": "…"}` checks whether the requests in a trace are linearizable. The files of the
+    command are in `folder`. Raises Refused.
+    """
+    search, scenario, seed, mutant = (str(wish.get(key, "")) for key in ("search", "scenario", "seed", "mutant"))
+    if search not in (*COMMANDS, JUDGE):
+        raise Refused(f"what can be played is {', '.join(COMMANDS)}")
+    file = Path(folder, "scenario.yaml")
+    file.write_bytes((str(wish.get("trace", "")) if search == JUDGE else scenario).encode(errors="backslashreplace"))
+    return SearchCommand(search, file, [] if search == JUDGE else [f"-seed={seed}", f"-mutant={mutant}"])

@@ -27,6 +27,7 @@ from urllib.parse import urlsplit
 from aiohttp import BufferedReaderPayload, web
 from aiohttp.http import HttpProcessingError
 
+from raftsim.trace.file import GZIP
 from raftsim.trace.kept_events import AT_ONCE
 from raftsim.web.bundle import HEADERS, served_files
 from raftsim.web.page_actions import (
@@ -48,7 +49,6 @@ WINDOW_S: Final = 0.03  # events of this time are sent together
 MAX_STEP_BYTES: Final = 1 << 16
 MAX_HISTORY_BYTES: Final = 1 << 25  # of a client history that is checked
 TRACE_TYPE: Final = "application/octet-stream"
-GZIP: Final = b"\x1f\x8b"  # the first bytes of compressed data
 PATIENCE_S: Final = 60  # for a browser that sends or reads nothing
 STOP_S: Final = 0.1  # after which unfinished responses are cancelled when the server stops
 

@@ -13,7 +13,7 @@ from urllib.parse import quote
 
 import pytest
 
-from raftsim.http.endpoints.variable_json import View, page_of_variables
+from raftsim.http.endpoints.variables import View, page_of_variables
 from raftsim.http.go_json import encode
 from raftsim.http.http_server import HttpServer
 from raftsim.http.params import read_params, request_filter

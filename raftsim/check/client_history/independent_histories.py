@@ -69,8 +69,8 @@ class Parts:
 
     def __init__(self, history: Sequence[Operation], model: Model, keys: Sequence[str] | None = None) -> None:
         """`keys`: all keys, if there are more than the history names."""
-        self._history = history
-        self._initial = model.initial
+        self.history = history
+        self.model = model
         self.keys = sorted({key for operation in history for key in model.keys(operation)} | set(keys or ()))
         self.effects = [model.effect(operation, self.keys) for operation in history]
         self._touching: dict[str, list[int]] = {key: [] for key in self.keys}
@@ -97,20 +97,20 @@ class Parts:
     def operations(self, keys: Sequence[str]) -> list[int]:
         """The numbers of the operations that touch any of these keys, in the order of their calls."""
         numbers = {number for key in keys for number in self._touching[key]}
-        return sorted(numbers, key=lambda number: (self._history[number].called, number))
+        return sorted(numbers, key=lambda number: (self.history[number].called, number))
 
     def part(self, keys: tuple[str, ...]) -> Partition:
         """The part of the history that concerns these keys."""
         slots = {key: slot for slot, key in enumerate(keys)}
         steps = []
         for number in self.operations(keys):
-            operation, effect = self._history[number], self.effects[number]
+            operation, effect = self.history[number], self.effects[number]
             sets = effect.sets and (slots[effect.sets[0]], effect.sets[1])
             finds = tuple((slots[key], value) for key, value in effect.finds if key in slots)
             misses = tuple((slots[key], value) for key, value in effect.misses if key in slots)
             returned = NEVER if operation.returned is None else operation.returned
             steps.append(Step(number, operation.called, returned, finds, misses, sets))
-        return Partition(keys, (self._initial,) * len(keys), steps)
+        return Partition(keys, (self.model.initial,) * len(keys), steps)
 
 
 def touched(effect: Effect) -> set[str]:

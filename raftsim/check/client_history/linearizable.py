@@ -26,18 +26,10 @@ class Evidence:
     linearizable.
     """
 
-    def __init__(
-        self,
-        history: Sequence[Operation],
-        model: Model,
-        parts: Parts,
-        keys: tuple[str, ...],
-        violated: Callable[[Partition], bool],
-    ) -> None:
-        self._operations = [history[number] for number in parts.operations(keys)]
+    def __init__(self, parts: Parts, keys: tuple[str, ...], violated: Callable[[Partition], bool]) -> None:
+        self._operations = [parts.history[number] for number in parts.operations(keys)]
         self._returns = sorted((o.returned, n) for n, o in enumerate(self._operations) if o.returned is not None)
-        self._model = model
-        self._all_keys = parts.keys
+        self._parts = parts
         self._keys = keys
         self._violated = violated
 
@@ -97,7 +89,7 @@ class Evidence:
         ]
 
     def _part(self, operations: Sequence[Operation]) -> Partition:
-        return Parts(operations, self._model, self._all_keys).part(self._keys)
+        return Parts(operations, self._parts.model, self._parts.keys).part(self._keys)
 
 
 def _pending(operation: Operation) -> Operation:
@@ -143,15 +135,13 @@ def linearizable(
     )
     if refuted is None:
         return Judgement(OK, len(operations), {WITNESS: 1})
-    return _Trial(operations, model, parts, budget or Budget(), refuted).judge()
+    return _Trial(parts, budget or Budget(), refuted).judge()
 
 
 class _Trial:
     """The check of one history without a correct order."""
 
-    def __init__(self, history: Sequence[Operation], model: Model, parts: Parts, budget: Budget, refuted: str) -> None:
-        self._history = history
-        self._model = model
+    def __init__(self, parts: Parts, budget: Budget, refuted: str) -> None:
         self._parts = parts
         self._budget = budget
         self._refuted = refuted
@@ -164,7 +154,8 @@ class _Trial:
         for group in (self._parts.single(), tied):
             violated, given_up = self._decide({keys: tidy(self._parts.part(keys)) for keys in group})
             if violated:
-                return self._violated(violated)
+                evidence = Evidence(self._parts, violated, self._known_illegal)
+                return self._judgement(VIOLATED, counterexample=evidence.counterexample())
             undecided += given_up
         in_ties = {(key,) for keys in tied for key in keys}  # the verdict on tied keys holds for each of them
         undecided = [keys for keys in undecided if keys not in in_ties]
@@ -199,10 +190,6 @@ class _Trial:
                     return keys, []
         return None, list(searches)
 
-    def _violated(self, keys: tuple[str, ...]) -> Judgement:
-        evidence = Evidence(self._history, self._model, self._parts, keys, self._known_illegal)
-        return self._judgement(VIOLATED, counterexample=evidence.counterexample())
-
     def _known_illegal(self, part: Partition) -> bool:
         """Whether a part is proven not to be linearizable, within the budget."""
         is_legal = decision_procedures.linearizable_by_zones(part)
@@ -218,7 +205,8 @@ class _Trial:
         undecided: tuple[tuple[str, ...], ...] = (),
         counterexample: Counterexample | None = None,
     ) -> Judgement:
-        return Judgement(verdict, len(self._history), dict(self._decided_by), counterexample, undecided, self._refuted)
+        operations = len(self._parts.history)
+        return Judgement(verdict, operations, dict(self._decided_by), counterexample, undecided, self._refuted)
 
 
 # Reduces a history that is not linearizable to the few operations that prove it, so that a person can check them.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -69,14 +69,25 @@ export const TEMPLATE = [
 
 def modules() -> dict[str, str]:
     """The text of each script, by its path in `static/`."""
+    judges = [{"name": judge.name, "says": judge.says, "watches": _watches(judge)} for judge in INVARIANTS]
+    lectures = [
+        {"name": name.partition("/")[2], "title": title(load(str(path))), "run": name}
+        for name, path in groups()[LECTURES].items()
+    ]
+    template = (Path(user_raft.__file__).parent / "templates" / "raft.py").read_text()
     return {
         "trace/event_schema.js": _shapes(),
         "trace/event_words.js": TEMPLATES + json.dumps(WORDS, indent=2) + ";\n",
-        "trace/invariants.js": _invariants(),
-        "compare/mutants.js": _bugs(),
-        "guided_tour/lectures.js": _lectures(),
-        "own_raft/template.js": _template(),
+        "trace/invariants.js": JUDGES + _rows(judges) + "];\n",
+        "compare/mutants.js": BUGS + _rows(map(_subject, PARTS)) + "];\n",
+        "guided_tour/lectures.js": SCENES + _rows(lectures) + "];\n",
+        "own_raft/template.js": OWN_RAFT + _rows(template.split("\n")) + '].join("\\n");\n',
     }
+
+
+def _rows(rows: Iterable[object]) -> str:
+    """The elements of a list, one a line."""
+    return "".join(f"  {json.dumps(row)},\n" for row in rows)
 
 
 def _shapes() -> str:
@@ -98,31 +109,9 @@ def _table(name: str, rows: Mapping[str, Any]) -> str:
     return f"/** @type {{Record<string, any>}} */\nexport const {name} = {{\n{''.join(lines)}}};\n"
 
 
-def _invariants() -> str:
-    rows = [{"name": judge.name, "says": judge.says, "watches": _watches(judge)} for judge in INVARIANTS]
-    return JUDGES + "".join(f"  {json.dumps(row)},\n" for row in rows) + "];\n"
-
-
 def _watches(judge: type[Any]) -> list[str]:
     kinds = [kind for kind in KINDS if hasattr(judge, f"on_{kind}")]
     return kinds + [SEND] * any(hasattr(judge, f"on_send_{message}") for message in MESSAGES.values())
-
-
-def _bugs() -> str:
-    return BUGS + "".join(f"  {json.dumps(_subject(part))},\n" for part in PARTS) + "];\n"
-
-
-def _lectures() -> str:
-    rows = [
-        {"name": name.partition("/")[2], "title": title(load(str(path))), "run": name}
-        for name, path in groups()[LECTURES].items()
-    ]
-    return SCENES + "".join(f"  {json.dumps(row)},\n" for row in rows) + "];\n"
-
-
-def _template() -> str:
-    text = (Path(user_raft.__file__).parent / "templates" / "raft.py").read_text()
-    return OWN_RAFT + "".join(f"  {json.dumps(line)},\n" for line in text.split("\n")) + '].join("\\n");\n'
 
 
 def _subject(part: ModuleType) -> dict[str, Any]:

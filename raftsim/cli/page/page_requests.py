@@ -13,7 +13,7 @@ from typing import Any, Final
 from raftsim.scenario.language.read_cluster import MAX_NODES
 from raftsim.scenario.language.read_scenario import headed
 from raftsim.scenario.virtual_cluster.time_travel import RewindableCluster
-from raftsim.web.page_actions import Refused, page_actions
+from raftsim.web.page_actions import RUN, Refused, page_actions, search_command
 
 Send = Callable[[str], None]
 
@@ -88,7 +88,6 @@ def _answer(result: Callable[[], Any], send: Send) -> None:
 def _search(wish: dict[str, Any]) -> str:
     """The output of the command for this wish, for `run` the trace. Raises Refused."""
     from raftsim.cli.main import main
-    from raftsim.cli.page.search_commands import RUN, search_command
 
     with TemporaryDirectory() as folder, redirect_stdout(StringIO()) as output, redirect_stderr(StringIO()) as errors:
         command = search_command(wish, folder)

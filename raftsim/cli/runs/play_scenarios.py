@@ -45,16 +45,12 @@ if TYPE_CHECKING:
 def play(
     scenario: Scenario, seed: int, options: RunOptions, tell: Callable[[Line], None], look: Look | None = None
 ) -> Report:
-    """Play one run. `tell` gets each line of its output at once."""
+    """Play one run. `tell` gets each line of its output at once.
+
+    With `options.report` it sets `report.page`, for which a simulated run writes a trace.
+    """
     if options.report is None:
         return _play(scenario, seed, options, tell, look)
-    return _play_for_report(scenario, seed, options, tell, look)
-
-
-def _play_for_report(
-    scenario: Scenario, seed: int, options: RunOptions, tell: Callable[[Line], None], look: Look | None
-) -> Report:
-    """Play one run and set `report.page`, for which a simulated run writes a trace."""
     lines: list[Line] = []
 
     def keep(line: Line) -> None:
@@ -92,7 +88,11 @@ def _observed(
         settings = f" with {settings_on(scenario)}" if scenario.on else ""
         print(f"==> {scenario.name}: starting {scenario.cluster.nodes} servers{settings}", file=sys.stderr)
         return play_live(scenario, seed, options.slack, tell, look_too, options.until_s)
-    play = _player(options.mutant)
+    play: Play = play_simulated
+    if options.mutant:  # the catalogue takes time to load
+        from raftsim.experiments.mutants import run_with_mutant
+
+        play = run_with_mutant.player(options.mutant)
 
     def player(
         scenario: Scenario, seed: int, tell: Tell, observers: Iterable[Observer] = (), *more: Any, **named: Any
@@ -123,15 +123,6 @@ def _play_text(source: tuple[str, str], seed: int, options: RunOptions) -> tuple
     """Play one run in a worker process, which gets the text because a Scenario cannot be pickled."""
     lines: list[Line] = []
     return play(parse(*source), seed, options, lines.append), lines
-
-
-def _player(mutant: str) -> Play:
-    if mutant:  # the catalogue takes time to load
-        from raftsim.experiments.mutants.run_with_mutant import player
-
-        return player(mutant)
-
-    return play_simulated
 
 
 # Sums up a run in one sentence for the terminal, as the report does: how long there was no leader, and no write.

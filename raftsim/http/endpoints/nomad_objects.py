@@ -359,12 +359,7 @@ def keyring(request: HttpRequest, facts: ServerInfo) -> Steps:
 
 def _root_key(policies: Sequence[Mapping[str, Any]], facts: ServerInfo) -> dict[str, Any]:
     """The key of the last rotation. The first one follows from the id of the cluster, and has no time."""
-    first = {
-        _ROOT_KEY: str(uuid.uuid5(uuid.NAMESPACE_OID, facts.cluster_id)),
-        "CreateTime": 0,
-        "create_index": 1,
-        "modify_index": 1,
-    }
+    first = {_ROOT_KEY: str(uuid.uuid5(uuid.NAMESPACE_OID, facts.cluster_id)), "CreateTime": 0, "modify_index": 1}
     [key] = objects(policies, _ROOT_KEY) or [first]
     return {
         "Algorithm": "aes256-gcm",

@@ -13,7 +13,7 @@ from typing import Any, Final
 from raftsim import __version__
 from raftsim.http import request_response
 from raftsim.http.endpoints.acl_common import shown_role, whole, whole_policy
-from raftsim.http.endpoints.variable_json import encode_variables
+from raftsim.http.endpoints.variables import encode_variables
 from raftsim.http.go_json import encode
 from raftsim.http.params import check_region, namespace
 from raftsim.http.query import MAX_UINT64, Query, parse_bool, parse_int, quote
@@ -30,7 +30,7 @@ from raftsim.server.change_events import ANY, AT_ONCE, Batch, Gap, Wanted
 from raftsim.server.known_servers import LEFT
 from raftsim.server.requests import REFUSED, UNREACHABLE, Outcome
 from raftsim.trace.events import compact
-from raftsim.trace.file import SCHEMA
+from raftsim.trace.file import Header
 from raftsim.trace.server_event_buffer import Missed
 
 # Helpers of the endless streams: regular heartbeats, and their end when the rights of the token change.
@@ -135,18 +135,9 @@ async def _events(request: HttpRequest, facts: ServerInfo, last: int) -> AsyncGe
 
 def _begin(facts: ServerInfo) -> str:
     """The header of a trace, with the present state of the server as `events`."""
-    header = {
-        "schema": SCHEMA,
-        "version": __version__,
-        "file": "",
-        "scenario": "",
-        "seed": 0,
-        "servers": {facts.name: facts.node.id},
-        "mutant": "",
-    }
-    return compact(
-        {**header, "events": [facts.tape.now(kind, subject) for kind, subject in facts.node.state_as_events()]}
-    )
+    header = Header(file="", scenario="", seed=0, servers={facts.name: facts.node.id}, version=__version__)
+    state = [facts.tape.now(kind, subject) for kind, subject in facts.node.state_as_events()]
+    return compact({**header.plain(), "events": state})
 
 
 # /v1/event/stream: streams the changes of this server's state machine, one JSON line for each log entry.

@@ -66,13 +66,7 @@ def _leader(view: View) -> tuple[str, ...]:
     return () if leader is None else (leader,)
 
 
-def _follower(view: View) -> tuple[str, ...]:
-    followers = view.followers()
-    return (view.server_groups.rng.choice(followers),) if followers else ()
-
-
-def _any(view: View) -> tuple[str, ...]:
-    names = view.server_groups.in_service()
+def _one_of(names: Sequence[str], view: View) -> tuple[str, ...]:
     return (view.server_groups.rng.choice(names),) if names else ()
 
 
@@ -97,11 +91,11 @@ def _all(view: View) -> tuple[str, ...]:
 
 
 LEADER = Selector("leader", _leader)
-ANY = Selector("any", _any, drawn=True)
+ANY = Selector("any", lambda view: _one_of(view.server_groups.in_service(), view), drawn=True)
 ALL = Selector("all", _all)
 WORDS = {
     "leader": LEADER,
-    "follower": Selector("follower", _follower, drawn=True),
+    "follower": Selector("follower", lambda view: _one_of(view.followers(), view), drawn=True),
     "any": ANY,
     "minority": Selector("minority", _minority, drawn=True),
     "majority": Selector("majority", _majority, drawn=True),

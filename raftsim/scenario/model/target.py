@@ -376,7 +376,6 @@ class Action(Protocol):
 # references to servers, and to values of earlier responses, in requests
 REFERENCE: Final = re.compile(r"\$\{([a-z][a-z0-9_-]*(?:\.\d{1,2})?)(?:\.(address|name))?\}")
 OUTCOME: Final = "X-Raft-Outcome"
-_SNAPSHOT: Final = "/v1/operator/snapshot"
 # scenario files and the API use the same words
 CHANGES: Final = {"voter": VOTER, "non-voter": LEARNER, "remove": REMOVE}
 _WORDS: Final = {op: word for word, op in CHANGES.items()}
@@ -384,14 +383,6 @@ _WORDS: Final = {op: word for word, op in CHANGES.items()}
 
 def remove_peer(id: str) -> Call:
     return Call("DELETE", f"/v1/operator/raft/peer?id={quote(id, safe='')}")
-
-
-def save_snapshot() -> Call:
-    return Call("GET", _SNAPSHOT)
-
-
-def restore_snapshot(archive: bytes) -> Call:
-    return Call("PUT", _SNAPSHOT, archive)
 
 
 def transfer_leadership(id: str) -> Call:

@@ -7,7 +7,7 @@ from math import inf
 from typing import Any, Final
 
 from raftsim.check import UNKNOWN, VIOLATED, Judgement, Map, Operation, linearizable
-from raftsim.check.client_history.client_guarantees import exactly_once, lost_writes
+from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, lost_writes
 from raftsim.scenario.model import conditions
 from raftsim.scenario.model.observed_state import as_open, judged_since, periods
 from raftsim.scenario.model.target import ITEM, ReadVariable, WriteVariable
@@ -15,7 +15,6 @@ from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, Ended, RunConte
 from raftsim.scenario.steps.run_report import DURABILITY, INVALID, LIVENESS, UNDECIDED
 from raftsim.server.requests import OK, Outcome
 
-LINEARIZABILITY: Final = "linearizability"
 IDLE_S: Final = 20.0  # limit for the last operations of clients to end
 NOT_LIVE: Final = "is checked in virtual time only for an own state machine"
 AGAIN_S: Final = 0.05  # between two tries of a request

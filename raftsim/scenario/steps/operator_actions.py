@@ -14,16 +14,7 @@ from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.scenario.model.observed_state import Restore, View
 from raftsim.scenario.model.products import Membership
 from raftsim.scenario.model.selectors import Selector
-from raftsim.scenario.model.target import (
-    REFERENCE,
-    Call,
-    Reply,
-    change_members,
-    remove_peer,
-    restore_snapshot,
-    save_snapshot,
-    transfer_leadership,
-)
+from raftsim.scenario.model.target import REFERENCE, Call, Reply, change_members, remove_peer, transfer_leadership
 from raftsim.scenario.steps.fault_actions import end, hand_over
 from raftsim.scenario.steps.run_context import Ended, RunContext, SavedState
 from raftsim.scenario.steps.run_report import INVALID, LIVENESS
@@ -273,13 +264,8 @@ class SaveSnapshot:
 
     async def take(self, context: RunContext) -> None:
         writes, began = context.expected_values(), context.target.now()
-        via, reply = await _repeat_until_done(
-            context, f"save {self.name}", self.retry_policy, save_snapshot(), lambda *_: True
-        )
-        if reply.outcome != OK:
-            raise context.violated(f"save {self.name} via {via}: {shown_reply(reply)}")
-        context.snapshots[self.name] = SavedState(reply.content, writes, began, context.target.now())
-        context.say(f"save {self.name} via {via}  {shown_reply(reply)}")
+        archive = await _ask_about_snapshot(context, f"save {self.name}", self.retry_policy, "GET")
+        context.snapshots[self.name] = SavedState(archive, writes, began, context.target.now())
 
 
 @dataclass(frozen=True, slots=True)
@@ -292,16 +278,24 @@ class RestoreSnapshot:
     async def take(self, context: RunContext) -> None:
         saved, before = context.snapshots[self.name], [batch.ended() for batch in context.batches]
         sent_s = context.target.now()
-        call = restore_snapshot(saved.archive)
-        via, reply = await _repeat_until_done(context, f"restore {self.name}", self.retry_policy, call, lambda *_: True)
-        if reply.outcome != OK:
-            raise context.violated(f"restore {self.name} via {via}: {shown_reply(reply)}")
+        await _ask_about_snapshot(context, f"restore {self.name}", self.retry_policy, "PUT", saved.archive)
         for batch, ended in zip(context.batches, before, strict=True):
             batch.restored(ended)
         context.restored = saved.writes
         restore = Restore(saved.began, saved.ended, sent_s, context.target.now())
         context.server_groups.history.restores.append(restore)
-        context.say(f"restore {self.name} via {via}  {shown_reply(reply)}")
+
+
+async def _ask_about_snapshot(
+    context: RunContext, what: str, retry_policy: RetryPolicy, method: str, archive: bytes = b""
+) -> bytes:
+    """The content of the response. Raises Ended unless the request succeeds."""
+    call = Call(method, "/v1/operator/snapshot", archive)
+    via, reply = await _repeat_until_done(context, what, retry_policy, call, lambda *_: True)
+    if reply.outcome != OK:
+        raise context.violated(f"{what} via {via}: {shown_reply(reply)}")
+    context.say(f"{what} via {via}  {shown_reply(reply)}")
+    return reply.content
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ from concurrent.futures import Future
 from contextlib import suppress
 from dataclasses import fields
 from functools import partial
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from raftsim.raft.messages import Message
 from raftsim.scenario.interactive_steps import InteractiveSteps, cluster_section
@@ -18,12 +18,10 @@ from raftsim.scenario.model.target import InvariantBroken
 from raftsim.scenario.steps.run_context import RunContext
 from raftsim.scenario.virtual_cluster.paced_target import MAX_STEP_S, InputLog, PacedTarget
 from raftsim.server.faults.link_model import kind_of
-from raftsim.sim.world import World
 from raftsim.trace.events import recorded_name
 from raftsim.web.page_actions import Refused
 
-# Catches a single message of a simulated cluster on its way: the one that a user clicked on.
-
+# The step that catches a single message on its way: the one that a user clicked on.
 CATCH: Final = "catch"  # {"catch": {"type": "Vote", "src": ..., ...}, "fate": "drop"}; for "delay" with "by_ms": 300
 FATES: Final[dict[str, tuple[str, tuple[str, ...]]]] = {  # the result in words, and the steps that follow a `hold`
     "hold": ("waits as {}", ()),
@@ -32,53 +30,6 @@ FATES: Final[dict[str, tuple[str, tuple[str, ...]]]] = {  # the result in words,
     "duplicate": ("arrives twice", ("duplicate", "deliver")),
     "delay": ("is late, as {}", ()),
 }
-
-
-class Caught(NamedTuple):
-    """The result in words. `late`: the name of the hold that is to deliver the message in `by_s`, if any."""
-
-    told: str
-    late: str = ""
-    by_s: float = 0.0
-
-
-class Catcher:
-    """Takes messages out of the network of `world`; the `desk` records this as steps of a scenario."""
-
-    def __init__(self, world: World, desk: InteractiveSteps) -> None:
-        self._world = world
-        self._desk = desk
-        self._said: dict[str, dict[str, Any]] = {}  # by the name of its hold, the fields of a message
-
-    @property
-    def holds(self) -> dict[str, dict[str, Any]]:
-        """See `page_actions.StepRunner`."""
-        holds = self._desk.holds
-        return {name: {**wish, CATCH: self._said[name]} if name in self._said else wish for name, wish in holds.items()}
-
-    async def take(self, words: dict[str, Any]) -> Caught:
-        """Catch the message that has all these fields. Raises Refused."""
-        wanted, fate = words[CATCH], words.get("fate", "hold")
-        if not isinstance(wanted, dict) or not isinstance(fate, str) or fate not in FATES:
-            raise Refused(f"a message is caught by what it says, then there is {', '.join(FATES)}")
-        by_ms = words.get("by_ms", 0)
-        if fate == "delay" and not (isinstance(by_ms, int | float) and 0 < by_ms <= 1000 * MAX_STEP_S):
-            raise Refused(f"a message is late by more than 0 and at most {1000 * MAX_STEP_S:,.0f} ms")
-        on_their_way = self._world.network.on_their_way()
-        caught = next((caught for caught in on_their_way if _says(caught[0], wanted)), None)
-        if caught is None:
-            raise Refused("this message is not on its way any more")
-        message, entry = caught
-        src, dst = map(self._world.name_of, (message.src, message.dst))
-        await self._desk.take({"hold": {"kind": kind_of(message), "from": src, "to": dst, "limit": 1}})
-        name = list(self._desk.holds)[-1]
-        self._world.network.holds[-1].fetch(entry)
-        self._said[name] = wanted
-        fate_words, steps = FATES[fate]
-        for verb in steps:
-            await self._desk.take({verb: name})
-        late = name if fate == "delay" else ""
-        return Caught(f"the {kind_of(message)} from {src} to {dst} {fate_words.format(name)}", late, by_ms / 1000)
 
 
 def _says(message: Message, wanted: dict[str, Any]) -> bool:
@@ -120,7 +71,7 @@ class SimulatedSteps:
         self._done = done
         head = {"cluster": _cluster(scenario)}
         self._desk = InteractiveSteps(target, head, target.now, acl=scenario.cluster.acl, fault_table=stage.fault_table)
-        self._catcher = Catcher(target.world, self._desk)
+        self._caught: dict[str, dict[str, Any]] = {}  # by the name of its hold, the fields of a message
         self._asked: deque[tuple[Step, bool, Future[str]]] = deque()
         self._taken: Coroutine[Any, None, None] | None = None  # the step that takes time
         self._closed = False
@@ -131,7 +82,8 @@ class SimulatedSteps:
 
     @property
     def holds(self) -> dict[str, Step]:
-        return self._catcher.holds
+        holds, caught = self._desk.holds, self._caught
+        return {name: {**wish, CATCH: caught[name]} if name in caught else wish for name, wish in holds.items()}
 
     def do(self, step: Step, *, follows: bool = False) -> Future[str]:
         answer: Future[str] = Future()
@@ -148,11 +100,12 @@ class SimulatedSteps:
         while self._asked and self._taken is None:
             step, follows, answer = self._asked.popleft()
             if answer.set_running_or_notify_cancel():
-                self._begin(step, answer, follows=follows)
+                self.begin(step, answer, follows=follows)
 
-    def repeat(self, step: Step, *, follows: bool) -> None:
-        """Take a step again that was taken in the past which this cluster replays."""
-        self._begin(step, Future(), follows=follows)
+    def begin(self, step: Step, answer: Future[str], *, follows: bool) -> None:
+        """Take a step now. `answer` gets its result."""
+        self._taken = self._answer(self._take(step, follows=follows), answer)
+        self.go_on()
 
     def go_on(self) -> bool:
         """Continue the step that takes time for a moment. Returns False if there is none."""
@@ -171,10 +124,6 @@ class SimulatedSteps:
             self._taken.close()
         while self._asked:
             self._asked.popleft()[2].set_exception(Refused(GONE))
-
-    def _begin(self, step: Step, answer: Future[str], *, follows: bool) -> None:
-        self._taken = self._answer(self._take(step, follows=follows), answer)
-        self.go_on()
 
     async def _answer(self, reply: Awaitable[str], answer: Future[str]) -> None:
         try:
@@ -198,10 +147,28 @@ class SimulatedSteps:
         return reply
 
     async def _catch(self, step: Step) -> str:
-        reply, late, by_s = await self._catcher.take(step)
-        if late:
-            self._target.world.after(by_s, partial(self._deliver, late))
-        return reply
+        """Take the message that has all these fields out of the network, by steps that the desk records."""
+        world, wanted, fate = self._target.world, step[CATCH], step.get("fate", "hold")
+        if not isinstance(wanted, dict) or not isinstance(fate, str) or fate not in FATES:
+            raise Refused(f"a message is caught by what it says, then there is {', '.join(FATES)}")
+        by_ms = step.get("by_ms", 0)
+        if fate == "delay" and not (isinstance(by_ms, int | float) and 0 < by_ms <= 1000 * MAX_STEP_S):
+            raise Refused(f"a message is late by more than 0 and at most {1000 * MAX_STEP_S:,.0f} ms")
+        caught = next((caught for caught in world.network.on_their_way() if _says(caught[0], wanted)), None)
+        if caught is None:
+            raise Refused("this message is not on its way any more")
+        message, entry = caught
+        src, dst = map(world.name_of, (message.src, message.dst))
+        await self._desk.take({"hold": {"kind": kind_of(message), "from": src, "to": dst, "limit": 1}})
+        name = list(self._desk.holds)[-1]
+        world.network.holds[-1].fetch(entry)
+        self._caught[name] = wanted
+        fate_words, steps = FATES[fate]
+        for verb in steps:
+            await self._desk.take({verb: name})
+        if fate == "delay":
+            world.after(by_ms / 1000, partial(self._deliver, name))
+        return f"the {kind_of(message)} from {src} to {dst} {fate_words.format(name)}"
 
     def _deliver(self, name: str) -> None:
         """Deliver a late message, unless it was released by hand. While a step takes time, it has to wait a little

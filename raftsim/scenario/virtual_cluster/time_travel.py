@@ -24,7 +24,7 @@ from raftsim.scenario.model.target import InvariantBroken
 from raftsim.scenario.runner import header_of
 from raftsim.scenario.steps.run_context import Line, RunContext
 from raftsim.scenario.steps.run_report import VIOLATED, Report
-from raftsim.scenario.virtual_cluster.paced_target import Entry, InputLog, Pace, PacedTarget, Past, Replay
+from raftsim.scenario.virtual_cluster.paced_target import InputLog, Pace, PacedTarget, Past, Replay
 from raftsim.scenario.virtual_cluster.simulated_steps import GONE, SimulatedSteps
 from raftsim.server.secret_filter import SecretFilter
 from raftsim.sim.server_config import Observer
@@ -125,7 +125,7 @@ class VirtualCluster:
 
     def repeat_step(self, step: Step, *, follows: bool) -> None:
         """Take a step again that was taken in the past which this cluster replays."""
-        self.desk.repeat(step, follows=follows)
+        self.desk.begin(step, Future(), follows=follows)
 
     def redraw(self, seed: str) -> None:
         """Use random numbers from another seed from now on, for servers and for steps."""
@@ -201,27 +201,19 @@ class VirtualCluster:
         yield from (Event(world.now, "", FAULT, words) for words in self._standing.told(world.now))
 
 
-Goal = tuple[float, Entry | None]  # after so many events of the trace, or before this input
-
-
 @dataclass(slots=True)
 class GoBackRequest:
-    """A request to go back. `find` returns the goal in a cluster, or raises Refused."""
+    """A request to go back. `find` returns the past of a cluster up to the goal, or raises Refused."""
 
-    find: Callable[[VirtualCluster], Goal]
+    find: Callable[[VirtualCluster], Past]
     otherwise: bool = False
     told: Future[str] = field(default_factory=Future)
 
 
 class GoBack(BaseException):
     """Ends all steps in a cluster that is given up. It is a BaseException, so that the program of a scenario cannot
-    catch it.
+    catch it. Its arguments are the `GoBackRequest` and the `Past` that this has found.
     """
-
-    def __init__(self, wish: GoBackRequest, goal: Goal) -> None:
-        super().__init__()
-        self.wish = wish
-        self.goal = goal
 
 
 class RewindableCluster:
@@ -254,7 +246,7 @@ class RewindableCluster:
         try:
             return self.present.turn()
         except GoBack as back:
-            self._begin_again(back.wish, *back.goal)
+            self._begin_again(*back.args)
             return 0
 
     def close(self) -> None:
@@ -305,21 +297,21 @@ class RewindableCluster:
         while self._wishes:
             wish = self._wishes.popleft()
             try:
-                goal = wish.find(self.present)
+                past = wish.find(self.present)
             except Refused as refused:
                 wish.told.set_exception(refused)
             else:
-                raise GoBack(wish, goal)
+                raise GoBack(wish, past)
 
-    def _begin_again(self, wish: GoBackRequest, events: float, last: Entry | None) -> None:
+    def _begin_again(self, wish: GoBackRequest, past: Past) -> None:
         old = self.present
-        count = last.events if last else events
+        count = past.last.events if past.last else past.events
         self._tell(Line(old.target.now(), f"going back: {count:,} events are played again"))
         old.close()
         self._granted = partial(
             self._arrive, wish, old.target.now(), sum(entry.deed for entry in old.input_log.entries)
         )
-        self.present = self._make(past=Past(old.input_log.entries, events, last))
+        self.present = self._make(past=past)
 
     def _arrive(self, wish: GoBackRequest, end_s: float, deeds: int) -> None:
         present = self.present
@@ -334,20 +326,20 @@ class RewindableCluster:
         wish.told.set_result(reply)
 
 
-def _after(time: float, nth: int, cluster: VirtualCluster) -> Goal:
+def _after(time: float, nth: int, cluster: VirtualCluster) -> Past:
     events = cluster.reel.number(time, nth)
     if events is None:
         raise Refused("that moment is not kept any more")
     _check(cluster.input_log, events)
-    return events, None
+    return Past(cluster.input_log.entries, events)
 
 
-def _before_last_deed(cluster: VirtualCluster) -> Goal:
+def _before_last_deed(cluster: VirtualCluster) -> Past:
     _check(cluster.input_log, cluster.reel.count)
     last = next((entry for entry in reversed(cluster.input_log.entries) if entry.deed), None)
     if last is None:
         raise Refused("nothing was done yet")
-    return inf, last
+    return Past(cluster.input_log.entries, last=last)
 
 
 def _check(input_log: InputLog, events: int) -> None:

@@ -11,9 +11,8 @@ from typing import Any, NoReturn, Protocol, Self, TypeVar
 from weakref import WeakValueDictionary
 
 from raftsim.system import POLLERR, POLLIN, POLLOUT
-from raftsim.testing.virtual.refusals import OutsideSimulation, is_simulated, refusal
 from raftsim.testing.virtual.sockets import Network, TcpSocket
-from raftsim.testing.virtual.threads import wait
+from raftsim.testing.virtual.threads import OutsideSimulation, is_simulated, refusal, wait
 
 # The simulated sockets that are ready: for event loops, and for programs with `select`, `poll` and `selectors`.
 

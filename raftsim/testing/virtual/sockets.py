@@ -16,8 +16,7 @@ from random import Random
 from typing import Any, Final, NoReturn, Protocol
 from weakref import WeakValueDictionary
 
-from raftsim.testing.virtual.refusals import OutsideSimulation, is_simulated
-from raftsim.testing.virtual.threads import wait
+from raftsim.testing.virtual.threads import OutsideSimulation, is_simulated, wait
 
 CLIENT: Final = "client"  # the machine of the program
 _LOCAL: Final = "127.0.0.1"

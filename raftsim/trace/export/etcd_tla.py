@@ -49,33 +49,10 @@ def converted(message: Mapping[str, Any], sender: str, receiver: str, floor: int
     return kind, fields_of(type, raised(message["term"]), sender, receiver, **fields)
 
 
-def fields_of(
-    type: str,
-    term: int,
-    sender: str,
-    receiver: str,
-    *,
-    entries: int = 0,
-    log_term: int = 0,
-    index: int = 0,
-    commit: int = 0,
-    reject: bool = False,
-    hint: int = 0,
-) -> Json:
-    """The fields of a message as etcd's `state_trace.go` writes them."""
-    return {
-        "type": type,
-        "term": term,
-        "from": sender,
-        "to": receiver,
-        "entries": entries,
-        "logTerm": log_term,
-        "index": index,
-        "commit": commit,
-        "vote": NOBODY,
-        "reject": reject,
-        "rejectHint": hint,
-    }
+def fields_of(type: str, term: int, sender: str, receiver: str, **fields: int) -> Json:
+    """The fields of a message as etcd's `state_trace.go` writes them: all of them, also those that it does not use."""
+    unused = {"entries": 0, "logTerm": 0, "index": 0, "commit": 0, "vote": NOBODY, "reject": False, "rejectHint": 0}
+    return {"type": type, "term": term, "from": sender, "to": receiver, **unused, **fields}
 
 
 def _term_at(index: int, term: int) -> int:
@@ -84,12 +61,12 @@ def _term_at(index: int, term: int) -> int:
 
 
 def _vote(message: Mapping[str, Any]) -> Json:
-    return {"index": message["last_index"], "log_term": _term_at(message["last_index"], message["last_term"])}
+    return {"index": message["last_index"], "logTerm": _term_at(message["last_index"], message["last_term"])}
 
 
 def _append(message: Mapping[str, Any]) -> Json:
     log_term = _term_at(message["prev_index"], message["prev_term"])
-    place = {"index": message["prev_index"], "log_term": log_term}
+    place = {"index": message["prev_index"], "logTerm": log_term}
     return {**place, "entries": len(message["entries"]), "commit": message["commit"]}
 
 
@@ -97,7 +74,7 @@ def _append_reply(message: Mapping[str, Any]) -> Json:
     if message["ok"]:
         return {"index": message["index"]}
     log_term = _term_at(message["hint_index"], message["hint_term"])
-    return {"index": message["index"], "reject": True, "hint": message["hint_index"], "log_term": log_term}
+    return {"index": message["index"], "reject": True, "rejectHint": message["hint_index"], "logTerm": log_term}
 
 
 _FORMS: Final = {

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from difflib import get_close_matches
 from heapq import heappop, heappush
+from itertools import count
 from typing import Any, Final
 
 from raftsim.trace.events import CRASH, OUTCOME, REQUEST, compact
@@ -19,7 +20,7 @@ from raftsim.trace.sentences import inner
 
 READ: Final = "read"
 WRITE: Final = "write"
-_SESSION: Final = "c1"  # first byte of a session's command, in hexadecimal
+SESSION: Final = "c1"  # first byte of a session's command, in hexadecimal
 
 Decode = Callable[[bytes], tuple[Any, ...]]
 
@@ -67,7 +68,7 @@ class _History:
         self._waiting: dict[tuple[str, int], Operation] = {}
         self._tried: dict[str, Operation] = {}  # by its command: that of a session is applied once, if sent again
         self._free: list[int] = []  # processes
-        self._processes = 0
+        self._new_processes = count()
 
     def ask(self, record: Record) -> None:
         what = _asked(record, self._decode)
@@ -76,12 +77,9 @@ class _History:
         command = str(record.fields[1].get("data", ""))
         operation = self._tried.get(command)
         if operation is None or operation.ended != "unknown":
-            if not self._free:
-                heappush(self._free, self._processes)
-                self._processes += 1
-            operation = Operation(heappop(self._free), *what, record)
+            operation = Operation(heappop(self._free) if self._free else next(self._new_processes), *what, record)
             self.operations.append(operation)
-            if command.startswith(_SESSION):
+            if command.startswith(SESSION):
                 self._tried[command] = operation
         else:
             operation.retried = True
@@ -95,7 +93,7 @@ class _History:
         operation.returned = record
         operation.ended = "unknown" if ended == "refused" and operation.retried else ended
         if ended == "ok" and operation.function == READ:
-            operation.value = _items(value)
+            operation.value = items_in(value)
         if operation.ended != "unknown":
             heappush(self._free, operation.process)
 
@@ -142,7 +140,8 @@ def _asked(record: Record, decode: Decode) -> tuple[str, str, dict[str, str] | N
     raise NoRegister(f"event {record.seq} is a check-and-set by index or about a lock, which no register knows")
 
 
-def _items(value: Any) -> dict[str, str] | None:
+def items_in(value: Any) -> dict[str, str] | None:
+    """The items of the variable in an answer; None if it has no variable."""
     variable = value.get("variable") if isinstance(value, dict) else None
     items = variable.get("Items") if isinstance(variable, dict) else None
     return items if isinstance(items, dict) else None

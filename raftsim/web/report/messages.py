@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from raftsim.trace import events
 from raftsim.trace.file import Record
+from raftsim.trace.highlights import INCIDENTS
 from raftsim.trace.sentences import Names, loss_text, message_text, phrase
 from raftsim.web.report.html import Html, clock, count, join, lasted, lasting, tag
 from raftsim.web.report.report_model import Mark, Message, Scene, Span, Told, Trace
@@ -23,16 +24,6 @@ REST_S: Final = 0.02  # after a pause this long, the next event may begin a new 
 ENOUGH, REST = 24, 4  # a scene ends at such a pause if its messages, and REST for each pause, add up to ENOUGH
 MAX_FIRST, MAX_LAST = 6, 8  # scenes that are kept from the start and from the end
 MAX_FLYING: Final = 10_000
-_TURNS: Final = {
-    events.FAULT,
-    events.CRASH,
-    events.PAUSE,
-    events.RESUME,
-    events.HALT,
-    events.ERROR,
-    events.WIPE,
-    events.MEMORY,
-}
 _DRAWN: Final = {"Vote", "VoteReply", "Append", "AppendReply", "Install", "InstallReply", "TimeoutNow"}
 
 
@@ -91,7 +82,7 @@ class Scenes:
                 self._servers.add(record.node)
                 if record.time > 0:
                     self._turn(record)
-            case kind if kind in _TURNS:
+            case kind if kind in INCIDENTS:
                 self._turn(record)
 
     def finish(self, names: Names) -> tuple[tuple[Scene, ...], int]:

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 from raftsim.check import Judgement, Map, Operation, linearizable
 from raftsim.check.client_history.linearizable import fewest
 from raftsim.trace.events import APPLY, CRASH, OUTCOME, REQUEST, compact
-from raftsim.trace.export.histories import Decode
+from raftsim.trace.export.histories import SESSION, Decode, items_in
 from raftsim.trace.file import Record
 from raftsim.trace.sentences import inner
 from raftsim.web.report import report_model
@@ -30,7 +30,6 @@ UNSEEN: Final = "somebody unseen"
 BEFORE: Final = 0  # before the first event, where unseen operations may have begun
 
 _COMMAND, _RESTORE = 1, 3  # kinds of log entries
-_SESSION: Final = "c1"  # first byte of a session command, in hexadecimal
 
 Version = tuple[str, int]  # a variable, and the index of the entry that wrote it
 
@@ -141,7 +140,7 @@ def _deeds(calls: Iterable[Call]) -> Iterable[list[Call]]:
     """Group the calls by operation. Repeated commands of a session are one operation, since they are applied once."""
     deeds: dict[str | int, list[Call]] = {}
     for number, call in enumerate(calls):
-        deeds.setdefault(call.command if call.command.startswith(_SESSION) else number, []).append(call)
+        deeds.setdefault(call.command if call.command.startswith(SESSION) else number, []).append(call)
     return deeds.values()
 
 
@@ -179,10 +178,8 @@ def _operation(client: str, change: _Change, asked: int) -> Operation:
 
 
 def _saw(call: Call, key: str, answered: int, answer: Mapping[str, Any]) -> Operation:
-    variable = answer.get("variable")
-    items = variable.get("Items") if isinstance(variable, dict) else None
-    value = _text(items) if isinstance(items, dict) else None
-    return Operation(call.client, "get", key, None, value, call.asked.seq, answered)
+    items = items_in(answer)
+    return Operation(call.client, "get", key, None, None if items is None else _text(items), call.asked.seq, answered)
 
 
 def _text(items: Mapping[str, Any]) -> str:
