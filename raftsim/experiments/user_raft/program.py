@@ -444,6 +444,7 @@ class ProgramRaft:
         return answer
 
     def _act(self, action: Any) -> None:
+        arguments: list[Any]
         name, *arguments = action if isinstance(action, list) and action else [""]
         count = ACTIONS.get(str(name), -2)
         has_place = len(arguments) == count + 1 and isinstance(arguments[-1], str)

@@ -19,7 +19,8 @@ def public(kind: type) -> set[str]:
 
 def test_it_has_every_name_of_the_cluster_with_real_servers() -> None:
     assert public(VirtualCluster) - public(RaftsimCluster) == {"after", "link"}
-    assert public(RaftsimCluster) <= public(VirtualCluster)
+    # The environment is for other processes, which virtual time refuses.
+    assert public(RaftsimCluster) - public(VirtualCluster) == {"environment"}
 
 
 async def leader_of(cluster: VirtualCluster, name: str) -> str:
