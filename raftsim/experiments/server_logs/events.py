@@ -185,7 +185,8 @@ def _complete_years(events: Sequence[Event]) -> None:
 
 def _order(events: list[Event]) -> None:
     """Put the oldest line first. A line with whole seconds stays behind the lines before it."""
-    steps = Counter(b.time > a.time for a, b in pairwise(events) if a.time != b.time)
+    times = [(a.time, b.time) for a, b in pairwise(events)]
+    steps = Counter(b > a for a, b in times if a != b and min(a, b) != int(max(a, b)))
     if steps[False] > steps[True]:
         events.sort(key=lambda event: -event.number)
     # After a start, gossip repeats old news of a leader.

@@ -212,3 +212,13 @@ def test_one_message_says_no_more_than_its_words(line, words, tmp_path):
 
 def test_a_panic_that_is_recovered_ends_no_server(tmp_path):
     assert not causes(tmp_path, {"a": [at(0, "recovered from panic: runtime error", "http")]})
+
+
+def test_lines_with_whole_seconds_do_not_turn_a_log_round(tmp_path):
+    own = "4b1e26518653cc7"
+    lines = [
+        f"2024-03-01 10:00:30.554001 I | etcdserver: starting member {own} in cluster 58242adb7e105f50",
+        f"raft2024/03/01 10:00:30 INFO: {own} became candidate at term 2",
+        f"raft2024/03/01 10:00:30 INFO: {own} became leader at term 2",
+    ]
+    assert [answer.level for answer in explained(tmp_path, {"a": lines})] == [HARMLESS]
