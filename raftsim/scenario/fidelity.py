@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final
 from raftsim.check import Operation
 from raftsim.raft.messages import Message
 from raftsim.scenario.language.load import drawn
-from raftsim.scenario.model.conditions import Acked, Condition, Converged, Durable, OneLeader
+from raftsim.scenario.model.conditions import Acked, Condition, Converged, OneLeader
 from raftsim.scenario.model.observed_state import View
 from raftsim.scenario.model.scenario_model import Disks, Network, Scenario, Step
 from raftsim.scenario.model.target import Action, ClientGroup
@@ -24,6 +24,7 @@ from raftsim.scenario.on_product import as_simulated, slack_of
 from raftsim.scenario.runner import Tell, play_live, play_simulated, run
 from raftsim.scenario.sim_target import SimTarget
 from raftsim.scenario.steps.actions import Run, Until
+from raftsim.scenario.steps.final_checks import Durable
 from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, Look
 from raftsim.scenario.steps.run_report import DURABILITY, PASS, Report
 from raftsim.server.faults.fault_json import Comparison as NumberComparison

@@ -7,7 +7,6 @@ import re
 from pathlib import Path
 from typing import Final, NamedTuple, TextIO
 
-from raftsim import __version__
 from raftsim.agent.cluster.state_folder import state_folder, unwritable
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure
 from raftsim.cli.runs import play_scenarios
@@ -130,21 +129,14 @@ def _write_page(file: Path, judgement: Judgement, run: Recorded, trace: str) -> 
         name=f"test of {subject.name}",
         file=subject.source,
         about="The shortest run found that breaks the rule.",
-        paper="",
         scenario="\n".join([*(f"{time:9.3f}s  {step}" for time, step in run.steps), "", *run.printed]).rstrip(),
         verdict="violated",
         word="FAIL",
         exit_code=1,
         reason=f"{violation.invariant}, {violation.sentence}",
         judge=violation.invariant,
-        line=0,
         seed=judgement.seed,
-        mutant="",
-        live=False,
-        version=__version__,
-        digest=None,
         replay=subject.replay(judgement.seed),
         summary=f"{run.ending.events:,} events, {run.ending.virtual_s:.1f} virtual s",
-        steps=(),
     )
     play_scenarios.write_report(str(file), [Run(facts, clients, model, recording(trace))])

@@ -20,11 +20,11 @@ from raftsim.agent.import_state_machine import NamedMachine
 from raftsim.scenario.language.bound_names import NAME
 from raftsim.scenario.language.read_scenario import CHOICE_KEYS, headed, read_scenario
 from raftsim.scenario.language.yaml_fields import BadScenario, Field, Mistake, Notes, Problem, compose, did_you_mean
-from raftsim.scenario.model.conditions import Watched
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.selectors import ALL
 from raftsim.scenario.steps.actions import Check
 from raftsim.scenario.steps.fault_actions import Disk, Hold
+from raftsim.scenario.steps.final_checks import Watched
 from raftsim.scenario.steps.operator_actions import Join
 from raftsim.text_files import decode_text, with_plain_line_ends
 

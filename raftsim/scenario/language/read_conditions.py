@@ -14,8 +14,10 @@ from raftsim.scenario.language.schema import ALIASES, Schema, an_object, one_of,
 from raftsim.scenario.language.step_table import comparison, number
 from raftsim.scenario.language.yaml_fields import Block, Field, Mistake
 from raftsim.scenario.model import conditions as model
-from raftsim.scenario.model.conditions import NUMBERS, Clause, Condition, FinalCheck, Number, Unchanged
+from raftsim.scenario.model.conditions import NUMBERS, Clause, Condition, Number, Unchanged
 from raftsim.scenario.model.selectors import Selector
+from raftsim.scenario.model.target import Action
+from raftsim.scenario.steps import final_checks as at_end
 from raftsim.server.faults.fault_json import Comparison
 
 ROLES = (FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER)
@@ -152,16 +154,16 @@ def condition_schema(*, final: bool) -> Schema:
     return {**an_object(keys | {alias: keys[key] for alias, key in ALIASES.items()}), "minProperties": 1}
 
 
-def final_checks_of(block: Block, server: Selector | None, names: Names) -> list[FinalCheck]:
+def final_checks_of(block: Block, server: Selector | None, names: Names) -> list[Action]:
     """The final checks in a condition."""
-    readers: dict[str, Callable[[Field], FinalCheck]] = {
+    readers: dict[str, Callable[[Field], Action]] = {
         "linearizable": lambda value: _linearizable(value, names),
-        "exactly_once": _wished(model.ExactlyOnce()),
+        "exactly_once": _wished(at_end.ExactlyOnce()),
         "committed_survives": lambda value: _survives(value, names),
-        "fresh_write": _wished(model.FreshWrite()),
-        "fresh_read": _wished(model.FreshRead()),
+        "fresh_write": _wished(at_end.FreshWrite()),
+        "fresh_read": _wished(at_end.FreshRead()),
         "disturbs": lambda value: _disturbs(value, server),
-        "config_overlap": _wished(model.Watched("configuration safety")),
+        "config_overlap": _wished(at_end.Watched("configuration safety")),
         "peers_json": _consumed,
         "operator": lambda value: model.Answered(request(block, value, names)),
     }
@@ -174,20 +176,20 @@ def final_checks_of(block: Block, server: Selector | None, names: Names) -> list
     return [final_check for final_check in checks if final_check is not None]
 
 
-def _present(field: Field) -> FinalCheck:
+def _present(field: Field) -> Action:
     field.choice(("present",))
-    return model.Durable()
+    return at_end.Durable()
 
 
-def _consumed(field: Field) -> FinalCheck:
+def _consumed(field: Field) -> Action:
     field.choice(("consumed",))
-    return model.Consumed()
+    return at_end.Consumed()
 
 
-def _wished(final_check: FinalCheck) -> Callable[[Field], FinalCheck]:
+def _wished(final_check: Action) -> Callable[[Field], Action]:
     """Reads `true` or `ok`, the only values that these keys have."""
 
-    def read(field: Field) -> FinalCheck:
+    def read(field: Field) -> Action:
         if field.node.value != "ok" and not field.boolean():
             raise field.problem("only 'true' can be asked for")
         return final_check
@@ -195,20 +197,20 @@ def _wished(final_check: FinalCheck) -> Callable[[Field], FinalCheck]:
     return read
 
 
-def _linearizable(field: Field, names: Names) -> FinalCheck:
+def _linearizable(field: Field, names: Names) -> Action:
     if not field.is_mapping:
-        return _wished(model.Linearizable())(field)
-    return model.Linearizable(field.block("'linearizable'", ("since",)).need("since", names.mark, None))
+        return _wished(at_end.Linearizable())(field)
+    return at_end.Linearizable(field.block("'linearizable'", ("since",)).need("since", names.mark, None))
 
 
-def _survives(field: Field, names: Names) -> FinalCheck:
+def _survives(field: Field, names: Names) -> Action:
     if not field.is_mapping:
-        return _wished(model.Durable())(field)
-    return model.Durable(field.block("'committed_survives'", ("on",)).need("on", names.steady, None))
+        return _wished(at_end.Durable())(field)
+    return at_end.Durable(field.block("'committed_survives'", ("on",)).need("on", names.steady, None))
 
 
-def _disturbs(field: Field, server: Selector | None) -> FinalCheck:
+def _disturbs(field: Field, server: Selector | None) -> Action:
     field.choice(("none",))
     if server is None:
         raise field.problem("'disturbs' needs 'node': who?")
-    return model.Undisturbed(server, field.noted.election_s * 3)
+    return at_end.Undisturbed(server, field.noted.election_s * 3)

@@ -7,80 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Protocol, runtime_checkable
+from typing import Any, Protocol, runtime_checkable
 
 from raftsim.raft.messages import FOLLOWER, PRE_CANDIDATE
 from raftsim.scenario.model.observed_state import View
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Action, Status
 from raftsim.server.faults.fault_json import Comparison
-
-# The final checks that `check` and `expect` may demand, as values. ../steps/final_checks.py carries them out.
-
-
-@dataclass(frozen=True, slots=True)
-class Durable:
-    """Every acknowledged write can be read from any server, unless a later write has replaced it.
-
-    `on`: only writes that this server knew to be committed when it last went down.
-    """
-
-    on: Selector | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class Linearizable:
-    """The operations of all clients form a linearizable history.
-
-    `since`: operations before this step are not checked, but their effects may be seen.
-    """
-
-    since: str | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class ExactlyOnce:
-    """No operation was applied twice."""
-
-
-@dataclass(frozen=True, slots=True)
-class FreshWrite:
-    """The cluster acknowledges a new write within the default limit."""
-
-
-@dataclass(frozen=True, slots=True)
-class FreshRead:
-    """The cluster answers a linearizable read within the default limit."""
-
-
-@dataclass(frozen=True, slots=True)
-class Undisturbed:
-    """The server causes no election for `for_s`: no new term begins, and its own term is not higher."""
-
-    server: Selector
-    for_s: float
-
-
-@dataclass(frozen=True, slots=True)
-class Watched:
-    """Checkers watch this invariant of Raft during the whole run; a violation ends the run at once."""
-
-    invariant: str
-
-
-@dataclass(frozen=True, slots=True)
-class Consumed:
-    """A start has used every peers.json, so that none is left for the next start."""
-
-
-@dataclass(frozen=True, slots=True)
-class Answered:
-    """The operator API gives the expected response."""
-
-    request: Action
-
-
-FinalCheck = Durable | Linearizable | ExactlyOnce | FreshWrite | FreshRead | Undisturbed | Watched | Consumed | Answered
 
 
 def _voters(status: Status) -> int | None:
@@ -253,6 +186,16 @@ def _of(view: View, name: str, field: str) -> int | None:
 
 
 @dataclass(frozen=True, slots=True)
+class Answered:
+    """A final check: the operator API gives the expected response. The others are in ../steps/final_checks.py."""
+
+    request: Action
+
+    async def take(self, context: Any) -> None:
+        await self.request.take(context)
+
+
+@dataclass(frozen=True, slots=True)
 class Condition:
     """All `clauses` must hold.
 
@@ -263,7 +206,7 @@ class Condition:
     line: int
     clauses: tuple[Clause, ...]
     unchanged: tuple[Unchanged, ...] = ()  # only in `throughout`
-    final_checks: tuple[FinalCheck, ...] = ()
+    final_checks: tuple[Action, ...] = ()
 
     def holds(self, view: View) -> bool:
         return all(clause.holds(view) for clause in self.clauses)
@@ -371,4 +314,5 @@ class Elections:
 
     def _count(self, view: View) -> int:
         history = view.server_groups.history
-        return history.elected(history.since(self.since))
+        since = history.since(self.since)
+        return sum(time >= since for time in history.elections)

@@ -365,7 +365,7 @@ class Target(Protocol):
 
 
 class Action(Protocol):
-    """A step, or a request of a final check, as a value."""
+    """A step or a final check, as a value."""
 
     async def take(self, context: Any) -> None:
         """Carry it out. `context`: the `RunContext`. Raises `Ended` if that fails."""

@@ -12,7 +12,6 @@ from raftsim.scenario.model.fault_table import Fault, Kind, around
 from raftsim.scenario.model.observed_state import View
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Ask, Ticket, WriteVariable, change_members
-from raftsim.scenario.steps.final_checks import FINAL_CHECKS
 from raftsim.scenario.steps.put_and_get import PATH, Batch, Reads, numbered_writes, tell
 from raftsim.scenario.steps.run_context import Ended, RunContext, ServerStep
 from raftsim.scenario.steps.run_report import INVALID, LIVENESS, VACUOUS
@@ -88,7 +87,7 @@ async def expect(context: RunContext, conditions: tuple[Condition, ...], word: s
         if not condition.holds(context.view()):
             raise context.violated(f"{word} {condition.text} does not hold{condition.measured(context.view())}")
         for final_check in condition.final_checks:
-            await FINAL_CHECKS[type(final_check)](context, final_check)
+            await final_check.take(context)
         context.report.expectations += 1
         context.say(f"{word} {condition.text}  ok")
 
@@ -167,15 +166,9 @@ class Heal:
 
 
 @dataclass(frozen=True, slots=True)
-class Pick:
-    """Give servers a name."""
-
-    server: Selector
-    bind: str
-
-    async def take(self, context: RunContext) -> None:
-        servers = context.find(self.server)
-        context.say(f"pick {self.server.text} = {', '.join(servers)}{context.bind(self.bind, servers)}")
+class Pick(ServerStep):
+    async def take_for(self, context: RunContext, name: str) -> None:
+        """Nothing: the step only gives the servers a name."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,15 +1,15 @@
-"""Carries out the final checks of `check` and `expect`, which send requests or check the histories of clients."""
+"""The final checks that `check` and `expect` may demand: they send requests, or check the histories of clients."""
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
 from math import inf
-from typing import Any, Final
+from typing import Final
 
 from raftsim.check import UNKNOWN, VIOLATED, Judgement, Map, Operation, linearizable
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, lost_writes
-from raftsim.scenario.model import conditions
 from raftsim.scenario.model.observed_state import as_open, judged_since, periods
+from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import ITEM, ReadVariable, WriteVariable
 from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, Ended, RunContext
 from raftsim.scenario.steps.run_report import DURABILITY, INVALID, LIVENESS, UNDECIDED
@@ -21,27 +21,36 @@ AGAIN_S: Final = 0.05  # between two tries of a request
 FRESH: Final = "scenario/fresh"
 
 
-async def _durable(context: RunContext, final_check: conditions.Durable) -> None:
-    await _end_batches(context)
-    if context.target.samples is not None:
-        await _durable_commands(context)
-        return
-    with_index = context.committed_by(context.find(final_check.on)) if final_check.on is not None else None
-    expected = context.expected_values()
-    history = (await _rested_histories(context))[-1]
-    if not expected and not any(operation.returned is not None for operation in history):
-        raise Ended(INVALID, "'acked: present' has nothing to read back: no write was acknowledged")
-    for path, values in expected.items():
-        held = await _read(context, path)
-        if held not in values:
-            lost = f"the acknowledged write {path} = {values[0]} is lost: it reads {held or 'nothing'}"
-            raise context.violated(lost, DURABILITY)
-    if with_index is not None:
-        history = [as_open(one) if one.index > with_index else one for one in history]
-    final = {key: await _read(context, key) for key in sorted({operation.key for operation in history})}
-    for violation in lost_writes(history, final, context.target.now(), Map()):
-        raise context.violated(violation.sentence, DURABILITY)
-    _resume(context)
+@dataclass(frozen=True, slots=True)
+class Durable:
+    """Every acknowledged write can be read from any server, unless a later write has replaced it.
+
+    `on`: only writes that this server knew to be committed when it last went down.
+    """
+
+    on: Selector | None = None
+
+    async def take(self, context: RunContext) -> None:
+        await _end_batches(context)
+        if context.target.samples is not None:
+            await _durable_commands(context)
+            return
+        with_index = context.committed_by(context.find(self.on)) if self.on is not None else None
+        expected = context.expected_values()
+        history = (await _rested_histories(context))[-1]
+        if not expected and not any(operation.returned is not None for operation in history):
+            raise Ended(INVALID, "'acked: present' has nothing to read back: no write was acknowledged")
+        for path, values in expected.items():
+            held = await _read(context, path)
+            if held not in values:
+                lost = f"the acknowledged write {path} = {values[0]} is lost: it reads {held or 'nothing'}"
+                raise context.violated(lost, DURABILITY)
+        if with_index is not None:
+            history = [as_open(one) if one.index > with_index else one for one in history]
+        final = {key: await _read(context, key) for key in sorted({operation.key for operation in history})}
+        for violation in lost_writes(history, final, context.target.now(), Map()):
+            raise context.violated(violation.sentence, DURABILITY)
+        _resume(context)
 
 
 async def _durable_commands(context: RunContext) -> None:
@@ -56,23 +65,32 @@ async def _durable_commands(context: RunContext) -> None:
     _resume(context)
 
 
-async def _linearizable(context: RunContext, final_check: conditions.Linearizable) -> None:
-    histories = _histories(context)
-    if context.target.samples is not None:
-        _compared(context, len(histories[-1]))
-        return
-    past = context.server_groups.history
-    recovered = tuple(past.recoveries)  # writes that these servers did not know to be committed may be lost
-    known_index = context.committed_by(recovered) if recovered else inf
-    for history in histories:
-        if final_check.since is not None:
-            history = judged_since(past.since(final_check.since), history, known_index)
-        judgement = linearizable(history, Map())
-        context.report.judgement = judgement
-        if judgement.verdict == VIOLATED:
-            raise context.violated(str(judgement), LINEARIZABILITY)
-        if judgement.verdict == UNKNOWN:
-            raise Ended(UNDECIDED, str(judgement), LINEARIZABILITY)
+@dataclass(frozen=True, slots=True)
+class Linearizable:
+    """The operations of all clients form a linearizable history.
+
+    `since`: operations before this step are not checked, but their effects may be seen.
+    """
+
+    since: str | None = None
+
+    async def take(self, context: RunContext) -> None:
+        histories = _histories(context)
+        if context.target.samples is not None:
+            _compared(context, len(histories[-1]))
+            return
+        past = context.server_groups.history
+        recovered = tuple(past.recoveries)  # writes that these servers did not know to be committed may be lost
+        known_index = context.committed_by(recovered) if recovered else inf
+        for history in histories:
+            if self.since is not None:
+                history = judged_since(past.since(self.since), history, known_index)
+            judgement = linearizable(history, Map())
+            context.report.judgement = judgement
+            if judgement.verdict == VIOLATED:
+                raise context.violated(str(judgement), LINEARIZABILITY)
+            if judgement.verdict == UNKNOWN:
+                raise Ended(UNDECIDED, str(judgement), LINEARIZABILITY)
 
 
 def _compared(context: RunContext, operations: int) -> None:
@@ -85,38 +103,75 @@ def _compared(context: RunContext, operations: int) -> None:
         context.say("the answers of the state machine are checked in virtual time only")
 
 
-async def _exactly_once(context: RunContext, _final_check: conditions.ExactlyOnce) -> None:
-    if context.target.samples is not None:
-        raise Ended(INVALID, "'exactly_once' reads variables, which this state machine does not have")
-    for history in _histories(context):
-        ended = [operation for operation in history if operation.returned is not None]
-        ended.sort(key=lambda operation: operation.returned or 0.0)
-        for violation in exactly_once(ended, Map()):
-            raise context.violated(violation.sentence, violation.invariant)
+@dataclass(frozen=True, slots=True)
+class ExactlyOnce:
+    """No operation was applied twice."""
+
+    async def take(self, context: RunContext) -> None:
+        if context.target.samples is not None:
+            raise Ended(INVALID, "'exactly_once' reads variables, which this state machine does not have")
+        for history in _histories(context):
+            ended = [operation for operation in history if operation.returned is not None]
+            ended.sort(key=lambda operation: operation.returned or 0.0)
+            for violation in exactly_once(ended, Map()):
+                raise context.violated(violation.sentence, violation.invariant)
 
 
-async def _undisturbed(context: RunContext, final_check: conditions.Undisturbed) -> None:
-    names = context.find(final_check.server)
-    leader = context.view().leader()
-    status = context.view().statuses[leader] if leader is not None else None
-    if status is None:
-        raise context.violated(f"{', '.join(names)} could disturb nobody: there is no leader", LIVENESS)
-    term = status["term"]
-    if await context.spend(
-        lambda view: any(one is not None and one["term"] > term for one in view.statuses.values()), final_check.for_s
-    ):
-        raise context.violated(f"{', '.join(names)} disturbs the others: a new term has begun")
+@dataclass(frozen=True, slots=True)
+class FreshWrite:
+    """The cluster acknowledges a new write within the default limit."""
+
+    async def take(self, context: RunContext) -> None:
+        await _ask(context, WriteVariable(FRESH, f"{context.target.now():.6f}"))
 
 
-async def _watched(context: RunContext, final_check: conditions.Watched) -> None:
-    if final_check.invariant not in context.target.invariants:
-        raise Ended(INVALID, f"nobody watches here: {final_check.invariant}")
+@dataclass(frozen=True, slots=True)
+class FreshRead:
+    """The cluster answers a linearizable read within the default limit."""
+
+    async def take(self, context: RunContext) -> None:
+        await _ask(context, ReadVariable(FRESH))
 
 
-async def _consumed(context: RunContext, _final_check: conditions.Consumed) -> None:
-    waiting = [name for name, taken in context.server_groups.history.recoveries.items() if not taken()]
-    if waiting or not context.server_groups.history.recoveries:
-        raise context.violated(f"a peers.json still waits for {', '.join(waiting) or 'nobody: there was none'}")
+@dataclass(frozen=True, slots=True)
+class Undisturbed:
+    """The server causes no election for `for_s`: no new term begins, and its own term is not higher."""
+
+    server: Selector
+    for_s: float
+
+    async def take(self, context: RunContext) -> None:
+        names = context.find(self.server)
+        leader = context.view().leader()
+        status = context.view().statuses[leader] if leader is not None else None
+        if status is None:
+            raise context.violated(f"{', '.join(names)} could disturb nobody: there is no leader", LIVENESS)
+        term = status["term"]
+        if await context.spend(
+            lambda view: any(one is not None and one["term"] > term for one in view.statuses.values()), self.for_s
+        ):
+            raise context.violated(f"{', '.join(names)} disturbs the others: a new term has begun")
+
+
+@dataclass(frozen=True, slots=True)
+class Watched:
+    """Checkers watch this invariant of Raft during the whole run; a violation ends the run at once."""
+
+    invariant: str
+
+    async def take(self, context: RunContext) -> None:
+        if self.invariant not in context.target.invariants:
+            raise Ended(INVALID, f"nobody watches here: {self.invariant}")
+
+
+@dataclass(frozen=True, slots=True)
+class Consumed:
+    """A start has used every peers.json, so that none is left for the next start."""
+
+    async def take(self, context: RunContext) -> None:
+        waiting = [name for name, taken in context.server_groups.history.recoveries.items() if not taken()]
+        if waiting or not context.server_groups.history.recoveries:
+            raise context.violated(f"a peers.json still waits for {', '.join(waiting) or 'nobody: there was none'}")
 
 
 def _histories(context: RunContext) -> list[list[Operation]]:
@@ -180,16 +235,3 @@ async def _read(context: RunContext, path: str) -> str | None:
     """The value of a variable by a linearizable read, None if there is none."""
     variable = (await _ask(context, ReadVariable(path))).value["variable"]
     return None if variable is None else str(variable["Items"][ITEM])
-
-
-FINAL_CHECKS: Final[dict[type[conditions.FinalCheck], Callable[[RunContext, Any], Awaitable[object]]]] = {
-    conditions.Durable: _durable,
-    conditions.Linearizable: _linearizable,
-    conditions.ExactlyOnce: _exactly_once,
-    conditions.FreshWrite: lambda context, _: _ask(context, WriteVariable(FRESH, f"{context.target.now():.6f}")),
-    conditions.FreshRead: lambda context, _: _ask(context, ReadVariable(FRESH)),
-    conditions.Undisturbed: _undisturbed,
-    conditions.Watched: _watched,
-    conditions.Consumed: _consumed,
-    conditions.Answered: lambda context, answered: answered.request.take(context),
-}

@@ -7,11 +7,12 @@ from itertools import permutations
 from typing import Final
 
 from raftsim.raft.config import LEARNER
-from raftsim.scenario.model.conditions import Condition, Linearizable, OneLeader
+from raftsim.scenario.model.conditions import Condition, OneLeader
 from raftsim.scenario.model.fault_table import SHAPES, Fault, around
 from raftsim.scenario.model.scenario_model import Background, Chance, ClockDrift, Cluster, Scenario, Step
 from raftsim.scenario.model.selectors import LEADER, named, union
 from raftsim.scenario.steps.actions import Crash, expect
+from raftsim.scenario.steps.final_checks import Linearizable
 from raftsim.scenario.steps.operator_actions import Change, RetryPolicy, Transfer
 from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, Ended, RunContext
 from raftsim.scenario.steps.run_report import LIVENESS, VACUOUS

@@ -8,7 +8,7 @@ import uuid
 from collections.abc import AsyncGenerator, Callable, Collection, Mapping
 from functools import cache, partial
 from types import MappingProxyType
-from typing import Any, Protocol, Self
+from typing import Any, Self
 
 from raftsim.agent.addresses import LOOPBACK, free_ports
 from raftsim.agent.agent import combined
@@ -60,27 +60,21 @@ class Life:
         return True
 
 
-class Inputs(Protocol):
-    """The way of requests to the servers: a `World`, or the `InputLog` of one."""
-
-    def submit(self, name: str, request: Request, done: Callable[[Outcome], None]) -> Any:
-        """See `World.submit`. Returns a handle for `hang_up`."""
-
-    def hang_up(self, handle: Any, /) -> None: ...
-
-
 class VirtualAgent(SimAgent):
-    """Serves one life of the server `name`: from a start to the next crash. `lives`: the present one of each server."""
+    """Serves one life of the server `name`: from a start to the next crash. `lives`: the present one of each server.
+
+    `inputs`: the way of requests to the servers.
+    """
 
     def __init__(
-        self, world: World, name: str, lives: Mapping[str, Life], inputs: Inputs, port: int, *, acl: bool
+        self, world: World, name: str, lives: Mapping[str, Life], inputs: World | InputLog, port: int, *, acl: bool
     ) -> None:
         super().__init__(world, name)
         self._number = world.hosts[name].life
         self._lives = lives
         self._life = lives[name]
         self._inputs = inputs
-        self._asked: dict[Callable[[Outcome], None], object] = {}
+        self._asked: dict[Callable[[Outcome], None], Any] = {}  # the handles for `hang_up`
         self.events = self._life.events
         self.acl = SimAcl(0) if acl else None
         self.config = _configuration(name, port, self.raft_protocol, acl)

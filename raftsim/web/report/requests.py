@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -198,7 +199,7 @@ class Requests:
 
     def __init__(self) -> None:
         self._calls: list[Call] = []
-        self._clients = 0
+        self._new_clients = itertools.count(1)
         self._free: list[int] = []
         self._waiting: dict[tuple[str, int], tuple[int, Call]] = {}
         self._applied: dict[int, Record] = {}  # the first apply of each index
@@ -238,10 +239,7 @@ class Requests:
         return Clients(*judged(judgement, times), *felt)
 
     def _ask(self, record: Record) -> None:
-        if not self._free:
-            self._clients += 1
-            heappush(self._free, self._clients)
-        number = heappop(self._free)
+        number = heappop(self._free) if self._free else next(self._new_clients)
         self._calls.append(Call(f"client {number}", record))
         self._waiting[record.node, record.fields[0]] = number, self._calls[-1]
 

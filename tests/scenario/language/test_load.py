@@ -14,8 +14,8 @@ from raftsim.scenario.language.read_cluster import ELSEWHERE, SETTINGS
 from raftsim.scenario.language.read_scenario import KEYS, VERBS
 from raftsim.scenario.language.step_table import DEFAULT_WITHIN_S
 from raftsim.scenario.language.yaml_fields import BadScenario
-from raftsim.scenario.model.conditions import Durable
 from raftsim.scenario.steps.actions import Crash, Put, Run, Until
+from raftsim.scenario.steps.final_checks import Durable
 from raftsim.server.faults.link_model import Exponential, LongTail, NetworkModel, Normal, Uniform
 from raftsim.server.ports import NodeSettings
 
