@@ -24,7 +24,7 @@ from raftsim.scenario.library import names
 from raftsim.scenario.live_faults import LiveFaults
 from raftsim.scenario.live_target import LiveTarget, removed_after_kill, spec_of
 from raftsim.scenario.model.scenario_model import Scenario, Step
-from raftsim.scenario.on_product import impossible, on_product
+from raftsim.scenario.on_product import on_product, refusal
 from raftsim.scenario.steps.actions import Run
 from raftsim.scenario.steps.run_report import PASS, VACUOUS
 from raftsim.web.report.story import HARMLESS
@@ -68,8 +68,8 @@ def broken_by(scenario: Scenario, calm_s: float) -> Scenario:
     left = replace(scenario, steps=steps, clients=(), clocks=(), background=None, always=(), expect=())
     if keys := only_simulated(left):
         raise NoDrill(f"{scenario.file} needs virtual time, and a drill has real servers: {', '.join(keys)}")
-    if keys := impossible(left):
-        raise NoDrill(f"{scenario.file}: {', '.join(keys)} cannot be done on {scenario.cluster.product.name}")
+    if reason := refusal(left):
+        raise NoDrill(f"{scenario.file}: {reason}")
     return left
 
 

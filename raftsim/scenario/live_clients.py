@@ -15,7 +15,7 @@ from urllib.parse import parse_qsl
 from raftsim.agent.cluster.credentials import Credentials
 from raftsim.agent.cluster.local_cluster import LocalCluster
 from raftsim.agent.cluster.local_node import ClusterNode
-from raftsim.agent.cluster.products.product_node import FAILURES, ProductNode
+from raftsim.agent.cluster.products.product_node import FAILURES, Answer, ProductNode
 from raftsim.agent.cluster.state_folder import ClusterError
 from raftsim.check import Operation
 from raftsim.client.server_connection import ClientSettings, Link, LinkLost
@@ -30,7 +30,6 @@ from raftsim.sim.reference_machine import Samples
 
 STATUS_TIMEOUT_S = 10.0  # on a busy machine a server may not respond for some seconds
 REQUEST_TIMEOUT_S = 40.0  # longer than the server's own limit, so that the server decides the outcome
-MAX_BODY_BYTES = 64 << 20  # of a snapshot
 
 
 class StatusReader:
@@ -47,7 +46,7 @@ class StatusReader:
         try:
             self._connection.request("GET", "/v1/raftsim/status")
             response = self._connection.getresponse()
-            body = response.read(MAX_BODY_BYTES)
+            body = response.read()
             status: Status | None = json.loads(body) if response.status == 200 else None
         except (OSError, HTTPException, ValueError):
             self.close()
@@ -61,49 +60,36 @@ class StatusReader:
 
 def call(node: ClusterNode, call: Call, credentials: Credentials) -> Reply:
     """Send a request to the operator API and wait for the answer. Never raises."""
-    if isinstance(node, ProductNode):
-        return _call_product(node, call)
-    connection = credentials.connection(node.plan.http_port, REQUEST_TIMEOUT_S)
     try:
-        connection.connect()
-    except OSError:
-        connection.close()
-        return Reply(0, UNREACHABLE.encode(), REFUSED)
-    try:
-        connection.request(call.method, call.target, call.body or None, credentials.headers)
-        response = connection.getresponse()
-        content = response.read(MAX_BODY_BYTES)
-        return Reply(response.status, content, outcome_of(response.status, response.headers.get(OUTCOME)))
-    except (OSError, HTTPException, ValueError):
-        return Reply(0, LINK_LOST.encode(), UNKNOWN)
-    finally:
-        connection.close()
-
-
-def _call_product(node: ProductNode, call: Call) -> Reply:
-    """The requests that steps make for raftsim's API become those of the product."""
-    path, _, query = call.target.partition("?")
-    given = dict(parse_qsl(query))
-    ids = {one.plan.id for one in (node, *node.peers)}
-    try:
-        if (call.method, path) == ("DELETE", "/v1/operator/raft/peer") and given.get("id") in ids:
-            answers = [node.remove(given["id"])]
-        elif path == "/v1/operator/raft/transfer-leadership" and given.get("id") in ids:
-            answers = [node.transfer(given["id"])]
-        elif path == "/v1/raftsim/members":
-            ways: dict[str, Callable[[str], tuple[int, bytes]]]
-            ways = {"remove": node.remove, "voter": node.promote, "non-voter": partial(node.await_member, voter=False)}
-            answers = [ways[one["op"]](one["id"]) for one in json.loads(call.body)["changes"]]
-        elif path == "/v1/agent/join" and (
-            others := [id for _, address in parse_qsl(query) if (id := node.id_at(address))]
-        ):
-            answers = [node.join(node.node_of(id).plan) for id in others]
+        if isinstance(node, ProductNode) and (answers := _as_product(node, call)):
+            (status, content), outcome = max(answers), None
         else:
-            answers = [node.request(call.method, call.target, call.body or None, REQUEST_TIMEOUT_S)]
+            status, content, said = node.send(
+                call.method, call.target, call.body or None, credentials, REQUEST_TIMEOUT_S
+            )
+            outcome = said.get(OUTCOME)
+    except ConnectionRefusedError:
+        return Reply(0, UNREACHABLE.encode(), REFUSED)
     except (*FAILURES, ClusterError) as error:
-        return Reply(0, str(error).encode(), REFUSED if isinstance(error, ConnectionRefusedError) else UNKNOWN)
-    status, content = max(answers)
-    return Reply(status, content, outcome_of(status, None))
+        return Reply(0, (str(error) if isinstance(node, ProductNode) else LINK_LOST).encode(), UNKNOWN)
+    return Reply(status, content, outcome_of(status, outcome))
+
+
+def _as_product(node: ProductNode, call: Call) -> list[Answer]:
+    """Make a request of a step in the product's own way. []: there is no such way, and nothing was sent."""
+    path, _, query = call.target.partition("?")
+    id = dict(parse_qsl(query)).get("id", "")
+    is_known = any(one.plan.id == id for one in (node, *node.peers))
+    if is_known and (call.method, path) == ("DELETE", "/v1/operator/raft/peer"):
+        return [node.remove(id)]
+    if is_known and path == "/v1/operator/raft/transfer-leadership":
+        return [node.transfer(id)]
+    if path == "/v1/raftsim/members":
+        ways: dict[str, Callable[[str], Answer]]
+        ways = {"remove": node.remove, "voter": node.promote, "non-voter": partial(node.await_member, voter=False)}
+        return [ways[one["op"]](one["id"]) for one in json.loads(call.body)["changes"]]
+    others = [node.id_at(address) for _, address in parse_qsl(query) if path == "/v1/agent/join"]
+    return [node.join(node.node_of(other).plan) for other in others if other]
 
 
 def ask_product(node: ProductNode, request: Command | Query) -> Outcome:

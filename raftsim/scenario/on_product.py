@@ -9,7 +9,16 @@ from typing import Final
 from raftsim.agent.cluster.products import adapter_of
 from raftsim.raft.config import REMOVE
 from raftsim.raft.messages import FOLLOWER, LEADER, PRE_CANDIDATE
-from raftsim.scenario.model.conditions import Answered, Condition, Number, Role
+from raftsim.scenario.model.conditions import (
+    Answered,
+    Condition,
+    ExactlyOnce,
+    Number,
+    Relative,
+    Role,
+    Unchanged,
+    Undisturbed,
+)
 from raftsim.scenario.model.products import PRODUCTS, RAFTSIM, Product
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Action
@@ -21,6 +30,12 @@ from raftsim.scenario.steps.run_phases import Repeat
 # Steps that reach into a server, or need to read its messages.
 _INSIDE: Final = ("hold", "deliver", "drop", "duplicate", "disk", "clock", "slow", "save", "restore")
 _NOT_ON_TCP: Final = ("loss", "duplicate")
+_OWN_TERM: Final = "term without role: leader"
+_FOLLOWER: Final = "role: follower without pre-vote"
+# A product can do these, unless its adapter `lacks` them.
+_OPTIONAL: Final = {
+    "transfer", "readdress", "peers_json", "settings.autopilot", "role: candidate", "last_index", _OWN_TERM, _FOLLOWER,
+}  # fmt: skip
 
 
 def product_of(program: str) -> Product:
@@ -98,9 +113,16 @@ def impossible(scenario: Scenario) -> list[str]:
         *_of_steps(scenario.steps, adapter.paths),
         *_of_conditions(scenario.always + scenario.expect, adapter.paths),
     ]
-    optional = {"transfer", "readdress", "peers_json", "settings.autopilot", "role: candidate", "last_index"}
-    possible = optional - {*adapter.lacks, *["transfer"] * (not product_of(scenario.on).commands["transfer"])}
-    return [key for key in dict.fromkeys(keys) if key not in possible]
+    lacks = {*adapter.lacks, *["transfer"] * (not product_of(scenario.on).commands["transfer"])}
+    if "role: candidate" in lacks and not pre_vote_on(scenario):  # a candidate would count as a follower
+        lacks.add(_FOLLOWER)
+    return [key for key in dict.fromkeys(keys) if key in lacks or key not in _OPTIONAL]
+
+
+def refusal(scenario: Scenario) -> str:
+    """The sentence on the keys that are `impossible`, "" without any."""
+    keys = impossible(scenario)
+    return f"{', '.join(keys)} cannot be done on {product_of(scenario.on).name}" if keys else ""
 
 
 def _of_steps(steps: Iterable[Step], paths: tuple[str, ...]) -> Iterator[str]:
@@ -132,14 +154,22 @@ def _of_action(action: Action, paths: tuple[str, ...]) -> Iterator[str]:
 
 def _of_conditions(conditions: Iterable[Condition], paths: tuple[str, ...]) -> Iterator[str]:
     for condition in conditions:
+        leads = any(isinstance(part, Role) and part.roles == (LEADER,) for part in condition.clauses)
         for part in (*condition.clauses, *condition.unchanged, *condition.final_checks):
-            if isinstance(part, Answered):
-                yield from _of_action(part.request, paths)
-            elif isinstance(part, Role) and not {LEADER, FOLLOWER} & {*part.roles}:
-                yield f"role: {'pre-' * (part.roles == (PRE_CANDIDATE,))}candidate"
-            elif "last_index" in (getattr(part, "field", ""), isinstance(part, Number) and _other_field(part)):
-                yield "last_index"
-
-
-def _other_field(number: Number) -> str:
-    return getattr(number.comparison, "field", "")
+            match part:
+                case Answered():
+                    yield from _of_action(part.request, paths)
+                case ExactlyOnce():  # its checker compares the indexes of writes, which no product tells
+                    yield "exactly_once"
+                case Role() if FOLLOWER in part.roles:
+                    yield _FOLLOWER
+                case Role() if LEADER not in part.roles:
+                    yield f"role: {'pre-' * (part.roles == (PRE_CANDIDATE,))}candidate"
+                case Undisturbed():
+                    yield _OWN_TERM
+                case Number(field="term") | Unchanged(field="term") if part.server is not None and not leads:
+                    yield _OWN_TERM
+                case Number(field="last_index") | Unchanged(field="last_index"):
+                    yield "last_index"
+                case Number(comparison=Relative(field="last_index")):
+                    yield "last_index"

@@ -171,9 +171,11 @@ def play_live(
     """
     from raftsim.agent.process import DeferredSignals
     from raftsim.scenario.live_target import live_target
-    from raftsim.scenario.on_product import on_product
+    from raftsim.scenario.on_product import on_product, refusal
 
     scenario = on_product(drawn(scenario, seed), scenario.on)
+    if reason := refusal(scenario):  # this seed may have drawn other values than those that were checked
+        return Report(scenario.name, scenario.file, seed, INVALID, reason)
     report = Report(scenario.name, scenario.file, seed)
     try:
         with DeferredSignals() as interrupts, live_target(scenario, seed, slack) as target:

@@ -4,17 +4,26 @@ from __future__ import annotations
 
 import json
 import re
+import socket
+import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from raftsim.agent.cluster.local_cluster import LocalCluster
 from raftsim.agent.cluster.plan import ClusterSpec
 from raftsim.agent.cluster.products import product_node
+from raftsim.agent.cluster.state_folder import ClusterError
+from raftsim.agent.process import DEAD, ProcessId
+from raftsim.cli.commands.fidelity import _cells
 from raftsim.machine.variables import put_command
-from raftsim.scenario.language.load import parse
+from raftsim.scenario.fidelity import Course
+from raftsim.scenario.language.load import drawn, parse
 from raftsim.scenario.live_clients import ask_product
 from raftsim.scenario.on_product import as_simulated, impossible, on_product, settings_on
-from raftsim.server.requests import Command
+from raftsim.scenario.runner import play_live
+from raftsim.server.requests import Command, Query
+from tests.agent.processes import wait_until
 from tests.cli.terminal import run
 
 pytestmark = pytest.mark.linux
@@ -36,6 +45,11 @@ def programs(tmp_path_factory):
     return folder
 
 
+def cluster_of(program, folder, nodes=1):
+    spec = ClusterSpec(nodes, http_port=0, rpc_port=0, raft_protocol=3, program=str(program))
+    return LocalCluster.create(folder / "c", spec)
+
+
 def scenario_on(program, steps="{put: 1}", head=""):
     return on_product(parse(f"name: x\n{head}\nsteps: [{steps}]", "x"), str(program))
 
@@ -53,6 +67,11 @@ def scenario_on(program, steps="{put: 1}", head=""):
         ("etcd", "{until: {node: n1, role: candidate}}", ["role: candidate"]),
         ("etcd", "{check: {committed: '>= leader.last_index'}}", ["last_index"]),
         ("nomad", "{until: {node: n1, role: candidate, last_index: 5}}", []),
+        ("nomad", "{check: {exactly_once: true}}", ["exactly_once"]),
+        ("vault", "{run: 1s, throughout: {node: n1, term: unchanged}}", ["term without role: leader"]),
+        ("vault", "{check: {node: n1, disturbs: none}}", ["term without role: leader"]),
+        ("vault", "{run: 1s, throughout: [{node: n1, role: leader, term: unchanged}, {term: unchanged}]}", []),
+        ("etcd", "{run: 1s, throughout: {node: n1, role: follower, term: unchanged}}", []),
     ],
 )
 def test_impossible_steps_are_named(programs, product, steps, keys):
@@ -66,6 +85,18 @@ def test_impossible_parts_of_the_head_are_named(programs):
         "clients: same_id",
         "network.loss",
     ]
+
+
+def test_etcd_without_pre_vote_cannot_show_that_a_server_follows(programs):
+    scenario = scenario_on(programs / "etcd", "{check: {node: n1, role: follower}}", "cluster: {prevote: false}")
+    assert impossible(scenario) == ["role: follower without pre-vote"]
+
+
+def test_a_drawn_value_that_a_product_cannot_have_is_named(programs):
+    scenario = scenario_on(programs / "etcd", head="vary: {loss: {choose: [0%, 5%]}}\nnetwork: {loss: $loss}")
+    seed = next(seed for seed in range(99) if drawn(scenario, seed).network.model.loss)
+    report = play_live(scenario, seed, 1.0, print)
+    assert (report.verdict, report.reason) == ("invalid", "network.loss cannot be done on etcd 3.4.23")
 
 
 def test_the_simulation_gets_the_timeouts_that_the_product_has(programs):
@@ -94,8 +125,7 @@ def test_bad_input_starts_nothing(programs, words, message):
 
 @pytest.mark.parametrize("product", VERSIONS)
 def test_a_configuration_names_only_loopback(programs, product, tmp_path):
-    spec = ClusterSpec(http_port=0, rpc_port=0, raft_protocol=3, program=str(programs / product))
-    configuration = LocalCluster.create(tmp_path / "c", spec).nodes["n2"].configuration()
+    configuration = cluster_of(programs / product, tmp_path, nodes=3).nodes["n2"].configuration()
     assert set(re.findall(r"\d+\.\d+\.\d+\.\d+", json.dumps(configuration))) == {"127.0.0.1", "127.0.0.2"}
     assert configuration.get("disable_update_check", product in ("vault", "etcd"))
     assert not {"client", "telemetry"} & configuration.keys()
@@ -116,3 +146,73 @@ def test_only_a_write_that_was_not_sent_is_refused(error, kind):
             raise error
 
     assert ask_product(Node(), Command(put_command("default", "k", {"value": "v"}, None, 1))).kind == kind
+
+
+@pytest.mark.parametrize("answer", [b"Content-Length: 90\r\n\r\n", b""], ids=["in the body", "in the headers"])
+@pytest.mark.parametrize(
+    "asked",
+    [Query(("get", "default", "k")), Command(put_command("default", "k", {"value": "v"}, 7, 1))],
+    ids=["get", "cas"],
+)
+def test_an_answer_that_breaks_off_is_no_missing_key_and_no_conflict(programs, tmp_path, asked, answer):
+    node = cluster_of(programs / "nomad", tmp_path).nodes["n1"]
+    with socket.create_server(("127.0.0.1", node.plan.http_port)) as server, ThreadPoolExecutor(1) as pool:
+        outcome = pool.submit(ask_product, node, asked)
+        with server.accept()[0] as connection:
+            connection.sendall(b"HTTP/1.1 200 OK\r\n" + answer)
+            connection.shutdown(socket.SHUT_WR)
+            assert outcome.result().kind == "unknown"
+
+
+def test_the_variables_for_a_trainee_lead_to_no_other_cluster(programs, tmp_path, monkeypatch):
+    others = ("VAULT_AGENT_ADDR", "VAULT_NAMESPACE", "NOMAD_ADDR", "CONSUL_HTTP_ADDR")
+    for name in (*others, "VAULT_ADDR", "VAULT_TOKEN"):
+        monkeypatch.setenv(name, "mine")
+    cluster = cluster_of(programs / "vault", tmp_path)
+    (cluster.directory / "vault-keys.json").write_text('{"root_token": "root"}')
+    address = cluster.plan.nodes[0].http_address
+    wanted = {**dict.fromkeys(others, ""), "VAULT_ADDR": f"http://{address}", "VAULT_TOKEN": "root"}
+    assert wanted.items() <= cluster.environment(address).items()
+
+
+def test_another_server_at_the_http_port_gets_no_request(programs, tmp_path):
+    cluster = cluster_of(programs / "vault", tmp_path)
+    with socket.create_server(("127.0.0.1", cluster.plan.nodes[0].http_port)) as mine:
+        with pytest.raises(ClusterError, match=r"Address already in use.*choose free ports"):
+            cluster.start()
+        mine.setblocking(False)  # noqa: FBT003
+        with pytest.raises(BlockingIOError):
+            mine.accept()
+
+
+def test_why_does_not_take_a_dead_server_of_a_product_for_one_of_its_own(programs, tmp_path):
+    spec = ClusterSpec(1, http_port=0, rpc_port=0, raft_protocol=3, program=str(programs / "consul"))
+    address = LocalCluster.create(tmp_path / "clusters" / "demo", spec).plan.nodes[0].http_address
+    ended = run("why", NOMAD_ADDR=f"http://{address}", RAFTSIM_HOME=str(tmp_path))
+    assert "refused" in ended.err, ended.err
+
+
+def test_the_table_does_not_say_that_a_failed_run_lost_nothing():
+    passed, failed = Course("pass", "", ("n1",), 1.0, lost=False), Course("violated", "late", ("n1",), 1.0, lost=None)
+    cells = [_cells(runs)[-1] for runs in ([passed], [passed, failed], [failed])]
+    assert cells == ["nothing", "nothing in 1", "unknown"]
+
+
+CHILD = """
+import json, os, socket, sys, time
+port = int(json.load(open(sys.argv[-1]))["listen-client-urls"].rpartition(":")[2])
+open(sys.argv[-1] + ".pid", "w").write(str(os.getpid()))
+with socket.create_server(("127.0.0.1", port)):
+    time.sleep(120)
+"""
+
+
+@pytest.mark.slow
+def test_a_script_that_runs_the_server_as_its_child_is_refused(tmp_path):
+    (tmp_path / "child.py").write_text(CHILD)
+    (script := tmp_path / "etcd").write_text(f'#!/bin/sh\n"{sys.executable}" "{tmp_path}/child.py" "$@"\nexit\n')
+    script.chmod(0o755)
+    with pytest.raises(ClusterError, match="runs its server as another process"):
+        cluster_of(script, tmp_path).start()
+    child = ProcessId.of(int((tmp_path / "c/n1/agent.json.pid").read_text()))
+    wait_until(lambda: child is None or child.state() == DEAD)

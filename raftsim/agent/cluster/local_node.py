@@ -15,7 +15,7 @@ import time
 from collections.abc import Mapping
 from contextlib import closing, suppress
 from dataclasses import asdict, dataclass
-from http.client import HTTPException
+from http.client import HTTPException, HTTPMessage, IncompleteRead
 from pathlib import Path
 from typing import Any, Final
 
@@ -82,7 +82,7 @@ BLOCKED: Final = "blocked.json"
 STATUS_TIMEOUT_S: Final = 1.0
 _FAULTS: Final = "/v1/raftsim/fault"  # of servers that run with `-faults`
 _FAULTS_TIMEOUT_S: Final = 10.0  # a server with slow faults answers late
-_MAX_BODY_BYTES: Final = 16 << 20  # responses of our own servers
+_MAX_BODY_BYTES: Final = 64 << 20  # of a snapshot
 
 
 class ClusterNode:
@@ -160,6 +160,15 @@ class ClusterNode:
         """RUNNING, PAUSED or DEAD."""
         process = self.process()
         return process.state() if process else DEAD
+
+    def sockets(self) -> set[str]:
+        """The sockets of the process, as Linux names them: `socket:[INODE]`."""
+        found, process = set(), self.process()
+        with suppress(OSError), os.scandir(f"/proc/{process.pid if process else 0}/fd") as files:
+            for file in files:
+                with suppress(OSError):  # closed meanwhile
+                    found.add(os.readlink(file.path))
+        return {name for name in found if name.startswith("socket:")}
 
     def launch(self, start: Start = execute) -> None:
         """Start the process without waiting; `await_ready` must follow.
@@ -286,16 +295,32 @@ class ClusterNode:
         deed = "take faults" if path.startswith(_FAULTS) else "answer"
         failure = f"the server on port {self.plan.http_port} does not {deed}"
         try:
-            with closing(credentials.connection(self.plan.http_port, timeout_s)) as connection:
-                method, sent = ("GET", None) if body is None else ("PUT", json.dumps(body))
-                connection.request(method, path, sent, credentials.headers)
-                response = connection.getresponse()
-                answer = response.read(_MAX_BODY_BYTES)
-            if response.status != 200:
+            method, sent = ("GET", None) if body is None else ("PUT", json.dumps(body))
+            status, answer, _ = self.send(method, path, sent, credentials, timeout_s)
+            if status != 200:
                 raise ClusterError(f"{failure}: {answer.decode(errors='replace')}")
             return json.loads(answer)
         except (OSError, HTTPException, ValueError) as error:
             raise ClusterError(f"{failure}: {error}") from None
+
+    def send(
+        self, method: str, path: str, body: str | bytes | None, credentials: Credentials, timeout_s: float
+    ) -> tuple[int, bytes, HTTPMessage]:
+        """The status, the whole body and the headers of the response. Raises OSError, HTTPException and ValueError.
+
+        ConnectionRefusedError means that nothing was sent.
+        """
+        with closing(credentials.connection(self.plan.http_port, timeout_s)) as connection:
+            connection.request(method, path, body, credentials.headers | self.headers())
+            response = connection.getresponse()
+            content = response.read(_MAX_BODY_BYTES)
+            if response.length:  # the server has ended in the middle of its answer
+                raise IncompleteRead(content, response.length)
+            return response.status, content, response.headers
+
+    def headers(self) -> dict[str, str]:
+        """Those that every request to this server needs."""
+        return {}
 
     def _tail(self) -> str:
         try:

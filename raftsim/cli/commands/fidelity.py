@@ -95,7 +95,7 @@ def _plain(comparison: Comparison) -> dict[str, Any]:
 def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: float, *, as_json: bool) -> int:
     """A scenario that a product cannot play has a row that says so."""
     from raftsim.scenario.fidelity import courses
-    from raftsim.scenario.on_product import impossible, on_product
+    from raftsim.scenario.on_product import impossible, on_product, refusal
 
     programs = [program_of(one) for one in on]
     played = [on_product(scenario, program) for scenario in load_all(files, live=True) for program in programs]
@@ -111,7 +111,7 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
                 for world, course in zip(worlds, courses(scenario, seed, slack), strict=True):
                     worlds[world].append(course)
                     notes += [f"{name}, {world} {product}, seed {seed}: {course.reason}"] * bool(course.reason)
-            notes += [f"{name}: {', '.join(keys)} cannot be done on {product}"] * bool(keys)
+            notes += [f"{name}: {refusal(scenario)}"] * bool(keys)
             runs = {world: [*map(asdict, ones)] for world, ones in worlds.items()}
             plain.append({"name": name, "on": product, "impossible": keys, **runs})
             rows += [(name, product, world, *_cells(ones)) for world, ones in worlds.items() if ones]
@@ -134,6 +134,7 @@ def _pause_s(courses: Sequence[Course]) -> float:
 
 def _cells(courses: Sequence[Course]) -> tuple[str, ...]:
     passed, pause_s = [course for course in courses if not course.reason], _pause_s(courses)
-    lost = "writes" if any(course.lost for course in courses) else "nothing" if passed else "unknown"
+    kept = "nothing" if len(passed) == len(courses) else f"nothing in {len(passed)}" if passed else "unknown"
+    lost = "writes" if any(course.lost for course in courses) else kept  # a run that failed has read nothing back
     leaders = " ".join((passed or courses)[0].leaders)
     return f"{len(passed)} of {len(courses)}", leaders, f"{pause_s:.1f} s" if passed else "unknown", lost

@@ -127,7 +127,7 @@ def _states(statuses: Sequence[NodeStatus]) -> str:
 
 
 def _local_cluster(address: str) -> LocalCluster | None:
-    """The local cluster that has a server with this HTTP address."""
+    """The local cluster of raftsim's own servers that has one with this HTTP address."""
     from raftsim.agent.cluster.local_cluster import LocalCluster
     from raftsim.agent.cluster.state_folder import ClusterError, cluster_dir, cluster_names
 
@@ -135,7 +135,7 @@ def _local_cluster(address: str) -> LocalCluster | None:
         with suppress(ClusterError):
             cluster = LocalCluster.open(cluster_dir(name))
             if urlsplit(address).netloc in [node.http_address for node in cluster.plan.nodes]:
-                return cluster
+                return None if cluster.plan.spec.program else cluster
     return None
 
 

@@ -129,12 +129,11 @@ def load_all(
             problems += bad.lines()
             continue
         if on:
-            from raftsim.scenario.on_product import impossible, on_product
+            from raftsim.scenario.on_product import on_product, refusal
 
             scenario = on_product(scenario, on)
-            if keys := impossible(scenario):
-                product = scenario.cluster.product.name
-                problems.append(f"{scenario.file}: error: {', '.join(keys)} cannot be done on {product}")
+            if reason := refusal(scenario):
+                problems.append(f"{scenario.file}: error: {reason}")
         scenarios.append(scenario)
         if live and (keys := only_simulated(scenario)):
             problems.append(

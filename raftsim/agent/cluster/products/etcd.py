@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import time
 from base64 import b64decode, b64encode
+from contextlib import suppress
 from typing import Any, Final
 
 from raftsim.agent.cluster.plan import BEHIND
 from raftsim.agent.cluster.products.product_node import FAILURES, REQUEST_S, Answer, Member, ProductNode, RaftState
 from raftsim.agent.cluster.state_folder import ClusterError
+from raftsim.agent.process import RUNNING
 from raftsim.raft.messages import FOLLOWER, LEADER
 
 _NOT_YET: Final = (b"unhealthy cluster", b"in sync with leader")
@@ -69,11 +71,13 @@ class Etcd(ProductNode):
     def raft_state(self, timeout_s: float) -> RaftState:
         """etcd tells neither a candidate from a follower, nor the entries after the last committed one."""
         said = self.ask("POST", "/v3/maintenance/status", {}, timeout_s)
-        members = self._members(timeout_s)
+        is_learner = said.get("isLearner")  # a learner refuses to list the members
+        members = self._members_by_others(timeout_s) if is_learner else self._members(timeout_s)
         leader = members[said["leader"]].id if said.get("leader") in members else None
         term, commit, applied = (int(said.get(key, 0)) for key in ("raftTerm", "raftIndex", "raftAppliedIndex"))
         role = LEADER if said.get("leader") == said["header"]["member_id"] else FOLLOWER
-        return RaftState(role, term, leader, tuple(sorted(members.values())), commit, applied, commit, term)
+        own = () if is_learner else tuple(sorted(members.values()))
+        return RaftState(role, term, leader, own, commit, applied, commit, term)
 
     def get(self, key: str) -> tuple[str | None, int]:
         found = self.ask("POST", "/v3/kv/range", {"key": _encoded(key)}).get("kvs")
@@ -102,6 +106,13 @@ class Etcd(ProductNode):
         listed = self.ask("POST", "/v3/cluster/member/list", {}, timeout_s)["members"]
         addresses = [(one, one["peerURLs"][0].removeprefix("http://")) for one in listed]
         return {one["ID"]: Member(self.id_at(at) or at, at, not one.get("isLearner")) for one, at in addresses}
+
+    def _members_by_others(self, timeout_s: float) -> dict[str, Member]:
+        for node in self.peers:
+            if isinstance(node, Etcd) and node.state() == RUNNING:
+                with suppress(*FAILURES):
+                    return node._members(timeout_s)
+        return {}
 
     def _number(self, id: str) -> str:
         return {member.id: number for number, member in self._members(REQUEST_S).items()}[id]

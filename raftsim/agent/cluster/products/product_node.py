@@ -6,19 +6,21 @@ import json
 import os
 import re
 import shutil
+import socket
 import subprocess
 import sys
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Mapping
-from contextlib import closing, suppress
+from contextlib import suppress
 from functools import cache
 from http.client import HTTPException
 from math import ceil
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, TypeVar
 
-from raftsim.agent.addresses import reach_loopback
+from raftsim import system
+from raftsim.agent.addresses import LOOPBACK, reach_loopback
 from raftsim.agent.cluster.credentials import NO_CREDENTIALS, Credentials
 from raftsim.agent.cluster.local_node import BLOCKED, STATUS_TIMEOUT_S, ClusterNode, blocked_peers, write_whole
 from raftsim.agent.cluster.plan import ClusterSpec, NodePlan
@@ -38,7 +40,7 @@ PATIENCE_S: Final = 60.0  # for a product to form its cluster, or to add a serve
 REQUEST_S: Final = 15.0  # longer than the products look for a leader
 PROBE: Final = "raftsim/probe"  # a key that raftsim deletes to see that a majority answers
 _AGAIN_S: Final = 0.1
-_MAX_BODY_BYTES: Final = 64 << 20
+_ADDRESSES: Final = ("NOMAD_ADDR", "CONSUL_HTTP_ADDR", "VAULT_ADDR", "ETCDCTL_ENDPOINTS")  # `raftsim why` reads all
 _INHERITED: Final = ("PATH", "HOME", "TMPDIR", "TZ")  # other variables could name proxies, clouds or real clusters
 _SILENT: Final = {"CHECKPOINT_DISABLE": "1", "OPTOUT_LICENSE_REPORTING": "true"}
 # Starts a program that ends with the thread that started it, also after kill -9.
@@ -128,12 +130,14 @@ class ProductNode(ClusterNode, ABC):
         """Make a started server ready. It is called again until it raises nothing."""
         self.raft_state(STATUS_TIMEOUT_S)
 
-    def headers(self) -> dict[str, str]:
-        return {}
-
     def client_environment(self) -> dict[str, str]:
-        """The variables with which the product's command line asks this server."""
-        return {self.address_variable: f"http://{self.plan.http_address}", **reach_loopback(os.environ)}
+        """The variables with which the product's command line asks this server. Those of another cluster become empty.
+
+        Some come before the address, such as VAULT_AGENT_ADDR, and would send a trainee's repairs to a real cluster.
+        """
+        of_clients = (self.address_variable.partition("_")[0] + "_", *_ADDRESSES)
+        others = {name: "" for name, value in os.environ.items() if value and name.startswith(of_clients)}
+        return others | {self.address_variable: f"http://{self.plan.http_address}", **reach_loopback(os.environ)}
 
     @classmethod
     def election_s(cls, wanted_s: float) -> float:
@@ -144,7 +148,7 @@ class ProductNode(ClusterNode, ABC):
     @cache
     def version(cls, program: str) -> str:
         """Raises ClusterError."""
-        with suppress(OSError, subprocess.SubprocessError):
+        with suppress(OSError, ValueError, subprocess.SubprocessError):
             said = subprocess.check_output([program, "--version"], env=_environment(), text=True, timeout=PATIENCE_S)
             if found := re.match(rf"(?i){cls.product}\D+(\d+\.\d+\.\d+)", said):
                 return found[1]
@@ -167,6 +171,7 @@ class ProductNode(ClusterNode, ABC):
     def launch(self, start: Start = execute) -> None:  # noqa: ARG002 - it starts another program
         from raftsim.agent.cluster.products.relay import Relay  # with asyncio, which takes time to import
 
+        socket.create_server((LOOPBACK, self.plan.http_port)).close()  # else the user's own server would get requests
         Path(self.plan.data_dir).mkdir(mode=0o700, exist_ok=True)
         self.write_config(self.configuration() | dict(self.spec.config))
         (self.directory / BLOCKED).unlink(missing_ok=True)
@@ -190,6 +195,16 @@ class ProductNode(ClusterNode, ABC):
 
     def await_ready(self, deadline: float) -> None:
         self.retry(self.prepare, "does not get ready", deadline - time.monotonic())
+        if not self.sockets():  # then no relay knows its connections, and it would outlive raftsim
+            raise ClusterError(
+                f"{self.spec.program} runs its server as another process, or with rights of its own (setcap):"
+                " give -on a plain copy of the program itself"
+            )
+
+    def abandon(self) -> None:
+        if self._child is not None and self._child.poll() is None:
+            system.signal_group(self._child.pid, system.SIGKILL)  # the program may be a script with a child
+        super().abandon()
 
     def await_formed(self) -> None:
         """Wait until all nodes have a vote, and this one takes writes. Raises ClusterError."""
@@ -267,11 +282,8 @@ class ProductNode(ClusterNode, ABC):
 
     def request(self, method: str, path: str, body: object = None, timeout_s: float = REQUEST_S) -> Answer:
         """`body`: bytes, or data for JSON. ConnectionRefusedError means that nothing was sent."""
-        with closing(NO_CREDENTIALS.connection(self.plan.http_port, timeout_s)) as connection:
-            data = body if body is None or isinstance(body, bytes) else json.dumps(body)
-            connection.request(method, path, data, self.headers())
-            response = connection.getresponse()
-            return response.status, response.read(_MAX_BODY_BYTES)
+        data = body if body is None or isinstance(body, bytes) else json.dumps(body)
+        return self.send(method, path, data, NO_CREDENTIALS, timeout_s)[:2]
 
     def ask(self, method: str, path: str, body: object = None, timeout_s: float = REQUEST_S, none: int = 0) -> Any:
         """The `decoded` response; None for the status `none`."""
@@ -321,10 +333,10 @@ class ProductNode(ClusterNode, ABC):
 
 
 def decoded(status: int, content: bytes) -> Any:
-    """The JSON of a response, None for an empty one. Raises HTTPException for a status from 300 on."""
+    """The JSON of a response, None for the status 204. Raises HTTPException for a status from 300 on."""
     if status >= 300:
         raise HTTPException(" ".join([str(status), *content.decode(errors="replace").split()])[:200])
-    return json.loads(content) if content else None
+    return None if status == 204 else json.loads(content)
 
 
 def _environment() -> dict[str, str]:

@@ -8,7 +8,6 @@ during a cut, as TCP would send them again, and packets are lost.
 from __future__ import annotations
 
 import asyncio
-import os
 import socket
 import struct
 import time
@@ -24,7 +23,7 @@ from typing import Any, Final
 from raftsim.agent.addresses import LOOPBACK
 from raftsim.agent.cluster.local_node import ClusterNode, blocked_peers, faults_file_of
 from raftsim.agent.cluster.plan import BEHIND
-from raftsim.agent.process import DEAD, ProcessId
+from raftsim.agent.process import DEAD
 from raftsim.server.faults.fault_json import model_of
 from raftsim.server.faults.link_model import CLOG, CUT, SENT, THIN, Link, NetworkModel
 
@@ -161,11 +160,8 @@ class Relay(Thread):
         """The id of the server that made this connection, "" for another program. Raises OSError."""
         wanted = f"socket:[{_inode(source, target)}]"
         for node in self._nodes():
-            with suppress(OSError), os.scandir(f"/proc/{(node.process() or ProcessId(0, 0)).pid}/fd") as files:
-                for file in files:
-                    with suppress(OSError):
-                        if os.readlink(file.path) == wanted:
-                            return node.plan.id
+            if wanted in node.sockets():
+                return node.plan.id
         _inode(source, target)  # a server may have closed it meanwhile
         return ""
 

@@ -32,7 +32,8 @@ class Vault(ProductNode):
     arguments = ("server", "-config")
     address_variable = "VAULT_ADDR"
     raft_folder = "raft"
-    lacks = ("transfer", "readdress", "settings.autopilot", "role: candidate")  # `step-down` takes no heir
+    # `step-down` takes no heir
+    lacks = ("transfer", "readdress", "settings.autopilot", "role: candidate", "term without role: leader")
     _logged = 0, FOLLOWER, 0  # the bytes of the log that are read, the last role in them, and the last term won
     _term = 0
     _said: Mapping[str, Any] = MappingProxyType({})  # the last answer on its leader

@@ -76,6 +76,14 @@ def test_a_scenario_with_clients_passes(product, tmp_path):
     assert [path.name for path in tmp_path.iterdir()] == ["x.yaml"]
 
 
+def test_a_server_joins_etcd_as_a_learner_and_gets_its_vote(tmp_path):
+    needs("etcd")
+    steps = "[{until: {leader: one}}, {put: 1}, {join: 1}, {until: {voters: 4}}]"
+    (tmp_path / "x.yaml").write_text(f"name: x\ncluster: {{election: [3s, 6s]}}\nsteps: {steps}")
+    done = apart(*COMMAND, "run", "x.yaml", "-live", "-on=etcd", "-slack=3", folder=tmp_path)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 def test_a_test_with_the_fixture_runs_on_nomad_by_one_option(tmp_path):
     needs("nomad")
     (tmp_path / "test_mine.py").write_text(TEST)
