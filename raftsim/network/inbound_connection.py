@@ -9,50 +9,62 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 from collections.abc import Callable
-from dataclasses import dataclass, field
 from functools import partial
 
 from raftsim.network import peer_streams
 from raftsim.network.discovery import Answer, decode_knock, encode_knock, is_knock
-from raftsim.network.event_loop import TimeSlices
-from raftsim.network.links import ClientLink, Connection, Service
-from raftsim.network.peer_streams import ConnectionWarnings, demand_certificate, stop_listening
+from raftsim.network.links import ClientLink, Connection, RpcPort
+from raftsim.network.peer_streams import demand_certificate, stop_listening
 from raftsim.network.remote_log import LOG_BEGINS, LogLink, LogWanted, decode_wanted
-from raftsim.network.settings import NO_CLIENTS, RpcLimits
-from raftsim.network.tls.connections import TlsPorts
+from raftsim.network.settings import NO_CLIENTS
 from raftsim.network.wire import client_protocol, handshake
 from raftsim.network.wire.client_protocol import Dismissal
 from raftsim.network.wire.frames import HEADER_BYTES, ForeignProtocol
-from raftsim.network.wire.handshake import ClusterKey, Hello, KeyMismatch, Question, encode_refusal
+from raftsim.network.wire.handshake import Hello, KeyMismatch, Question, encode_refusal
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.ports import PeerInfo
 
 
-class OpenConnections:
-    """The open connections at the RPC port, and the limits for their number.
+class Listener:
+    """Opens the RPC port, accepts connections with the settings of `port`, and limits their number.
 
     A connection counts as a stranger until its first frame, a peer's or a client's Hello, is accepted. When too many
     connections are open, the oldest stranger is closed, so that idle connections cannot keep a peer out. Clients are
     counted apart from peers. The connections call its methods when they open, are accepted and end.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, port: RpcPort) -> None:
+        self.port = port
         self.strangers: dict[Inbound, None] = {}  # connections without a Hello, the oldest first
         self.clients: dict[Inbound, None] = {}  # the least recently active first
         self._peers: dict[str, Inbound] = {}
         self._addresses: Counter[str] = Counter()  # open connections, by address
         self._open: set[Inbound] = set()  # all connections, with those that are being closed
         self._stopping = False
+        self._server: asyncio.Server | None = None
+
+    async def start(self, host: str, port: int) -> None:
+        """Raises OSError, with a readable message, when the port cannot be opened."""
+        rpc, connect = self.port, partial(Inbound, self)
+        self._server = await peer_streams.listen(connect, host, port, rpc.tls, rpc.warnings.tell, rpc.api_url)
+
+    async def stop(self) -> None:
+        self.abort()
+        if self._server is not None:
+            await self._server.wait_closed()
+        while self._open:
+            await next(iter(self._open)).ended.wait()
 
     def abort(self) -> None:
-        """Close every connection, and from now on each new one."""
+        """Close the port and every connection, and from now on each new one.
+
+        Peers that dial are refused, and so learn that this server has ended.
+        """
+        if self._server is not None:
+            stop_listening(self._server)
         self._stopping = True
         for connection in self._open:
             connection.drop()
-
-    async def wait_closed(self) -> None:
-        while self._open:
-            await next(iter(self._open)).ended.wait()
 
     def made(self, connection: Inbound) -> None:
         self._open.add(connection)
@@ -108,32 +120,6 @@ class OpenConnections:
             del self._addresses[connection.remote]
 
 
-CheckIdentity = Callable[[PeerInfo, str, Callable[[str], None]], None]  # see `IdentityClaims.check`
-
-
-@dataclass(slots=True)
-class RpcPort:
-    """The settings of all connections at the port, and the functions that handle their messages.
-
-    `greeted` is called for every peer that dials in, `deliver` with its payloads. If `deliver` raises
-    ProtocolViolation, the connection is closed. With `tls`, both sides show certificates, and only the certificate of a
-    server makes a connection a peer's. `api_url`: the HTTP API of this server, for clients that took the RPC port for
-    it.
-    """
-
-    mine: Hello
-    limits: RpcLimits
-    warnings: ConnectionWarnings
-    api_url: str
-    tls: TlsPorts | None
-    key: ClusterKey
-    check_identity: CheckIdentity
-    greeted: Callable[[PeerInfo], None]
-    deliver: Callable[[PeerInfo, bytes], None]
-    service: Service = field(init=False)  # handles the requests of clients; set before the port opens
-    time_slices: TimeSlices = field(default_factory=TimeSlices)  # for long answers to clients
-
-
 class Inbound(Connection):
     """The accepting end of a connection. `peer` and `client` are None until the first frame tells which it is.
 
@@ -141,16 +127,16 @@ class Inbound(Connection):
     nothing, a request of the client or a message of the peer.
     """
 
-    def __init__(self, port: RpcPort, connections: OpenConnections) -> None:
-        super().__init__(port.mine, port.limits, port.key)
+    def __init__(self, listener: Listener) -> None:
+        super().__init__(listener.port)
         self.peer: PeerInfo | None = None
         self.client: ClientLink | None = None
         self.remote = ""  # the IP address, without the port
         self.question: Question | None = None  # it asked something, and still counts as a stranger
         self.log: LogLink | None = None  # it follows this server's log; it still counts as a stranger
         self._take: Callable[[bytes], None] = self._greet
-        self._port = port
-        self._connections = connections
+        self._port = listener.port
+        self._listener = listener
         self._paused = False
         self._held: bytearray | None = None  # what a peer sends while its identity is checked
         self._closing = False
@@ -161,7 +147,7 @@ class Inbound(Connection):
         self.remote = str((transport.get_extra_info("peername") or ("",))[0])
         timeout_s = self.limits.handshake_timeout_s
         self._deadline = asyncio.get_running_loop().call_later(timeout_s, self.refuse, f"no hello in {timeout_s:g} s")
-        self._connections.made(self)
+        self._listener.made(self)
 
     def data_received(self, data: bytes) -> None:
         if self._held is not None:
@@ -171,7 +157,7 @@ class Inbound(Connection):
             for payload in self.frames.feed(data):
                 self._take(payload)
             if self.client is not None:
-                self._connections.asked(self)
+                self._listener.asked(self)
         except ForeignProtocol as foreign:
             self.transport.write(foreign.response(self._port.api_url))
             self.refuse(foreign.at_rpc_port(self._port.api_url))
@@ -227,15 +213,15 @@ class Inbound(Connection):
     def _greet_client(self, payload: bytes) -> None:
         """Accept a client's hello. Raises ProtocolViolation for a client of another cluster or one above the limit."""
         try:
-            self._connections.make_room_for_client(self.limits.max_clients)
+            self._listener.make_room_for_client(self.limits.max_clients)
         except ProtocolViolation as full:
             self.transport.write(client_protocol.encode_hello(Dismissal(str(full))))
             raise
-        client = ClientLink(self.transport, self._port.service, self.limits, self._port.time_slices)
+        client = ClientLink(self.transport, self._port)
         client.greet(payload, self.mine.cluster_id, self.mine.info.id)
         self.client = client
         self._take = client.take
-        self._connections.greeted_client(self)
+        self._listener.greeted_client(self)
         self.frames.max_frame_bytes = self.limits.max_frame_bytes
         self._cancel_deadline()
 
@@ -285,7 +271,7 @@ class Inbound(Connection):
         self.peer = peer
         self._take = partial(self._port.deliver, peer)
         self.frames.max_frame_bytes = self.limits.max_frame_bytes
-        self._connections.greeted_peer(self, peer)
+        self._listener.greeted_peer(self, peer)
         self._port.greeted(peer)
         if self._paused:
             self._paused = False
@@ -309,7 +295,7 @@ class Inbound(Connection):
             self.log.closed()
         if self.frames.in_frame and not self._closing and self.client is None:
             self._complain("it ended in the middle of a frame")
-        self._connections.lost(self)
+        self._listener.lost(self)
         super().connection_lost(error)
 
     def refuse(self, why: str) -> None:
@@ -317,21 +303,21 @@ class Inbound(Connection):
         if not self._closing:
             self._closing = True
             self._complain(why)
-            self._connections.leaving(self)
+            self._listener.leaving(self)
             self.transport.close()  # not abort: the Hello that shows the peer the reason may still be in the buffer
 
     def answer(self, answer: Answer) -> None:
         """Send the answer to a question and close the connection."""
         if not self._closing:
             self._closing = True
-            self._connections.leaving(self)
+            self._listener.leaving(self)
             self.transport.write(self.proved(encode_knock(answer)))
             self.transport.close()
 
     def drop(self) -> None:
         """Close the connection without a warning."""
         self._closing = True
-        self._connections.leaving(self)
+        self._listener.leaving(self)
         self.abort()
 
     def _complain(self, why: str) -> None:
@@ -342,30 +328,3 @@ class Inbound(Connection):
     def _cancel_deadline(self) -> None:
         if self._deadline is not None:
             self._deadline.cancel()
-
-
-class Listener:
-    """Opens the RPC port, and accepts the connections of peers and clients with the settings of `port`."""
-
-    def __init__(self, port: RpcPort) -> None:
-        self.port = port
-        self.connections = OpenConnections()
-        self._server: asyncio.Server | None = None
-
-    async def start(self, host: str, port: int) -> None:
-        """Raises OSError, with a readable message, when the port cannot be opened."""
-        rpc = self.port
-        connect = partial(Inbound, rpc, self.connections)
-        self._server = await peer_streams.listen(connect, host, port, rpc.tls, rpc.warnings.tell, rpc.api_url)
-
-    async def stop(self) -> None:
-        self.abort()
-        if self._server is not None:
-            await self._server.wait_closed()
-        await self.connections.wait_closed()
-
-    def abort(self) -> None:
-        """Close the port and every connection. Peers that dial are refused, and so learn that this server has ended."""
-        if self._server is not None:
-            stop_listening(self._server)
-        self.connections.abort()

@@ -8,7 +8,7 @@ import logging
 import math
 import socket
 from collections.abc import Callable, Collection
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from random import Random
 from typing import Final, Protocol, cast
@@ -29,6 +29,43 @@ from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.ports import PeerInfo
 from raftsim.server.requests import REFUSED, TOO_LARGE, UNKNOWN, Command, Outcome, Request
 
+
+class Service(Protocol):
+    """The methods of a server that its connections with clients and non-members call."""
+
+    def client_request(self, request: Request, done: Callable[[Outcome], None]) -> None: ...
+    def clients_gone(self, waited: Collection[Callable[[Outcome], None]]) -> None: ...
+    def leader_address(self) -> str: ...
+    def knocked(self, knock: DiscoveryRequest, answer: Callable[[KnockAnswer], None]) -> None: ...
+    def log_wanted(self, wanted: LogWanted) -> LogTap: ...
+
+
+CheckIdentity = Callable[[PeerInfo, str, Callable[[str], None]], None]  # see `IdentityClaims.check`
+
+
+@dataclass(slots=True)
+class RpcPort:
+    """The settings of a server's connections in both directions, and the functions that handle received messages.
+
+    `greeted` is called for every peer that dials in, `deliver` with its payloads. If `deliver` raises
+    ProtocolViolation, the connection is closed. With `tls`, both sides show certificates, and only the certificate of a
+    server makes a connection a peer's. `api_url`: the HTTP API of this server, for clients that took the RPC port for
+    it.
+    """
+
+    mine: Hello
+    limits: RpcLimits
+    warnings: ConnectionWarnings
+    api_url: str
+    tls: TlsPorts | None
+    key: ClusterKey
+    check_identity: CheckIdentity
+    greeted: Callable[[PeerInfo], None]
+    deliver: Callable[[PeerInfo, bytes], None]
+    service: Service = field(init=False)  # handles the requests of clients; set before the port opens
+    time_slices: TimeSlices = field(default_factory=TimeSlices)  # for long answers to clients
+
+
 # One TCP connection between two servers: the part that both ends share, and the dialling end.
 #
 # The dialler sends a Hello and the acceptor answers with its own. After that, messages flow only from the dialler to
@@ -38,11 +75,11 @@ from raftsim.server.requests import REFUSED, TOO_LARGE, UNKNOWN, Command, Outcom
 class Connection(asyncio.Protocol):
     """Socket options, frame decoding and the end of a connection. `ended` is set when it is closed."""
 
-    def __init__(self, mine: Hello, limits: RpcLimits, key: ClusterKey) -> None:
-        self.mine = replace(mine, nonce=key.nonce())
-        self.key = key
+    def __init__(self, port: RpcPort) -> None:
+        self.mine = replace(port.mine, nonce=port.key.nonce())
+        self.key = port.key
         self.hellos: tuple[bytes, ...] = ()  # both payloads, while the proof of the key is expected
-        self.limits = limits
+        self.limits = port.limits
         self.ended = asyncio.Event()
         self.transport: asyncio.Transport  # once the connection is made
         self._is_made = False
@@ -69,8 +106,8 @@ class Connection(asyncio.Protocol):
 class Outbound(Connection):
     """The dialling end. `greeted` resolves to the peer, or fails with the reason why there is no connection."""
 
-    def __init__(self, mine: Hello, limits: RpcLimits, key: ClusterKey, peer_id: str) -> None:
-        super().__init__(mine, limits, key)
+    def __init__(self, port: RpcPort, peer_id: str) -> None:
+        super().__init__(port)
         self._peer: PeerInfo  # once its Hello is accepted
         self.peer_id = peer_id
         self.greeted: asyncio.Future[PeerInfo] = asyncio.get_running_loop().create_future()
@@ -135,20 +172,16 @@ class Link:
     when the peer refuses the next connection after a break: its process has ended. `rejected` gets the
     reason when one of the two servers does not accept the other.
 
-    Without `tls` the connection is not encrypted. `task` ends after the link is closed and everything is cleaned up.
+    Without `port.tls` nothing is encrypted. `task` ends after the link is closed and everything is cleaned up.
     """
 
     def __init__(
         self,
-        mine: Hello,
+        port: RpcPort,
         peer_id: str,
         address: str,
-        limits: RpcLimits,
         rng: Random,
-        warnings: ConnectionWarnings,
         *,
-        tls: TlsPorts | None,
-        key: ClusterKey,
         up: Callable[[PeerInfo], None],
         lost: Callable[[str], None],
         refused: Callable[[str], None],
@@ -157,12 +190,9 @@ class Link:
         self.peer_id = peer_id
         self.address = address
         self.used = False  # set by `send`
-        self._mine = mine
-        self._limits = limits
+        self._port = port
+        self._limits = port.limits
         self._rng = rng
-        self._warnings = warnings
-        self._tls = tls
-        self._key = key
         self._on_up, self._on_lost, self._on_refused, self._on_rejected = up, lost, refused, rejected
         self._was_up = False  # a connection broke, and the link does not know yet whether the peer's process has ended
         self._loop = asyncio.get_running_loop()
@@ -228,7 +258,7 @@ class Link:
                     hurried_s = now_s
                     continue
             except (ProtocolViolation, TlsError) as error:
-                self._warnings.tell(f"{self.peer_id!r} at {self.address}", str(error))
+                self._port.warnings.tell(f"{self.peer_id!r} at {self.address}", str(error))
                 self._on_rejected(self.peer_id, error)
             except (OSError, ValueError) as error:
                 logger.debug("cannot reach %r at %s: %s", self.peer_id, self.address, error or type(error).__name__)
@@ -245,7 +275,7 @@ class Link:
 
     async def _dial(self) -> Outbound:
         host, port = endpoint(self.address)
-        connection = Outbound(self._mine, self._limits, self._key, self.peer_id)
+        connection = Outbound(self._port, self.peer_id)
         try:
             async with asyncio.timeout(min(self._limits.handshake_timeout_s, _DIAL_S)):
                 await self._loop.create_connection(lambda: self._secured(connection), host, port)
@@ -257,7 +287,7 @@ class Link:
         return connection
 
     def _secured(self, connection: Outbound) -> asyncio.Protocol:
-        return connection if self._tls is None else self._tls.dial_peer(connection, refusal=encode_refusal)
+        return connection if self._port.tls is None else self._port.tls.dial_peer(connection, refusal=encode_refusal)
 
     async def _carry(self, connection: Outbound) -> None:
         """Use an open connection until it ends."""
@@ -283,26 +313,14 @@ class Link:
 # the event loop. A client with too many pending requests is slowed down by TCP: the server stops reading from it.
 
 
-class Service(Protocol):
-    """The methods of a server that its connections with clients and non-members call."""
-
-    def client_request(self, request: Request, done: Callable[[Outcome], None]) -> None: ...
-    def clients_gone(self, waited: Collection[Callable[[Outcome], None]]) -> None: ...
-    def leader_address(self) -> str: ...
-    def knocked(self, knock: DiscoveryRequest, answer: Callable[[KnockAnswer], None]) -> None: ...
-    def log_wanted(self, wanted: LogWanted) -> LogTap: ...
-
-
 class ClientLink:
     """The connection with one client. The listener calls its methods for each event of the connection."""
 
-    def __init__(
-        self, transport: asyncio.Transport, service: Service, limits: RpcLimits, time_slices: TimeSlices
-    ) -> None:
+    def __init__(self, transport: asyncio.Transport, port: RpcPort) -> None:
         self._transport = transport
-        self._service = service
-        self._limits = limits
-        self._time_slices = time_slices
+        self._service = port.service
+        self._limits = port.limits
+        self._time_slices = port.time_slices
         self._waiting: dict[int, Callable[[Outcome], None]] = {}  # callbacks for the outcomes, by request number
         self._encoding: dict[int, asyncio.Task[None]] = {}  # answers with lists, by request number
         self._answers: list[bytes] = []  # frames to send at the end of this iteration of the loop

@@ -15,8 +15,8 @@ from typing import Final, Protocol
 
 from raftsim.network.discovery import DiscoveryRequest, ask_server
 from raftsim.network.faults import LinkFaults
-from raftsim.network.inbound_connection import Listener, RpcPort
-from raftsim.network.links import Link, Service, logger
+from raftsim.network.inbound_connection import Listener
+from raftsim.network.links import Link, RpcPort, Service, logger
 from raftsim.network.peer_streams import ConnectionWarnings
 from raftsim.network.settings import RpcLimits
 from raftsim.network.tls.connections import TlsPorts
@@ -142,14 +142,11 @@ class TcpNetwork:
         if faults is not None:
             faults.observer = observer
         self._observer = observer
-        self._tls = tls
-        self._key = key
-        self._warnings = ConnectionWarnings(logger)
         self._claims = IdentityClaims(self._mine, tls, key)
-        port = RpcPort(
+        self._port = RpcPort(
             self._mine,
             self._limits,
-            self._warnings,
+            ConnectionWarnings(logger),
             api_url=api_url,
             tls=tls,
             key=key,
@@ -157,7 +154,7 @@ class TcpNetwork:
             greeted=self._greeted,
             deliver=self._deliver,
         )
-        self._listener = Listener(port)
+        self._listener = Listener(self._port)
         self._node: Receiver | None = None
         self._peers: dict[str, str] = {}
         self._hello_addresses: dict[str, str] = {}  # newer addresses of peers, from the Hellos that they sent
@@ -168,7 +165,7 @@ class TcpNetwork:
 
     async def start(self, node: Receiver, listen: tuple[str, int]) -> None:
         """Listen for peers. Raises OSError, with a readable message, when the port cannot be opened."""
-        self._node = self._listener.port.service = node
+        self._node = self._port.service = node
         await self._listener.start(*listen)
 
     async def stop(self) -> None:
@@ -256,14 +253,10 @@ class TcpNetwork:
             self._close(peer_id)
         assert self._node is not None, "the network was not started"
         link = Link(
-            self._mine,
+            self._port,
             peer_id,
             address,
-            self._limits,
             self._rng,
-            self._warnings,
-            tls=self._tls,
-            key=self._key,
             up=self._node.peer_seen,
             lost=self._node.link_lost,
             refused=self._refused,

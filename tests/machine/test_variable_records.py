@@ -39,6 +39,10 @@ SECOND: tuple[Any, ...] = ("a", "q", {}, 3, 100, 3, 100)
 LOCK: tuple[Any, ...] = ("held", 15_000_000_000, 0, 3)
 
 
+def bytes_of(machine: Variables) -> bytes:
+    return b"".join(machine.snapshot())
+
+
 def machine_after(commands: Iterable[bytes], start: Variables | None = None, index: int = 2) -> Variables:
     machine = start or Variables()
     for place, command in enumerate(commands, index):
@@ -70,13 +74,13 @@ def test_a_restored_machine_has_the_same_state(
     at_once(other.restore(cut(b"".join(machine.snapshot()), places)))
     for query in [("list", "*", ""), ("list", "a", "a/"), ("get", "default", "a")]:
         assert other.query(query) == machine.query(query)
-    assert other.digest() == machine.digest()
+    assert bytes_of(other) == bytes_of(machine)
     assert list(other.leases().items()) == list(machine.leases().items())
     # Further commands give equal results: the snapshot has all indexes.
     for index, command in enumerate(after, 100):
         assert other.apply(index, command) == machine.apply(index, command)
     assert other.query(("list", "*", "")) == machine.query(("list", "*", ""))
-    assert other.digest() == machine.digest()
+    assert bytes_of(other) == bytes_of(machine)
 
 
 @given(COMMANDS, COMMANDS)
@@ -103,12 +107,12 @@ def test_parts_have_about_a_megabyte() -> None:
     parts = list(large().snapshot())
     assert [len(part) >> 20 for part in parts] == [1, 1, 1, 0]
     assert max(len(part) for part in parts) < (1 << 20) + MAX_ITEMS_BYTES + 1000
-    assert restored([b"".join(parts)]).digest() == large().digest()
+    assert bytes_of(restored([b"".join(parts)])) == bytes_of(large())
 
 
 def test_commands_are_applied_while_a_snapshot_is_read() -> None:
     machine = large()
-    expected = machine.digest()
+    expected = bytes_of(machine)
     commands = [
         *(put_command("default", f"p/{n:03}", {"k": "changed"}, None, 1) for n in range(0, 80, 7)),
         *(delete_command("default", f"p/{n:03}", None) for n in range(1, 80, 7)),
@@ -118,8 +122,8 @@ def test_commands_are_applied_while_a_snapshot_is_read() -> None:
     for part, batch in zip(machine.snapshot(), (commands[:10], commands[10:20], commands[20:], []), strict=True):
         parts.append(part)
         machine_after(batch, machine, 100 + 100 * len(parts))
-    assert restored(parts).digest() == expected
-    assert machine.digest() != expected
+    assert bytes_of(restored(parts)) == expected
+    assert bytes_of(machine) != expected
 
 
 def test_parts_are_packed_one_by_one() -> None:
@@ -140,10 +144,10 @@ def test_parts_are_packed_one_by_one() -> None:
 def refuses(state: Iterable[bytes]) -> None:
     """The restore raises ValueError, and the state stays the same."""
     machine = machine_after([put_command("default", "a", {"k": "v"}, None, 1)])
-    before = machine.digest()
+    before = bytes_of(machine)
     with pytest.raises(ValueError, match=r"state|variable"):
         at_once(machine.restore(state))
-    assert machine.digest() == before
+    assert bytes_of(machine) == before
     assert machine.query(("list", "*", ""))["variables"][0]["Path"] == "a"
 
 
@@ -176,14 +180,14 @@ def test_a_damaged_state_raises_only_value_error(commands: list[bytes], data: st
     state = bytearray(b"".join(machine_after(commands).snapshot()))
     state[data.draw(st.integers(0, len(state) - 1))] = data.draw(st.integers(0, 255))
     machine = Variables()
-    before = machine.digest()
+    before = bytes_of(machine)
     try:
         at_once(machine.restore([bytes(state)]))
     except ValueError:
-        assert machine.digest() == before
+        assert bytes_of(machine) == before
         return
     # Some damaged bytes are a valid state. Then its tables must be consistent.
-    assert restored(machine.snapshot()).digest() == machine.digest()
+    assert bytes_of(restored(machine.snapshot())) == bytes_of(machine)
     listed = machine.query(("list", "*", ""))["variables"]
     assert all(machine.query(("get", found["Namespace"], found["Path"]))["variable"] for found in listed)
 
@@ -244,7 +248,7 @@ def test_an_error_of_the_source_is_raised_and_keeps_the_state() -> None:
         raise OSError("unreadable")
 
     machine = machine_after([put_command("default", "a", {"k": "v"}, None, 1)])
-    before = machine.digest()
+    before = bytes_of(machine)
     with pytest.raises(OSError, match="unreadable"):
         at_once(machine.restore(failing()))
-    assert machine.digest() == before
+    assert bytes_of(machine) == before

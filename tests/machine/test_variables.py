@@ -89,25 +89,25 @@ def test_a_variable_without_items_shows_none() -> None:
     assert "Items" not in machine.apply(2, put_command("default", "a", {}, None, 1))["variable"]
 
 
-def test_different_states_have_different_digests() -> None:
-    def digest(*commands: bytes) -> str:
+def test_different_states_have_different_snapshots() -> None:
+    def snapshot(*commands: bytes) -> bytes:
         machine = Variables()
         for index, command in enumerate(commands, 2):
             machine.apply(index, command)
-        return machine.digest()
+        return b"".join(machine.snapshot())
 
     one = put_command("default", "a", {"x": "1", "y": "2"}, None, 5)
     assert put_command("default", "a", {"y": "2", "x": "1"}, None, 5) == one
-    assert digest(one) == digest(one)
+    assert snapshot(one) == snapshot(one)
     others = {
-        digest(),
-        digest(one),
-        digest(put_command("default", "a", {"x": "1", "y": "3"}, None, 5)),
-        digest(put_command("default", "a", {"x": "1", "y": "2"}, None, 6)),
-        digest(put_command("default", "b", {"x": "1", "y": "2"}, None, 5)),
-        digest(put_command("other", "a", {"x": "1", "y": "2"}, None, 5)),
-        digest(one, one),
-        digest(one, delete_command("default", "a", None)),
+        snapshot(),
+        snapshot(one),
+        snapshot(put_command("default", "a", {"x": "1", "y": "3"}, None, 5)),
+        snapshot(put_command("default", "a", {"x": "1", "y": "2"}, None, 6)),
+        snapshot(put_command("default", "b", {"x": "1", "y": "2"}, None, 5)),
+        snapshot(put_command("other", "a", {"x": "1", "y": "2"}, None, 5)),
+        snapshot(one, one),
+        snapshot(one, delete_command("default", "a", None)),
     }
     assert len(others) == 8
 

@@ -80,7 +80,7 @@ class Cluster:
             return {(status["applied_index"], status["leader"]) for status in statuses}
 
         await eventually(lambda: len(states()) == 1, "all servers applied the same")
-        assert len({self.machines[id].digest() for id in self.servers}) == 1
+        assert len({b"".join(self.machines[id].snapshot()) for id in self.servers}) == 1
 
 
 async def read(server: LiveServer, path: str, *, stale: bool) -> Any:

@@ -129,7 +129,7 @@ async def test_who_does_not_read_is_not_read(one: Cluster) -> None:
         raw.writer.write(b"".join(ask))
 
         def congested() -> bool:
-            links = one.servers["n1"]._network._listener.connections.clients
+            links = one.servers["n1"]._network._listener.clients
             return any(other.client is not None and other.client._congested for other in links)
 
         await eventually(congested, "the server stops reading")

@@ -226,7 +226,7 @@ async def test_a_thousand_hostile_connections(ports: list[int], caplog: pytest.L
         _, writer = await asyncio.open_connection("127.0.0.1", ports[0])
         writer.write(rng.randbytes(50) if number % 2 else b"")
         writers.append(writer)
-        assert len(pair.networks[0]._listener.connections.strangers) <= 64
+        assert len(pair.networks[0]._listener.strangers) <= 64
     await pair.check_undisturbed()
     # A server is still accepted, although strangers hold all places.
     late = TcpNetwork(info_of("n3", ports[2]), "cluster-a", limits=LIMITS)

@@ -90,13 +90,13 @@ async def test_a_server_that_was_away_for_too_long_catches_up_by_a_snapshot(
     assert await read(cluster.servers[late], "p/7", stale=True) == "607"
 
     # the state is complete after a restart of all servers, with logs of different length
-    before = cluster.machines[late].digest()
+    before = b"".join(cluster.machines[late].snapshot())
     await cluster.stop()
     assert base_index(cluster.path, late) > end
     await cluster.start()
     await cluster.leader()
     await cluster.agreed()
-    assert cluster.machines[late].digest() == before
+    assert b"".join(cluster.machines[late].snapshot()) == before
     await write(cluster, range(650, 700))
     await cluster.agreed()
     assert cluster.failures == []

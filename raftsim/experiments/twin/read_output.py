@@ -21,7 +21,7 @@ from raftsim.experiments.twin.observed_cluster import (
     Unreadable,
     View,
 )
-from raftsim.network.wire.frames import endpoint
+from raftsim.network.wire.frames import is_address
 from raftsim.server.faults.link_model import LongTail
 from raftsim.text_files import decode_text
 
@@ -330,7 +330,7 @@ def read_table(text: str) -> Observed | None:
         if _RULE.fullmatch(line):
             continue
         cells = dict(zip(titles, line.split(), strict=False))
-        if not _is_row(cells):
+        if not is_address(cells.get("Address", "")) or cells.get("Voter") not in ("true", "false"):
             if PROMPT.match(line):
                 break
             raise not_a_row(number, line)
@@ -342,14 +342,6 @@ def read_table(text: str) -> Observed | None:
 
 def not_a_row(number: int, line: str) -> Unreadable:
     return Unreadable(f"line {number}: this is no row of the table: {line.strip()[:80]!r}")
-
-
-def _is_row(cells: dict[str, str]) -> bool:
-    try:
-        endpoint(cells.get("Address", ""))
-    except ValueError:
-        return False
-    return cells.get("Voter") in ("true", "false")
 
 
 def _server(cells: dict[str, str]) -> Server:

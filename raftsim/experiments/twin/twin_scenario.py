@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from raftsim.experiments.twin.observed_cluster import ETCD, RAFTSIM, Observed, Server, Unreadable
 from raftsim.machine.acl_commands import is_uuid
-from raftsim.network.wire.frames import endpoint
+from raftsim.network.wire.frames import is_address
 from raftsim.scenario.language.read_cluster import MAX_NODES, UNKNOWN, VERSION, ZONE
 from raftsim.scenario.language.yaml_output import duration, flow
 from raftsim.scenario.model import selectors
@@ -115,7 +115,7 @@ def _node(server: Server, name: str) -> dict[str, Any]:
     if zone := re.sub(r"[^a-z0-9]", "", server.zone.lower())[:_ZONE_CHARS]:
         assert ZONE.fullmatch(zone)
         node["zone"] = zone
-    if _is_address(server.address):
+    if is_address(server.address):
         node["address"] = server.address
     if is_uuid(server.id):
         node["raft_id"] = server.id
@@ -124,14 +124,6 @@ def _node(server: Server, name: str) -> dict[str, Any]:
     if server.up is not True:
         node["up"] = False if server.up is False else UNKNOWN
     return node
-
-
-def _is_address(text: str) -> bool:
-    try:
-        endpoint(text)
-    except ValueError:
-        return False
-    return True
 
 
 def _comment(server: Server, name: str) -> str:

@@ -28,6 +28,14 @@ def endpoint(address: str) -> tuple[str, int]:
     return host.strip("[]"), int(port)
 
 
+def is_address(text: str) -> bool:
+    try:
+        endpoint(text)
+    except ValueError:
+        return False
+    return True
+
+
 def host_of(text: str) -> str:
     """The host in `text`, which has no port: a name or an IP address. An IPv6 address may stand in brackets, which are
     removed. Raises ValueError, with one sentence, for anything else.
