@@ -9,21 +9,13 @@ from typing import Final
 from raftsim.agent.cluster.products import adapter_of
 from raftsim.raft.config import REMOVE
 from raftsim.raft.messages import FOLLOWER, LEADER, PRE_CANDIDATE
-from raftsim.scenario.model.conditions import (
-    Answered,
-    Condition,
-    ExactlyOnce,
-    Number,
-    Relative,
-    Role,
-    Unchanged,
-    Undisturbed,
-)
+from raftsim.scenario.model.conditions import Answered, Condition, Number, Relative, Role, Unchanged
 from raftsim.scenario.model.products import PRODUCTS, RAFTSIM, Product
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Action
 from raftsim.scenario.steps.actions import Check, Restart, Run, Until
 from raftsim.scenario.steps.fault_actions import Link
+from raftsim.scenario.steps.final_checks import ExactlyOnce, Undisturbed
 from raftsim.scenario.steps.operator_actions import Change, Join, Operator
 from raftsim.scenario.steps.run_phases import Repeat
 
