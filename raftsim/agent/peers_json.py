@@ -17,8 +17,8 @@ from typing import Any, Final
 
 from raftsim.agent import ConfigError
 from raftsim.agent.config_values import MAX_SERVERS
-from raftsim.agent.data_dir_files import as_uuid, read_file
 from raftsim.agent.identity import Identity
+from raftsim.agent.startup import as_uuid, read_file
 from raftsim.network.wire.frames import endpoint
 from raftsim.raft.config import Config, Server, check
 from raftsim.server.storage.data_dir import Identity as Owner

@@ -17,8 +17,8 @@ from typing import Any, Final
 
 from raftsim.network import peer_streams
 from raftsim.network.peer_streams import ConnectionWarnings, FrameReader, demand_certificate
+from raftsim.network.tls import TlsError
 from raftsim.network.tls.connections import TlsPorts
-from raftsim.network.tls.contexts import TlsError
 from raftsim.network.wire import message_codec
 from raftsim.network.wire.frames import (
     GOSSIP_PORT,

@@ -19,8 +19,8 @@ from raftsim.network.event_loop import TimeSlices
 from raftsim.network.peer_streams import ConnectionWarnings
 from raftsim.network.remote_log import LogTap, LogWanted
 from raftsim.network.settings import RpcLimits
+from raftsim.network.tls import TlsError
 from raftsim.network.tls.connections import TlsPorts
-from raftsim.network.tls.contexts import TlsError
 from raftsim.network.wire import client_protocol, handshake
 from raftsim.network.wire.client_protocol import Answer, ClientHello, Dismissal, Welcome, encode_answer
 from raftsim.network.wire.frames import HEADER_BYTES, MAX_FIRST_BYTES, FrameDecoder, endpoint

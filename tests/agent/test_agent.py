@@ -9,7 +9,7 @@ import pytest
 
 from raftsim.agent import ConfigError
 from raftsim.agent.agent import read_initial_faults
-from raftsim.agent.data_dir_files import FAULTS
+from raftsim.agent.startup import FAULTS
 from raftsim.raft.settings import Settings
 from raftsim.server.ports import NodeSettings
 

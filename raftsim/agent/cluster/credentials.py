@@ -14,8 +14,8 @@ from typing import Any, Final
 
 from raftsim.agent.addresses import LOOPBACK
 from raftsim.agent.cluster.state_folder import ClusterError
-from raftsim.network.tls import files
-from raftsim.network.tls.contexts import TlsError, client_context
+from raftsim.network.tls import TlsError
+from raftsim.network.tls.contexts import ca_files, certificate_files, client_context, issuing, write_pem
 
 # Makes and loads the certificates of a local cluster with TLS: an authority, one for all servers, one for commands.
 #
@@ -32,18 +32,18 @@ class Certificates:
 
     def __init__(self, cluster_directory: Path) -> None:
         self._directory = cluster_directory / "tls"
-        self._ca, self._ca_key = self._paths(files.ca_files(_DOMAIN))
+        self._ca, self._ca_key = self._paths(ca_files(_DOMAIN))
 
     def create(self) -> None:
         """Create the authority and sign the two certificates. Raises ClusterError."""
         try:
-            issue = files.issuing()
+            issue = issuing()
             self._directory.mkdir(mode=0o700)
             ca = issue.create_ca()
-            files.write(ca, self._ca, self._ca_key)
+            write_pem(ca, self._ca, self._ca_key)
             for role in (_SERVER, _CLI):
                 issued = issue.create_certificate(ca.certificate, ca.key, issue.names_of(role, _REGION, _DOMAIN))
-                files.write(issued, *self._pair(role))
+                write_pem(issued, *self._pair(role))
         except TlsError as error:
             raise ClusterError(str(error)) from None
 
@@ -79,7 +79,7 @@ class Certificates:
             raise ClusterError(str(error)) from None
 
     def _pair(self, role: str) -> tuple[Path, Path]:
-        return self._paths(files.certificate_files(role, _REGION, _DOMAIN))
+        return self._paths(certificate_files(role, _REGION, _DOMAIN))
 
     def _paths(self, names: tuple[str, str]) -> tuple[Path, Path]:
         return self._directory / names[0], self._directory / names[1]

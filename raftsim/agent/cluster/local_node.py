@@ -24,9 +24,8 @@ from raftsim.agent.cluster.credentials import Credentials
 from raftsim.agent.cluster.plan import NodePlan
 from raftsim.agent.cluster.server_starters import Child, Start, execute
 from raftsim.agent.cluster.state_folder import ClusterError
-from raftsim.agent.data_dir_files import FAULTS, NODE_ID
 from raftsim.agent.process import DEAD, ProcessId
-from raftsim.agent.startup_text import ERROR_PREFIX, STARTING, STOPS
+from raftsim.agent.startup import ERROR_PREFIX, FAULTS, NODE_ID, STARTING, STOPS
 
 # The log of actions on the nodes of a cluster (start, stop, kill, ...): a file with one line of JSON for each.
 

@@ -14,7 +14,7 @@ from raftsim.agent import ConfigError
 from raftsim.agent.addresses import HTTP_PORT, LOOPBACK, MAX_PORT, free_ports, join_address
 from raftsim.agent.cluster.state_folder import ClusterError
 from raftsim.agent.config_values import MAX_SERVERS, format_duration
-from raftsim.agent.data_dir_files import NODE_ID, read_node_id
+from raftsim.agent.startup import NODE_ID, read_node_id
 from raftsim.network.wire.frames import RPC_PORT
 from raftsim.raft.settings import Settings
 

@@ -163,7 +163,8 @@ class TlsConnector(TcpConnector):
     """Connects with TLS. Raises Failure for invalid options or files."""
 
     def __init__(self, host: str, port: int, options: TlsOptions, proxy: HttpProxy | None = None) -> None:
-        from raftsim.network.tls.contexts import TlsError, client_context
+        from raftsim.network.tls import TlsError
+        from raftsim.network.tls.contexts import client_context
 
         super().__init__(host, port, proxy)
         self._server_name = options.tls_server_name or host

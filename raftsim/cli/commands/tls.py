@@ -10,8 +10,8 @@ import click
 
 from raftsim.cli.arguments.go_style_options import Failure, GoGroup, failing, option
 from raftsim.cli.printing.tables import columnize
-from raftsim.network.tls import files
-from raftsim.network.tls.contexts import TlsError
+from raftsim.network.tls import TlsError
+from raftsim.network.tls.contexts import ca_files, certificate_files, issuing, read_pem, write_pem
 
 _DOMAIN: Final = "nomad"
 _ANY_DOMAIN: Final = "#DOMAIN#"
@@ -84,12 +84,12 @@ def create_ca(
     if additional_domain and not name_constraint:
         raise Failure("Please provide the -name-constraint flag to use additional domains")
 
-    certificate_path, key_path = (Path(_plain(name)) for name in files.ca_files(domain))
+    certificate_path, key_path = (Path(_plain(name)) for name in ca_files(domain))
     _refuse_existing(("CA certificate", certificate_path), ("CA key", key_path))
     permitted = [domain, "localhost", _DOMAIN, *additional_domain] if name_constraint else []
     with failing(TlsError):
-        issued = files.issuing().create_ca(common_name=common_name, days=days, permitted=permitted, subject=subject)
-        files.write(issued, certificate_path, key_path)
+        issued = issuing().create_ca(common_name=common_name, days=days, permitted=permitted, subject=subject)
+        write_pem(issued, certificate_path, key_path)
     print(f"==> CA certificate saved to: {certificate_path}")
     print(f"==> CA certificate key saved to: {key_path}")
 
@@ -151,21 +151,21 @@ def create_cert(
         raise Failure("Please provide either -server, -client, or -cli")
 
     role = roles[0]
-    certificate_path, key_path = (Path(_plain(name)) for name in files.certificate_files(role, region, domain))
+    certificate_path, key_path = (Path(_plain(name)) for name in certificate_files(role, region, domain))
     _refuse_existing(("Certificate", certificate_path), ("Key", key_path))
     ca, key = (path.replace(_ANY_DOMAIN, domain) for path in (ca, key))
     with failing(TlsError, "Error reading CA"):
-        ca_pem = files.read(Path(ca))
+        ca_pem = read_pem(Path(ca))
     with failing(TlsError, "Error reading CA key"):
-        key_pem = files.read(Path(key))
+        key_pem = read_pem(Path(key))
     with failing(TlsError):
-        issue = files.issuing()
+        issue = issuing()
         names = issue.names_of(role, region, domain, dns=additional_dnsname, ips=additional_ipaddress)
         issued = issue.create_certificate(ca_pem, key_pem, names, days=days)
         if server:
             print(_WARNING, file=sys.stderr)
         print(f"==> Using CA file {ca} and CA key {key}")
-        files.write(issued, certificate_path, key_path)
+        write_pem(issued, certificate_path, key_path)
     print(f"==> {role.capitalize()} Certificate saved to {certificate_path}")
     print(f"==> {'CLI' if cli else role.capitalize()} Certificate key saved to {key_path}")
 
@@ -186,8 +186,8 @@ def cert_info(*, path: Path) -> None:
 
 def _show(what: str, path: Path, describe: str) -> None:
     with failing(TlsError, f"Error reading {what} file"):
-        pem = files.read(path)
-        files.issuing()
+        pem = read_pem(path)
+        issuing()
         from raftsim.network.tls import certificates as describing
 
         rows = getattr(describing, describe)(pem)

@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
-from raftsim.network.tls.contexts import TlsError
+from raftsim.network.tls import TlsError
 from raftsim.network.wire.frames import host_of
 
 _CLI: Final = "cli"

@@ -19,7 +19,8 @@ from dataclasses import dataclass
 from typing import Any, Final, cast
 
 from raftsim.network.settings import TlsSettings
-from raftsim.network.tls.contexts import TLS_REQUIRED, TlsError, accepting, client_context, describe_error, dialling
+from raftsim.network.tls import TlsError
+from raftsim.network.tls.contexts import TLS_REQUIRED, accepting, client_context, describe_error, dialling
 from raftsim.network.wire.frames import HTTP_PORT, HTTP_RESPONSE
 
 LINGER_S: Final = 1.0  # after a failure, input is read for this long: a reset would discard the alert

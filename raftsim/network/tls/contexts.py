@@ -1,16 +1,21 @@
-"""Makes OpenSSL's contexts from certificate files. Raises TlsError with the name of a file that cannot be used."""
+"""Reads and writes certificate files, and makes OpenSSL's contexts from them.
+
+Raises TlsError with the name of a file that cannot be used.
+"""
 
 from __future__ import annotations
 
+import os
 import ssl
 from pathlib import Path
-from typing import Final, NoReturn
+from types import ModuleType
+from typing import TYPE_CHECKING, Final, NoReturn
 
 from raftsim.network.settings import CIPHER_SUITES, TlsSettings
+from raftsim.network.tls import TlsError
 
-
-class TlsError(OSError):
-    """A certificate, a key or a handshake failed. The message is one sentence, in which "it" is the other side."""
+if TYPE_CHECKING:
+    from raftsim.network.tls.certificates import Issued
 
 
 # Translates OpenSSL's handshake errors into sentences, in which "it" is the other side.
@@ -66,7 +71,7 @@ def client_context(
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
     elif ca_file or ca_path:
-        files = [Path(ca_file)] if ca_file else _ca_files(Path(ca_path))
+        files = [Path(ca_file)] if ca_file else _files_in(Path(ca_path))
         try:
             for path in files:
                 _trust(context, path)
@@ -134,7 +139,7 @@ def _show(context: ssl.SSLContext, cert_file: str, key_file: str) -> None:
         raise TlsError(f"{cert_file} and {key_file}: no certificate and its key in PEM form") from None
 
 
-def _ca_files(directory: Path) -> list[Path]:
+def _files_in(directory: Path) -> list[Path]:
     try:
         files = sorted(path for path in directory.iterdir() if path.is_file())
     except OSError as error:
@@ -150,3 +155,52 @@ def _readable(path: Path) -> None:
             pass
     except OSError as error:
         raise TlsError(f"open {path}: {(error.strerror or str(error)).lower()}") from None
+
+
+# The files of certificates and keys, with the names that Nomad uses.
+
+
+MAX_FILE_BYTES = 1 << 20
+
+
+def ca_files(domain: str) -> tuple[str, str]:
+    """The file names of an authority's certificate and key."""
+    return f"{domain}-agent-ca.pem", f"{domain}-agent-ca-key.pem"
+
+
+def certificate_files(role: str, region: str, domain: str) -> tuple[str, str]:
+    """The file names of a certificate and its key."""
+    return f"{region}-{role}-{domain}.pem", f"{region}-{role}-{domain}-key.pem"
+
+
+def issuing() -> ModuleType:
+    """The module `certificates`. Raises TlsError when the library `cryptography` is not installed."""
+    try:
+        from raftsim.network.tls import certificates
+    except ImportError:
+        raise TlsError(
+            "certificates need the library cryptography, which is not installed: pip install 'raftsim[tls]'"
+        ) from None
+    return certificates
+
+
+def read_pem(path: Path) -> bytes:
+    """The bytes of a PEM file. Raises TlsError."""
+    try:
+        with path.open("rb") as file:
+            data = file.read(MAX_FILE_BYTES + 1)
+    except OSError as error:
+        raise TlsError(f"{path}: {error.strerror}") from None
+    if len(data) > MAX_FILE_BYTES:
+        raise TlsError(f"{path}: larger than {MAX_FILE_BYTES} bytes")
+    return data
+
+
+def write_pem(issued: Issued, certificate: Path, key: Path) -> None:
+    """Create both files, which must not exist; only the owner can read the key. Raises TlsError."""
+    for path, data, mode in ((key, issued.key, 0o600), (certificate, issued.certificate, 0o644)):
+        try:
+            with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as file:
+                file.write(data)
+        except OSError as error:
+            raise TlsError(f"{path}: {error.strerror}") from None

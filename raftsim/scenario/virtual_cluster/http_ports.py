@@ -15,7 +15,7 @@ from raftsim.agent.agent import combined
 from raftsim.agent.config import load
 from raftsim.agent.logs import LAYOUTS, LEVELS, RAFT, EventLog, LogFollower, LogFollowers
 from raftsim.agent.metrics import Metrics
-from raftsim.agent.startup_text import document
+from raftsim.agent.startup import document
 from raftsim.http.http_server import HttpServer
 from raftsim.network.peer_streams import cannot_listen
 from raftsim.network.remote_log import WINDOW_S, LogTap

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from raftsim.agent.config import load
-from raftsim.agent.startup_text import document
+from raftsim.agent.startup import document
 from raftsim.http.request_response import (
     Answer,
     HttpError,

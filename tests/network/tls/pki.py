@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, load_pem_priv
 from raftsim.network.settings import TlsSettings
 from raftsim.network.tls import certificates
 from raftsim.network.tls.certificates import Issued
-from raftsim.network.tls.files import write
+from raftsim.network.tls.contexts import write_pem
 
 
 class Past(datetime):
@@ -119,4 +119,4 @@ class Pki:
         return issued
 
     def _write(self, kind: str, issued: Issued, directory: Path) -> None:
-        write(issued, directory / f"{kind}.pem", directory / f"{kind}-key.pem")
+        write_pem(issued, directory / f"{kind}.pem", directory / f"{kind}-key.pem")

@@ -15,8 +15,8 @@ from raftsim.agent.cluster.local_cluster import LocalCluster
 from raftsim.agent.cluster.plan import ClusterSpec
 from raftsim.agent.cluster.state_folder import ClusterError
 from raftsim.client import Client, ClientTls
-from raftsim.network.tls import files
-from raftsim.network.tls.contexts import TlsError
+from raftsim.network.tls import TlsError
+from raftsim.network.tls.contexts import issuing
 from raftsim.network.wire.handshake import encode_refusal
 from tests.agent.processes import PATIENCE_S, free_base_ports, raftsim, running
 from tests.network.tls.test_https import PLAIN
@@ -110,4 +110,4 @@ def test_without_the_library_the_extra_is_named(tmp_path: Path, monkeypatch: pyt
         LocalCluster.create(tmp_path / "c", ClusterSpec(tls=True))
     assert not (tmp_path / "c").exists()
     with pytest.raises(TlsError, match="cryptography, which is not installed"):
-        files.issuing()
+        issuing()

@@ -13,9 +13,9 @@ from typing import Any, Self, cast
 import pytest
 import uvloop
 
-from raftsim.network.tls import connections
+from raftsim.network.tls import TlsError, connections
 from raftsim.network.tls.connections import TlsLayer
-from raftsim.network.tls.contexts import TLS_REQUIRED, TlsError, accepting, client_context
+from raftsim.network.tls.contexts import TLS_REQUIRED, accepting, client_context
 from tests.network.helpers import BOUND_S, eventually
 from tests.network.tls.pki import Pki
 

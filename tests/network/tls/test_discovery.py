@@ -8,9 +8,9 @@ from contextlib import suppress
 import pytest
 
 from raftsim.network.discovery import Answer, DiscoveryPort, DiscoveryRequest, ask_server
+from raftsim.network.tls import TlsError
 from raftsim.network.tls import connections as tls_ports
 from raftsim.network.tls.connections import TlsPorts
-from raftsim.network.tls.contexts import TlsError
 from raftsim.network.wire.handshake import ClusterKey
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import Assembly, Decision, RegionServer, View

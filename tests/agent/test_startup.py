@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from raftsim.agent.config import load
-from raftsim.agent.startup_text import document
+from raftsim.agent.startup import document
 
 SHOWN: dict[str, Any] = dict(
     document(
