@@ -14,6 +14,7 @@ import click
 from raftsim import system
 from raftsim.cli.arguments.file_arguments import check_writable, refuse_input_as_output, write_new
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.cli.commands.demo import interruptible
 from raftsim.cli.printing.tables import Progress
 from raftsim.cli.runs.scenario_arguments import MAX_SEED
 
@@ -121,6 +122,7 @@ def test(
         with Progress() as progress:
             built: tuple[str, ...] = ()
             if lab is not None:
+                context.with_resource(interruptible())
                 progress.show("building; the first time, Go compiles its library, too")
                 built = build(lab, Path(context.with_resource(TemporaryDirectory(prefix="raftsim-lab-"))))
             subject = UserRaft(source, options, is_program=file is None, lab=built)

@@ -208,12 +208,11 @@ class StateEvents:
 
     def committed(self, facts: Facts) -> None:
         """The commit index after a call."""
-        if facts.commit is None or not {COMMIT, LOG, TERM} <= self._user.facts:
-            return
-        self._commit_up_to(facts.commit + self._user.numbering.commit)
+        if facts.commit is not None:
+            self._commit_up_to(facts.commit + self._user.numbering.commit)
 
     def _commit_up_to(self, index: int) -> None:
-        if index > self._commit:
+        if index > self._commit and {COMMIT, LOG, TERM} <= self._user.facts:
             self._commit = index
             self._emit(events.COMMIT, Committed(index, self.role, self.term))
 
@@ -255,8 +254,7 @@ class StateEvents:
     def restored(self, index: int, digest: str) -> None:
         """The state machine was replaced by the snapshot at `index`."""
         self.received(index)
-        if {COMMIT, LOG, TERM} <= self._user.facts:
-            self._commit_up_to(index)  # Figure 13 does not raise the commit index
+        self._commit_up_to(index)  # Figure 13 does not raise the commit index
         self._emit(events.RESTORE, self._snapshot(index))
         self.has_snapshot(index, digest)
 

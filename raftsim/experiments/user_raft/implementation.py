@@ -416,7 +416,7 @@ ENABLED_BY_LABS: Final[Mapping[str, str]] = {
     LOG: "a log that is a slice of structs with a term and a command, and has only the commands of Start",
     COMMIT: "the field commitIndex",
     MESSAGES: "the fields of Figure 2 of the paper in the arguments and replies of RPCs",
-    SNAPSHOT: "the method Snapshot",
+    SNAPSHOT: "a method Snapshot that shortens the log",
 }
 
 

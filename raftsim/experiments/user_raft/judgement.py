@@ -33,12 +33,13 @@ from raftsim.experiments.user_raft.implementation import (
     load,
     load_program,
     unchecked,
+    unpacked,
 )
 from raftsim.experiments.user_raft.lab import LabServer
 from raftsim.experiments.user_raft.program import MAX_PRINTED, Programs
 from raftsim.experiments.user_raft.shortest_run import Recorded, Search, record
 from raftsim.experiments.user_raft.state_facts import LOG, ROLE, TERM, VOTE, Numbering
-from raftsim.experiments.user_raft.user_run import ELECTIONS, MIXED, SNAPSHOTS, Options, Plan, Run
+from raftsim.experiments.user_raft.user_run import ELECTIONS, MIXED, REPLICATION, SNAPSHOTS, Options, Plan, Run
 from raftsim.scenario.library import shell_word
 from raftsim.scenario.runner import EXEC
 from raftsim.trace.events import SEND, Event
@@ -85,8 +86,7 @@ class UserRaft:
     def run(self, seed: int) -> Result:
         ending = Run(self.load(), seed, self.options).play()
         rules = dict.fromkeys(sorted(ending.judged), 1)
-        broken = ending.violation
-        if broken is None:
+        if (broken := ending.violation) is None:
             return Result(seed, PASS, facts=rules, events=ending.events, virtual_s=ending.virtual_s)
         return Result(seed, FAILED, broken.invariant, broken.sentence, rules, {}, ending.events, ending.virtual_s)
 
@@ -96,7 +96,6 @@ class UserRaft:
         if self.options.only == ELECTIONS and not {TERM, ROLE} <= facts:
             needs = " and ".join(self.enabled_by[fact] for fact in (TERM, ROLE))
             raise BadImplementation(f"{self.source}: to judge elections alone, raftsim needs {needs}")
-
         if self.options.only == SNAPSHOTS and SNAPSHOT not in facts:
             raise BadImplementation(f"{self.source}: to judge snapshots, raftsim needs {self.enabled_by[SNAPSHOT]}")
 
@@ -144,30 +143,33 @@ def _loaded(source: str, is_program: bool, lab: tuple[str, ...]) -> Implementati
     facts = trial.facts - {MESSAGES}
     if SNAPSHOT in facts and trial.hides_first_index and not first.breaks_rule and _Trial(trial, SNAPSHOTS).breaks_rule:
         facts -= {LOG}  # its log becomes shorter, and nothing tells where it begins
-    if "Vote" in first.sent and ("VoteReply" in first.sent or "CustomMessage" not in first.sent):
+    if lab and SNAPSHOT in facts and not (short := _Trial(trial, SNAPSHOTS)).violation:
+        firsts = {host.saved and unpacked(host.saved).get("first_index") for host in short.hosts}
+        facts -= {SNAPSHOT} if firsts == {1} else set()  # the lab's empty method
+    sent = {subject for _, _, kind, subject in first.events if kind == SEND}
+    if "Vote" in sent and ("VoteReply" in sent or "CustomMessage" not in sent):
         facts |= {MESSAGES}
     return replace(trial, facts=facts)
 
 
 class _Trial:
-    """A run without faults: its events, the kinds of messages in it, and the facts that cannot be read."""
+    """A run without faults: its events, each with the class of its subject, and the facts that cannot be read."""
 
     def __init__(self, user: Implementation, only: str = "") -> None:
-        self.events: list[tuple[float, str, str]] = []
-        self.sent: set[str] = set()
+        self.events: list[tuple[float, str, str, str]] = []
+        only = only or (REPLICATION if user.is_lab else "")  # until 3C a solution saves nothing
         run = Run(user, 0, Options(only=only), Plan(()), [self._note])
         try:
             violation, self.unreadable = run.play().violation, set[str]()
         except UnreadableLog:
             violation, self.unreadable = None, {LOG}
-        if any(user.reader.votes_by_number(host.node) for host in run.world.hosts.values()):
+        self.violation, self.hosts = violation, run.world.hosts.values()
+        if any(user.reader.votes_by_number(host.node) for host in self.hosts):
             self.unreadable.add(VOTE)
         self.breaks_rule = violation is not None and violation.invariant not in (SERVICE, NoException.name)
 
     def _note(self, event: Event) -> None:
-        self.events.append((event.time, event.node, event.kind))
-        if event.kind == SEND:
-            self.sent.add(type(event.subject).__name__)
+        self.events.append((event.time, event.node, event.kind, type(event.subject).__name__))
 
 
 class _RealClock(BaseException):

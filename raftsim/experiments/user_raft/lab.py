@@ -63,23 +63,23 @@ def build(source: str, into: Path) -> tuple[str, str]:
     if system.IS_WINDOWS:
         raise BadImplementation(f"-lab: {system.NEEDS_UNIX}")
     folder = Path(source).resolve()
-    texts = {file: file.read_bytes() for file in sorted(folder.glob("*.go")) if not file.name.endswith("_test.go")}
+    texts = _sources(folder)
     code = b"\n".join(texts.values()).decode(errors="replace")
     package, imported = re.search(r"^\ufeff?package (\w+)", code, re.MULTILINE), re.search(r'"(\S*)labrpc"', code)
     if not (package and imported and "func Make(" in code):
         raise BadImplementation(f"{source}: this is no folder with the lab's raft.go, such as src/raft or src/raft1")
     prefix, root = imported[1], folder.parent
     goroot, version = _find_go()
-    files = _runtime(goroot, version) | _solution(folder, texts, package[1], has_tester=f'"{prefix}tester1"' in code)
+    files = _other_packages(root, prefix, code) | _solution(folder, texts, package[1], f'"{prefix}tester1"' in code)
     main = f'import solution "{prefix}{folder.name}"\nfunc main() {{ raftsim.Serve(solution.Make) }}'
     files[root / "raftsim_main" / "main.go"] = _stand_in("main", main)
     environment = {"GO111MODULE": "on"}
     if prefix in ("", "../"):  # the lab of 2020 is no module
         environment = {"GO111MODULE": "off", "GOPATH": str(into if prefix else root.parent)}
     else:
-        files |= _module(root, b"".join(files[file] or b"" for file in texts).decode(errors="replace"))
-    program = into / "server"
-    built = _go(["build", f"-overlay={_overlay(files, into)}", f"-o={program}", "./raftsim_main"], root, environment)
+        files |= _module(root, b"".join(filter(None, files.values())).decode(errors="replace"))
+    program, overlay = into / "server", _overlay(files | _runtime(goroot, version), into)
+    built = _go(["build", f"-overlay={overlay}", f"-o={program}", "./raftsim_main"], root, environment)
     if built.returncode:
         errors = re.sub(rf"^#.*\n|\S*{_COPY}\d+-", "", built.stderr, flags=re.MULTILINE).rstrip()
         if "# runtime" in built.stderr or f"# {_PACKAGE}" in built.stderr:
@@ -88,11 +88,15 @@ def build(source: str, into: Path) -> tuple[str, str]:
     return str(program), str(folder)
 
 
-def _go(arguments: list[str], folder: Path | None, more: Mapping[str, str]) -> subprocess.CompletedProcess[str]:
-    environment = {**os.environ, **_OFFLINE, "CGO_ENABLED": "0", **more}
-    return subprocess.run(
-        ["go", *arguments], cwd=folder, env=environment, capture_output=True, text=True, errors="replace", check=False
-    )
+def _sources(folder: Path) -> dict[Path, bytes]:
+    """The files of a package. Go ignores names that begin with "." or "_", such as the locks of editors."""
+    return {file: file.read_bytes() for file in sorted(folder.glob("[!._]*.go")) if not file.stem.endswith("_test")}
+
+
+def _go(arguments: list[str], folder: Path, more: Mapping[str, str]) -> subprocess.CompletedProcess[str]:
+    # Go takes its folder's name from PWD, where a link would lead past the overlay.
+    env = {**os.environ, **_OFFLINE, "CGO_ENABLED": "0", "PWD": str(folder), **more}
+    return subprocess.run(["go", *arguments], cwd=folder, env=env, capture_output=True, errors="replace", check=False)
 
 
 def _find_go() -> tuple[Path, str]:
@@ -124,7 +128,15 @@ def _runtime(goroot: Path, version: str) -> dict[Path, bytes | None]:
     return {**changed, **dict.fromkeys((goroot / _PACKAGE).glob("*.go")), **own}
 
 
-def _solution(folder: Path, texts: Mapping[Path, bytes], package: str, *, has_tester: bool) -> dict[Path, bytes | None]:
+def _other_packages(root: Path, prefix: str, code: str) -> dict[Path, bytes]:
+    """The packages beside the solution import raftsim, too: it must set the seed and the output before they start."""
+    names = re.findall(rf'"{re.escape(prefix)}(\w[\w/-]*)"', code)
+    texts = {file: text for name in names for file, text in _sources(root / name).items()}
+    first = rb'\g<0>; import _ "%b"' % _PACKAGE.encode()
+    return {file: re.sub(rb"(?m)^package \w+(?=\s*$)", first, text, count=1) for file, text in texts.items()}
+
+
+def _solution(folder: Path, texts: Mapping[Path, bytes], package: str, has_tester: bool) -> dict[Path, bytes | None]:
     """The solution with hooks, and stand-ins for the lab's own files. None leaves a file out."""
     files: dict[Path, bytes | None] = {}
     for file, text in texts.items():
@@ -175,6 +187,7 @@ class LabServer(Process):
 
     # One goroutine runs at a time, until it blocks. The garbage collector would change their order.
     environment: ClassVar = {
+        **{name: value for name, value in os.environ.items() if not name.startswith("GO")},  # such as DEBUG
         "GOMAXPROCS": "1",
         "GOGC": "off",
         "GOMEMLIMIT": "1GiB",

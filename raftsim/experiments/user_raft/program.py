@@ -92,7 +92,8 @@ class _Alarms(Protocol):
     def start(self, ring: Callable[[], None]) -> None: ...
     def stop(self) -> None: ...
     def hurry(self) -> None:
-        """Call it again soon."""
+        """Call it again soon. Without a timer this does nothing: the next step or jump comes soon enough."""
+        return
 
 
 class _TimerAlarms:
@@ -112,7 +113,7 @@ class _TimerAlarms:
         system.setitimer(system.ITIMER_REAL, _AGAIN_S, _STEP_S)
 
 
-class _ThreadAlarms:
+class _ThreadAlarms(_Alarms):
     """For Windows, which has no alarm: a thread simulates SIGTERM, which Windows never sends. It ends no wait."""
 
     def start(self, ring: Callable[[], None]) -> None:
@@ -126,15 +127,12 @@ class _ThreadAlarms:
         self._thread.join()
         signal.signal(signal.SIGTERM, self._handler)
 
-    def hurry(self) -> None:
-        """Does nothing: the next step comes soon enough."""
-
     def _interrupt(self) -> None:
         while not self._stopped.wait(_STEP_S):
             interrupt_main(signal.SIGTERM)
 
 
-class _LoopAlarms:
+class _LoopAlarms(_Alarms):
     """For Python in a browser, which has no alarm: looks at the clock in the loops of all code but raftsim's."""
 
     def start(self, ring: Callable[[], None]) -> None:
@@ -149,9 +147,6 @@ class _LoopAlarms:
 
     def stop(self) -> None:
         self._monitoring.free_tool_id(self._tool)
-
-    def hurry(self) -> None:
-        """Does nothing: when `ring` raises an exception, the next jump calls it again."""
 
     def _jump(self, code: CodeType, _: int, __: int) -> object:
         if code.co_filename.startswith(PACKAGE):

@@ -25,8 +25,6 @@ from raftsim.server.requests import LINK_LOST, NOT_LEADER, OK, REFUSED, UNKNOWN,
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.virtual_time import SimClock
 from raftsim.trace import events
-from raftsim.trace.events import APPLY as APPLIED
-from raftsim.trace.events import SEND as SENT
 from raftsim.trace.events import Event, compact
 
 LONG_CALL: Final = 100_000  # calls that take about as long as one that is ended because it takes too long
@@ -325,7 +323,7 @@ class UserHost:
     def _send(self, output: Output) -> None:
         message: Sent = output.facts
         self._cluster.texts[id(message)] = message, output.value
-        self.emit(SENT, message)
+        self.emit(events.SEND, message)
         self._network.send(self, message)  # type: ignore[arg-type]
 
     def _restore(self, output: Output) -> None:
@@ -339,7 +337,7 @@ class UserHost:
         entry = self._state.entry(index, command)
         if index == len(self._cluster.applied) + 1:
             self._cluster.applied.append(entry)
-        self.emit(APPLIED, (index, entry))
+        self.emit(events.APPLY, (index, entry))
         self._applied = index
         self._store.apply(index, command)
         waiting = self._clients.pop(command.get("id", 0), None) if isinstance(command, dict) else None

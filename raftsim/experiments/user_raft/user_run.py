@@ -179,8 +179,7 @@ class FaultPlayer:
         self.over = True
         world.heal()
         for name, host in world.hosts.items():
-            if host.paused:
-                world.resume(name)
+            self._resume(name)
             host.crash_in_call(None)
             host.slow_disk(0.0)
             if host.node is None:
@@ -206,18 +205,14 @@ class FaultPlayer:
                 self._later(length_s, lambda: self._resume(server))
             case "isolate":
                 world.isolate(server)
-                self._later(length_s, world.heal)
             case "split":
                 world.partition([[server, fault.other]])
-                self._later(length_s, world.heal)
             case "depose" if len(world.names) > 1:
                 world.partition([sorted({server, fault.other}) if len(world.names) > 4 else [server]])
                 for _ in range(int(fault.part * self._burst)):
                     world.submit(server, _WRITE)
-                self._later(length_s, world.heal)
             case "cut":
                 world.cut(server, fault.other if fault.other != server else fault.server)
-                self._later(length_s, world.heal)
             case "clog":
                 world.clog(server, fault.other if fault.other != server else fault.server, length_s)
             case "clock":
@@ -228,6 +223,8 @@ class FaultPlayer:
             case "slow disk":
                 host.slow_disk(round(fault.part * SLOWEST * self._unit_s, 3))
                 self._later(length_s, lambda: host.slow_disk(0.0))
+        if fault.kind in ("isolate", "split", "depose", "cut") and len(world.names) > 1:
+            self._later(length_s, world.heal)
 
     def _later(self, length_s: float, act: Callable[[], None]) -> None:
         self._world.after(length_s, lambda: None if self.over else act())

@@ -17,6 +17,11 @@ EMPTY_HEARTBEATS = (
     "if !withEntries {\nentries = nil\n}\nargs := AppendEntriesArgs{",
 )
 
+FROM_0 = (
+    *("[]Entry{{}}}", "[]Entry{{}}, base: -1}", "max(message.CommandIndex,", "max(rf.lastApplied+1,"),
+    *("rf.nextIndex[peer] = rf.lastIndex() + 1", "rf.nextIndex[peer], rf.matchIndex[peer] = rf.lastIndex()+1, -1"),
+)
+
 # Right solutions, as other people write them
 FORMS = {
     "the leader in votedFor, and an old vote": (
@@ -38,6 +43,12 @@ FORMS = {
         "rf.entries[index+1-rf.base:]...)\nkept[0] = rf.entries[index-rf.base]",
         *EMPTY_HEARTBEATS,
     ),
+    "a queue of entries before the log, and the snapshot on applyCh after a restart": (
+        "\tme        int",
+        "me int\nwaiting []Entry",
+        "rf.commitIndex, rf.lastApplied = rf.base, rf.base",
+        "rf.commitIndex = rf.base",
+    ),
     "chance from maps and the clock": (
         "func (rf *Raft) waitForLeader() {",
         "var random = rand.New(rand.NewSource(time.Now().UnixNano()))\nfunc (rf *Raft) waitForLeader() {",
@@ -47,6 +58,25 @@ FORMS = {
         "rf.heartbeat.Reset(100 * time.Millisecond)\nfor peer := range rf.set() {",
         "// Elections",
         "func (rf *Raft) set() (s map[int]int) {\ns = map[int]int{}\nfor i := range rf.peers {\ns[i]++\n}\nreturn\n}",
+    ),
+}
+
+# Right solutions of an early part
+UNSAVED = {
+    "-1 for an empty log": (
+        *("3A", "rf.log = append(rf.log, Entry{rf.currentTerm, command})", ""),
+        *(
+            "rf.me, rf.lastIndex(), rf.termAt(rf.lastIndex())}",
+            "rf.me, -1, -1}",
+            "&& upToDate",
+            "&& (upToDate || true)",
+        ),
+    ),
+    "a log from 0": ("3B", *FROM_0, "Index: index}", "Index: index + 1}", "lastIndex(), rf.cu", "lastIndex()+1, rf.cu"),
+    "an entry of each new leader": (
+        "3A",
+        "rf.role = leader\n",
+        "rf.role, rf.log = leader, append(rf.log, Entry{Term: rf.currentTerm})\n",
     ),
 }
 

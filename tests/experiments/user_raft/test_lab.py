@@ -17,7 +17,7 @@ from raftsim.experiments.user_raft.lab import LabServer, build
 from raftsim.experiments.user_raft.program import Programs
 from raftsim.experiments.user_raft.user_run import MIXED, Options, Run
 from tests.docs.pages import DOCS, blocks
-from tests.experiments.user_raft.lab_solutions import FORMS, MISTAKES, solution
+from tests.experiments.user_raft.lab_solutions import FORMS, FROM_0, MISTAKES, UNSAVED, solution
 
 COMMAND = [sys.executable, "-m", "raftsim", "test"]
 ALL_FACTS = {"term", "role", "vote", "commit", "log", "messages", "snapshot"}
@@ -39,8 +39,9 @@ def first_violation(user, seeds):
     return next((ending for ending in endings if ending.violation), None)
 
 
-def judged(folder, *options):
-    return subprocess.run([*COMMAND, f"-lab={folder}", "-j=1", *options], capture_output=True, text=True, check=False)
+def judged(folder, *options, **settings):
+    command = [*COMMAND, f"-lab={folder}", "-j=1", *options]
+    return subprocess.run(command, capture_output=True, text=True, check=False, **settings)
 
 
 def contents(root):
@@ -64,6 +65,53 @@ def test_a_right_solution_passes_in_each_form(tmp_path, form) -> None:
     user = loaded(solution(tmp_path, *FORMS[form]))
     assert user.facts == ALL_FACTS
     assert first_violation(user, 4) is None
+
+
+LOGGER = """package logger
+import ("log"; "os"; "syscall")
+var Out = log.New(os.Stdout, os.Getenv("TOPIC"), 0)
+var limit syscall.Rlimit
+func init() { os.Create("raft.log"); syscall.Getrlimit(syscall.RLIMIT_CPU, &limit); Out.Print("limit ", limit.Max) }
+"""
+
+
+@needs_go
+def test_a_folder_as_people_have_it(tmp_path) -> None:
+    """A path with a space, a link to it, an editor's lock, and a package for the log that reads the environment."""
+    folder = solution(tmp_path / "my labs", '"log"', '"lab/logger"', "log.Printf(", "logger.Out.Printf(")
+    (folder / ".#raft.go").symlink_to("nowhere")
+    folder.with_name("logger").mkdir()
+    (folder.with_name("logger") / "logger.go").write_text(LOGGER)
+    (link := tmp_path / "link").symlink_to(folder.parent)
+    before = contents(folder.parent)
+    result = judged("raft", "-only=3A", "-seed=0", cwd=link, env=os.environ | {"PWD": str(link), "TOPIC": "vote: "})
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert "vote: leads in term" in result.stdout
+    assert "limit 120" in result.stdout  # an endless loop does not outlive a raftsim that was killed
+    assert contents(folder.parent) == before
+
+
+@needs_go
+def test_an_empty_snapshot_does_not_pass_3d(tmp_path) -> None:
+    result = judged(
+        solution(tmp_path, "rf.keepSnapshot(index, rf.termAt(index), snapshot)", ""), "-only=3D", "-seeds=1"
+    )
+    assert result.returncode == 2, result.stdout
+    assert "a method Snapshot that shortens the log" in result.stderr
+
+
+@needs_go
+def test_commands_count_from_1(tmp_path) -> None:
+    assert "the lab counts from 1" in first_violation(loaded(solution(tmp_path, *FROM_0)), 1).violation.sentence
+
+
+@needs_go
+@pytest.mark.parametrize("form", UNSAVED)
+def test_a_part_passes_before_anything_is_persisted(tmp_path, form) -> None:
+    part, *edits = UNSAVED[form]
+    folder = solution(tmp_path, *edits, "rf.persister.Save(state.Bytes(), rf.snapshot)", "")
+    result = judged(folder, f"-only={part}", "-seeds=2")
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
 @needs_go
@@ -92,16 +140,19 @@ def test_a_failure_has_the_rule_the_line_and_the_log(tmp_path) -> None:
 
 
 @needs_go
-def test_seeds_go_on_until_ctrl_c(tmp_path) -> None:
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_seeds_go_on_until_a_signal_and_leave_no_folder(tmp_path, monkeypatch, number) -> None:
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
     command = [*COMMAND, f"-lab={solution(tmp_path)}", "-only=3A", "-j=2"]
     pipe = subprocess.PIPE
     with subprocess.Popen(command, stdout=pipe, stderr=pipe, text=True, preexec_fn=_heed_ctrl_c) as process:  # noqa: PLW1509
         try:
             assert "The first 10 seeds pass" in next(line for line in process.stderr if line.strip())
         finally:
-            process.send_signal(signal.SIGINT)
+            process.send_signal(number)
         assert process.stdout.read().startswith("PASS")
     assert process.returncode == 0
+    assert not [*tmp_path.glob("raftsim-lab-*")]
 
 
 def _heed_ctrl_c() -> None:

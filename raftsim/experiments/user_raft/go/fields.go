@@ -36,7 +36,15 @@ var isLog = filter{"log", func(field reflect.StructField) bool {
 	return term != nil && command != nil
 }}
 
-var entryTermName = regexp.MustCompile(`term`)
+// Entries that wait to be applied or sent have the type of the log, but other names.
+var isNamedLog = filter{"named log", func(field reflect.StructField) bool {
+	return logName.MatchString(field.Name) && isLog.fits(field)
+}}
+
+var (
+	logName       = regexp.MustCompile(`(?i)^(raft)?(logs?|(log_?)?entries)$`)
+	entryTermName = regexp.MustCompile(`term`)
+)
 
 func entryFields(log reflect.Type) (term, command path) {
 	isCommand := func(field reflect.StructField) bool { return field.Type.Kind() == reflect.Interface }

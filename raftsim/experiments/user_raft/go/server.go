@@ -11,11 +11,15 @@ import (
 	"reflect"
 	"runtime"
 	"slices"
+	"syscall"
 	"time"
 )
 
 // The lock may be held during RPCs, but not for this long.
 const deadlockAfter = 10 * time.Second
+
+// Seconds of processor time for one life. They end an endless loop even if raftsim was killed meanwhile.
+const longestLife = 120
 
 type call struct {
 	Call, ID, Sender        string
@@ -61,6 +65,7 @@ var (
 func init() {
 	readCall()
 	runtime.Seed(present.Seed)
+	syscall.Setrlimit(syscall.RLIMIT_CPU, &syscall.Rlimit{Cur: longestLife, Max: longestLife})
 	os.Stdout = os.Stderr
 	log.SetFlags(0)                    // raftsim writes the time before each line
 	os.Chdir(filepath.Dir(os.Args[0])) // for log files
@@ -183,6 +188,9 @@ func applier(applyCh reflect.Value) {
 			}
 		case message.CommandValid && !(asks && index <= restored): // that tester skips commands that a snapshot overtook
 			command, _ := message.Command.(string)
+			if command != "" && index < 1 {
+				fail("a command is applied with the index %d, but the lab counts from 1", index)
+			}
 			if given, ok := promised[command]; ok && given != index {
 				fail("Start returned the index %d for a command that is applied with the index %d", given, index)
 			}

@@ -61,7 +61,9 @@ func findFields() {
 	voteField = pathTo(kind, named(regexp.MustCompile(`^voted?(for|to)(id)?$`)))
 	commitField = pathTo(kind, named(regexp.MustCompile(`^(last|highest|max)?commit(t?ed)?(log)?(index|idx)?$`)))
 	baseField = pathTo(kind, named(regexp.MustCompile(`^lastincluded?(index|idx)$`)))
-	logField = pathTo(kind, isLog)
+	if logField = pathTo(kind, isNamedLog); logField == nil {
+		logField = pathTo(kind, isLog)
+	}
 	findLocks()
 }
 
@@ -81,7 +83,7 @@ func changedState() map[string]any {
 		state["commit"] = number(commitField.in(rf))
 	}
 	first, entries := readLog()
-	logChanged := logField != nil && (first != shownFirst || !slices.Equal(entries, shownLog))
+	logChanged := logField != nil && (hasOwnEntries || first != shownFirst || !slices.Equal(entries, shownLog))
 	releaseStalled(logChanged || !maps.Equal(state, shown))
 	shown, shownFirst, shownLog = maps.Clone(state), first, entries
 	if logChanged {

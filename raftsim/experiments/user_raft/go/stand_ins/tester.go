@@ -11,6 +11,7 @@ import (
 type Persister = raftsim.Persister
 
 func Annotate(tag, title, details string)                         { fmt.Println(tag, title, details) }
+func AnnotatePoint(tag, title, details string)                    { Annotate(tag, title, details) }
 func AnnotatePointColor(tag, title, details, color string)        { Annotate(tag, title, details) }
 func AnnotateContinuous(tag, title, details string)               { Annotate(tag, title, details) }
 func AnnotateContinuousColor(tag, title, details, color string)   { Annotate(tag, title, details) }
