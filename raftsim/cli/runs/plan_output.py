@@ -334,9 +334,7 @@ def _step(step: str, row: Row | None, time_s: float | None) -> PlanStep:
         return PlanStep(step, "not reached", safe=False, detail="", time_s=None)
     problem, members = row.problem, row.members
     if problem is not None and problem.refused:
-        return PlanStep(
-            step, "refused", safe=False, detail=f"The cluster refuses this: {problem.refused}", time_s=time_s
-        )
+        return PlanStep(step, "refused", safe=False, detail=f"Not possible: {problem.refused}", time_s=time_s)
     state = f"{len(members.working)} of {len(members.voters)} voters are up."
     safe = problem is None and row.spare > 0
     status = f"{max(0, row.spare)} may fail"
