@@ -68,7 +68,7 @@ def shrink(
     """
     use_compiled_form([subject], mutant)
     from raftsim.experiments.shrink.shrink_swarm import NoScenario
-    from raftsim.experiments.shrink.shrinker import Budget, DoesNotFail, Spent
+    from raftsim.experiments.shrink.shrinker import SEEDS, Budget, DoesNotFail, Spent, result_of
     from raftsim.scenario.language.load import PROGRAM
 
     scenario_arguments.check_mutant(mutant)
@@ -84,7 +84,8 @@ def shrink(
         raise Failure(f"{subject}: {nothing}", code=NOTHING) from None
     except Spent:
         raise Failure(f"{subject}: {budget} runs are too few to see it fail again", code=NOTHING) from None
-    result = _result(shrinker, file, ask_seeds=ended != INTERRUPTED)
+    failing = None if ended == INTERRUPTED else shrinker.seeds(SEEDS)
+    result = result_of(shrinker, file or f"{shrinker.best.document['name']}.yaml", failing)
     complete = not (ended or runs.spent)
     plain = {**result.plain(), "runs": runs.done, "complete": complete} if as_json else None
     _show(result, _summary(result, len(shrinker.start["steps"]), runs, ended), plain, file)
@@ -126,13 +127,6 @@ def _run(search: Callable[[], object]) -> int:
     except KeyboardInterrupt:
         return INTERRUPTED
     return SHRUNK
-
-
-def _result(shrinker: Shrinker, file: str, *, ask_seeds: bool) -> Result:
-    from raftsim.experiments.shrink.shrinker import SEEDS, result_of
-
-    name = file or f"{shrinker.best.document['name']}.yaml"
-    return result_of(shrinker, name, shrinker.seeds(SEEDS) if ask_seeds else None)
 
 
 def _summary(result: Result, steps: int, runs: Budget, ended: int) -> str:

@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 import click
 
@@ -110,6 +110,9 @@ def sweep(
     but some runs prove nothing, 4 when the workers fail, 130 after Ctrl-C, which prints the results so far.
     """
     is_slow = use_compiled_form([subject], mutant)
+    from raftsim.agent.cluster.state_folder import state_folder
+    from raftsim.experiments.sweep import sweep_output
+
     scenario_arguments.check_mutant(mutant)
     scenario_arguments.check_machine(machine)
     refuse_input_as_output([subject], {"junit": junit, "report": page})
@@ -118,21 +121,24 @@ def sweep(
     if junit:
         check_writable("junit", junit)
     chosen, numbers = subject_of(subject, storm, mutant, machine), seeds_of(seeds)
-    job = _Sweep(chosen, numbers, _folder(folder, chosen, numbers), keep, f" -executor={executor}" if executor else "")
+    files = sweep_output.Folder(Path(folder) if folder else state_folder() / "sweeps" / chosen.name, chosen, numbers)
+    job = _Sweep(chosen, numbers, files, keep, f" -executor={executor}" if executor else "")
     job.hint = COMPILE if is_slow else ""
     began = time.perf_counter()
     job.prepare(resume=resume)
     code = job.run(executor, j)
     wall_s = time.perf_counter() - began
     if junit:
-        from raftsim.experiments.sweep import sweep_output
-
         Path(junit).write_text(sweep_output.junit(chosen, job.tally, wall_s), encoding="utf-8")
-    job.show(wall_s, as_json=as_json)
+    plain = sweep_output.plain(chosen, numbers, job.tally, wall_s)
+    if as_json:
+        show_json(plain)
+    else:
+        print("\n".join(_lines(job, wall_s)))
     if page:
         from raftsim.cli.runs.play_scenarios import write_sweep_report
 
-        write_sweep_report(page, chosen, job.plain(wall_s))
+        write_sweep_report(page, chosen, plain)
         if not as_json:
             print(f"Report: {page}")
     return code or job.code()
@@ -150,7 +156,7 @@ class _Sweep:
         self.tally: Tally = Tally()
         self._keep = keep
         self._how = how  # options that replay lines repeat
-        self._last: Result | None = None
+        self.alone: Result | None = None  # the result, if the sweep is of one seed
         self._saved = time.monotonic()
         self._began, self._before = self._saved, 0
         self.hint = ""  # printed if the sweep takes long
@@ -194,17 +200,6 @@ class _Sweep:
             return VIOLATED
         return VACUOUS if self.tally.count(seed_result.VACUOUS) else PASS
 
-    def plain(self, wall_s: float) -> dict[str, Any]:
-        from raftsim.experiments.sweep import sweep_output
-
-        return sweep_output.plain(self.subject, self.seeds, self.tally, wall_s)
-
-    def show(self, wall_s: float, *, as_json: bool) -> None:
-        if as_json:
-            show_json(self.plain(wall_s))
-        else:
-            print("\n".join(_lines(self, wall_s)))
-
     def replay(self, seed: int) -> str:
         line = self.subject.replay(seed)
         return line + self._how if line.startswith("raftsim sweep") else line
@@ -213,18 +208,13 @@ class _Sweep:
     def rest(self) -> int:
         return len(self.seeds) - len(self.tally.done)
 
-    @property
-    def alone(self) -> Result | None:
-        """The result, if the sweep is of one seed."""
-        return self._last if len(self.seeds) == 1 else None
-
     def _take(self, result: Result) -> None:
         from raftsim.experiments.sweep.seed_result import FAILED
         from raftsim.experiments.sweep.seed_result import PASS as PASSED
 
         tally = self.tally
         tally.add(result)
-        self._last = result
+        self.alone = result if len(self.seeds) == 1 else None
         if self._keep == "all" or (self._keep == "failures" and result.verdict != PASSED):
             self.folder.keep(result)
         now, done = time.monotonic(), len(tally.done)
@@ -269,13 +259,6 @@ def seeds_of(text: str) -> range:
     return range(first, last + 1)
 
 
-def _folder(path: str, subject: Subject, seeds: range) -> Folder:
-    from raftsim.agent.cluster.state_folder import state_folder
-    from raftsim.experiments.sweep.sweep_output import Folder
-
-    return Folder(Path(path) if path else state_folder() / "sweeps" / subject.name, subject, seeds)
-
-
 @contextmanager
 def _executor(name: str, workers: int) -> Iterator[Executor]:
     from raftsim.experiments.sweep.process_pool import BadExecutor, Inline, executor_of, processes
@@ -299,10 +282,8 @@ def _lines(job: _Sweep, wall_s: float) -> list[str]:
         word = "FAIL" if group.verdict == seed_result.FAILED else "VACUOUS"
         first = min(group.seeds)
         lines += [f"{word}  {_count(len(group.seeds), 'seed')}: {name}"]
-        lines += [
-            f"    seed {first}, {line}" if number == 0 else f"    {line}"
-            for number, line in enumerate(group.text.splitlines())
-        ]
+        told = group.text.splitlines()
+        lines += [f"    seed {first}, {line}" for line in told[:1]] + [f"    {line}" for line in told[1:]]
         lines += [f"    Replay: {job.replay(first)}"]
         shrink = job.subject.shrink(first)
         if shrink and group.verdict == seed_result.FAILED and group.judge not in (EXCEPTION, *OF_CLIENTS):
@@ -314,7 +295,7 @@ def _lines(job: _Sweep, wall_s: float) -> list[str]:
         lines += [f"Drawn: {json.dumps(job.alone.drawn)}", f"Digest: {job.alone.digest}", ""]
     rows = [(f"in {_count(tally.seen[fact][0], 'seed')}", fact) for fact in job.subject.facts if fact in tally.seen]
     rows += [("never seen", fact) for fact in sweep_output.never_seen(job.subject, tally)]
-    lines += [_indented(rows), ""]
+    lines += [*(f"  {line}" for line in columnize(rows).split("\n")), ""]
     failed, vacuous = tally.count(seed_result.FAILED), tally.count(seed_result.VACUOUS)
     word = "FAIL" if failed else "VACUOUS" if vacuous else "STOPPED" if job.rest else "PASS"
     counts = (
@@ -325,11 +306,6 @@ def _lines(job: _Sweep, wall_s: float) -> list[str]:
     if job.rest:
         lines.append(f"      {job.rest:,} not done; to go on, give the same command with -resume")
     return lines
-
-
-def _indented(rows: list[tuple[str, str]]) -> str:
-    """The rows as a table, two spaces to the right."""
-    return "\n".join("  " + line for line in columnize(rows).split("\n"))
 
 
 def _count(number: int, noun: str) -> str:

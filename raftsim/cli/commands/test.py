@@ -13,7 +13,7 @@ import click
 
 from raftsim import system
 from raftsim.cli.arguments.file_arguments import check_writable, refuse_input_as_output, write_new
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, failing, option
 from raftsim.cli.commands.demo import interruptible
 from raftsim.cli.printing.tables import Progress
 from raftsim.cli.runs.scenario_arguments import MAX_SEED
@@ -118,18 +118,15 @@ def test(
     options = Options(servers or (MIXED if lab else Options().servers), PARTS_OF_LAB.get(only or "", only or ""))
     is_endless = lab is not None and seeds is None and seed is None
     numbers = range(seeds or (MAX_SEEDS if is_endless else SEEDS)) if seed is None else range(seed, seed + 1)
-    try:
-        with Progress() as progress:
-            built: tuple[str, ...] = ()
-            if lab is not None:
-                context.with_resource(interruptible())
-                progress.show("building; the first time, Go compiles its library, too")
-                built = build(lab, Path(context.with_resource(TemporaryDirectory(prefix="raftsim-lab-"))))
-            subject = UserRaft(source, options, is_program=file is None, lab=built)
-            passed = partial(_show_passed, progress) if is_endless else None
-            judgement = judge(subject, numbers, progress.show, j or os.cpu_count() or 1, passed)
-    except BadImplementation as bad:
-        raise Failure(str(bad), code=BAD_INPUT) from None
+    with failing(BadImplementation, code=BAD_INPUT), Progress() as progress:
+        built: tuple[str, ...] = ()
+        if lab is not None:
+            context.with_resource(interruptible())
+            progress.show("building; the first time, Go compiles its library, too")
+            built = build(lab, Path(context.with_resource(TemporaryDirectory(prefix="raftsim-lab-"))))
+        subject = UserRaft(source, options, is_program=file is None, lab=built)
+        passed = partial(_show_passed, progress) if is_endless else None
+        judgement = judge(subject, numbers, progress.show, j or os.cpu_count() or 1, passed)
     recorded = None
     if judgement.failure is not None or trace or seed is not None:
         output = sys.stdout if seed is not None and not as_json else None

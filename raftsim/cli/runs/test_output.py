@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final, NamedTuple, TextIO
 
 from raftsim.agent.cluster.state_folder import state_folder, unwritable
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure
+from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, failing
 from raftsim.cli.runs import play_scenarios
 from raftsim.experiments.sweep.sweep_output import FAILURE, Case, document
 from raftsim.experiments.user_raft.implementation import SAYS, BadImplementation
@@ -36,10 +36,8 @@ def record(judgement: Judgement, trace: str, output: TextIO | None) -> Shown:
     name = re.sub(r"\W+", "-", Path(judgement.subject.source).stem)
     file = folder / f"{name}-{judgement.seed}.html"
     path = trace or str(folder / f"{name}-{judgement.seed}.jsonl.gz")
-    try:
+    with failing(BadImplementation):
         run = judgement.record(path, output)
-    except BadImplementation as bad:
-        raise Failure(str(bad), code=1) from None
     if judgement.failure is None:
         return Shown(run, "")
     _write_page(file, judgement, run, path)

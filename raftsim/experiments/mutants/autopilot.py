@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from raftsim.experiments.mutants.mutant import edit, mutant, replace
+from raftsim.experiments.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.experiments.swarm.final_repair import demand, elected, leading, put
 from raftsim.machine.replicated_config import AutopilotConfig, set_command
 from raftsim.raft.settings import Settings
@@ -56,13 +56,8 @@ def servers_die_one_by_one(seed: int) -> None:
     demand(world, kept >= least.min_quorum, QUORUM_MARGIN, f"{kept} voters are left of {least.min_quorum} to be kept")
 
 
-@mutant(
-    "B65",
-    "more servers removed than the quorum can bear",
-    needs=("crash",),
-    judge="convergence",
-    trap=one_of_two_dead_comes_back,
-)
+@with_trap(one_of_two_dead_comes_back)
+@mutant("B65", "more servers removed than the quorum can bear", needs=("crash",), judge="convergence")
 def dead_majority_removed() -> None:
     """The autopilot removes a dead server although most of the other servers are dead, too. The new configuration
     applies at once, but it cannot be committed. If the leader restarts, too, the change is never taken back. When the
@@ -73,13 +68,8 @@ def dead_majority_removed() -> None:
     replace(autopilot, "_quorum_at_risk", lambda _: "")
 
 
-@mutant(
-    "B65",
-    "servers removed below the least number",
-    needs=("crash",),
-    judge="quorum margin",
-    trap=servers_die_one_by_one,
-)
+@with_trap(servers_die_one_by_one)
+@mutant("B65", "servers removed below the least number", needs=("crash",), judge="quorum margin")
 def min_quorum_ignored() -> None:
     """Servers die one after the other, and the autopilot removes each while the remaining ones are still a majority.
     The cluster shrinks below the size that its operator set as the minimum. When the dead servers come back, they have

@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import replace as changed
 from typing import Any, Final
 
-from raftsim.experiments.mutants.mutant import edit, mutant, replace
+from raftsim.experiments.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.experiments.swarm.final_repair import CONVERGENCE, SERVICE, demand, elected, put, settle
 from raftsim.raft import commitment, replication
 from raftsim.raft.log import COMMAND
@@ -37,21 +37,17 @@ def power_cut_at_its_worst(seed: int) -> None:
     durable.
     """
     world, _, follower = real_log(seed)
-    write(world)
-    world.run(0.2)
-    cut_power(world, follower)
-    starts(world, follower)
+    _write_to_all(world)
+    restart_after_power_cut(world, follower)
     settle(world)
 
 
 def power_cut_after_a_new_file(seed: int) -> None:
     """The same when the log already has a second file."""
     world, _, follower = real_log(seed)
-    write(world, 30)
-    world.run(0.2)
+    _write_to_all(world, 30)
     assert len(store_of(world, follower).files.directory(f"{follower}/raft/wal").names()) > 1
-    cut_power(world, follower)
-    starts(world, follower)
+    restart_after_power_cut(world, follower)
     settle(world)
 
 
@@ -60,17 +56,14 @@ def a_sync_fails(seed: int) -> None:
     starts again and finds the data in the page cache, which the disk may not have. Then it loses power.
     """
     world, _, follower = real_log(seed)
-    write(world)
-    world.run(0.2)
+    _write_to_all(world)
     store_of(world, follower).files.failing_once["sync"] = errno.EIO
-    write(world)
-    world.run(0.2)
+    _write_to_all(world)
     assert store_of(world, follower).files.felt["fail"]
     if follower not in world.alive:
         world.restart(follower)
         world.run(0.2)
-    cut_power(world, follower)
-    starts(world, follower)
+    restart_after_power_cut(world, follower)
     settle(world)
 
 
@@ -79,13 +72,11 @@ def a_write_is_torn(seed: int) -> None:
     acknowledged it, so it removes that part and goes on.
     """
     world, _, follower = real_log(seed)
-    write(world)
-    world.run(0.2)
+    _write_to_all(world)
     store = store_of(world, follower)
     store.fate = "best"
     world.disk(follower).cut_power(30)
-    write(world)
-    world.run(0.2)
+    _write_to_all(world)
     assert follower not in world.alive
     starts(world, follower)
     assert store.torn
@@ -98,15 +89,18 @@ def a_follower_of_release_0_1_0_loses_entries(seed: int) -> None:
     """
     world, _, follower = real_log(seed, judges=False, observers=[_forget_new_field])
     world.disk(follower).lie()
-    write(world, 4)
-    world.run(0.2)
-    cut_power(world, follower)
-    starts(world, follower)
+    _write_to_all(world, 4)
+    restart_after_power_cut(world, follower)
     world.run(1)
     before = world.network.delivered
     world.run(1)
     messages = world.network.delivered - before
     demand(world, messages < QUIET, LIVENESS, f"without a request the servers sent {messages} messages in a second")
+
+
+def _write_to_all(world: World, count: int = 1) -> None:
+    write(world, count)
+    world.run(0.2)  # until the slower follower has the writes, too
 
 
 def _forget_new_field(event: Event) -> None:
@@ -145,12 +139,13 @@ def starts(world: World, name: str) -> None:
     demand(world, not halted, CONVERGENCE, f"{name} does not start: {halted}")
 
 
-def cut_power(world: World, name: str) -> None:
-    """Crash a server and discard all its unsynced data."""
+def restart_after_power_cut(world: World, name: str) -> None:
+    """Crash a server and discard all its unsynced data. It must start again."""
     store = store_of(world, name)
     store.fate = "worst"
     world.crash(name)
     store.fate = "any"
+    starts(world, name)
 
 
 def store_of(world: World, name: str) -> ByteStore:
@@ -215,13 +210,8 @@ def count_own_unsynced() -> None:
     edit(RaftState, "append_own", ("return index", "self.durable.index = index\n    return index"))
 
 
-@mutant(
-    "B38",
-    "the log written without a sync",
-    needs=("power cut",),
-    judge="restored as written",
-    trap=power_cut_at_its_worst,
-)
+@with_trap(power_cut_at_its_worst)
+@mutant("B38", "the log written without a sync", needs=("power cut",), judge="restored as written")
 def append_without_sync() -> None:
     """A server treats entries as durable after a write without a sync. They may be only in the page cache. A killed
     process loses nothing, so the bug stays unnoticed until a power cut loses them.
@@ -250,9 +240,8 @@ def apply_before_durable() -> None:
     replace(Raft, "propose", hasty)
 
 
-@mutant(
-    "B40", "a failed sync ignored", needs=("disk failure", "power cut"), judge="restored as written", trap=a_sync_fails
-)
+@with_trap(a_sync_fails)
+@mutant("B40", "a failed sync ignored", needs=("disk failure", "power cut"), judge="restored as written")
 def sync_error_swallowed() -> None:
     """A write or sync fails, and the server continues as if it had succeeded. It acknowledges entries that are not on
     its disk.
@@ -268,13 +257,8 @@ def sync_error_swallowed() -> None:
     replace(Segment, "append", careless)
 
 
-@mutant(
-    "B40",
-    "a failed sync tried again",
-    needs=("disk failure", "power cut"),
-    judge="restored as written",
-    trap=a_sync_fails,
-)
+@with_trap(a_sync_fails)
+@mutant("B40", "a failed sync tried again", needs=("disk failure", "power cut"), judge="restored as written")
 def sync_tried_again() -> None:
     """A server repeats a failed sync, and the second sync succeeds without writing anything: after the first one, the
     kernel had marked the pages as clean.
@@ -344,13 +328,8 @@ def rewrite_in_parts() -> None:
     replace(Wal, "_append_frame", one_by_one)
 
 
-@mutant(
-    "B38",
-    "the name of a new file not synced",
-    needs=("power cut",),
-    judge="convergence",
-    trap=power_cut_after_a_new_file,
-)
+@with_trap(power_cut_after_a_new_file)
+@mutant("B38", "the name of a new file not synced", needs=("power cut",), judge="convergence")
 def new_name_not_synced() -> None:
     """When a log file is full, the server begins a new one and syncs its content, but not its directory. After a power
     cut the new file is missing, with all entries in it, and the server refuses to start.

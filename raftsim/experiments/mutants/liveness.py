@@ -6,7 +6,7 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from raftsim.experiments.mutants.elections import ties
-from raftsim.experiments.mutants.mutant import edit, mutant, replace
+from raftsim.experiments.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.raft import election, replication
 from raftsim.raft.log import Durable, Log
 from raftsim.raft.messages import Append, Vote
@@ -30,7 +30,8 @@ def newer_in_both_gets_the_vote() -> None:
     )
 
 
-@mutant("B08", "the election timeout drawn once", judge="liveness", trap=ties)
+@with_trap(ties)
+@mutant("B08", "the election timeout drawn once", judge="liveness")
 def timeout_drawn_once() -> None:
     """A server draws its election timeout once, when it starts, in steps of 10 ms. Two servers with the same timeout
     start every election at the same time and always split the votes.

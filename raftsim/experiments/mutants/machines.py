@@ -5,20 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from raftsim.experiments.mutants import clients
-from raftsim.experiments.mutants.mutant import edit, mutant, replace
+from raftsim.experiments.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.machine.base import Slices
 from raftsim.machine.sessions import Session, Sessions
 from raftsim.machine.variable_records import unpack_state
 from raftsim.machine.variables import Variables
 
 
-@mutant(
-    "B48",
-    "the state of a snapshot merged into the old one",
-    needs=("partition",),
-    judge="equal snapshots",
-    trap=clients.a_variable_is_deleted,
-)
+@with_trap(clients.a_variable_is_deleted)
+@mutant("B48", "the state of a snapshot merged into the old one", needs=("partition",), judge="equal snapshots")
 def state_merged() -> None:
     """A follower adds the content of a received snapshot to its own state instead of replacing it. Deleted variables
     exist again.
@@ -61,9 +56,8 @@ def state_restored_in_part() -> None:
     replace(Variables, "restore", forgetful)
 
 
-@mutant(
-    "B69", "responses not remembered", needs=("lost answer",), judge="exactly once", trap=clients.a_command_comes_again
-)
+@with_trap(clients.a_command_comes_again)
+@mutant("B69", "responses not remembered", needs=("lost answer",), judge="exactly once")
 def retry_applied_twice() -> None:
     """A machine does not remember its responses. A client without a response sends its command again, and the machine
     applies it a second time, over later writes of other clients.
@@ -73,13 +67,8 @@ def retry_applied_twice() -> None:
     replace(Session, "remember", lambda *_: None)
 
 
-@mutant(
-    "B69",
-    "the sessions left out of the snapshot",
-    needs=("partition",),
-    judge="equal snapshots",
-    trap=clients.a_session_outlives_a_snapshot,
-)
+@with_trap(clients.a_session_outlives_a_snapshot)
+@mutant("B69", "the sessions left out of the snapshot", needs=("partition",), judge="equal snapshots")
 def sessions_not_in_snapshot() -> None:
     """A snapshot contains the state but not the client sessions. A server that restores it knows no session, and
     ignores commands that the other servers apply.

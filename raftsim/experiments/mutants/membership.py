@@ -5,7 +5,7 @@ from __future__ import annotations
 from random import Random
 from typing import Final
 
-from raftsim.experiments.mutants.mutant import edit, mutant, replace
+from raftsim.experiments.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.experiments.swarm.final_repair import ChangeFaults, Copies, converge, demand, elected, leading, put
 from raftsim.raft import commitment, config, election, membership, replication
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
@@ -183,20 +183,13 @@ def others(world: World, leader: str) -> list[str]:
     return [name for name in world.names if name != leader]
 
 
-SINGLE = "Ongaro, raft-dev 2015 (bug in single-server membership changes)"
-
-
-@mutant(
-    "B31",
-    "the copies of non-voters count",
-    source="Dissertation section 4.2.1 (non-voting members); camunda#57387",
-    needs=("membership", "hold"),
-    judge="commit quorum",
-    trap=learners_alone_follow,
-)
+@with_trap(learners_alone_follow)
+@mutant("B31", "the copies of non-voters count", needs=("membership", "hold"), judge="commit quorum")
 def learners_count() -> None:
     """A leader counts the copies of all members, not only those of voters. It commits an entry that only it and
     non-voters have. The voters can then elect a leader without that entry.
+
+    Source: Dissertation section 4.2.1 (non-voting members); camunda#57387
     """
     edit(config, "committed_index", ("_majority_ack(voters, acks)", "_majority_ack({*voters, *acks}, acks)"))
 
@@ -204,29 +197,27 @@ def learners_count() -> None:
 @mutant(
     "B54",
     "a membership change before the first commit of the term",
-    source=f"{SINGLE}; copycat#23, braft#182, AxonIQ#120, openraft#2051",
     needs=("membership",),
     judge="configuration safety",
 )
 def early_change() -> None:
     """A new leader starts a membership change at once. An unfinished change of an earlier leader may still be in the
     logs of other servers. The majorities of the two changes need not have a server in common.
+
+    Source: Ongaro, raft-dev 2015 (bug in single-server membership changes); copycat#23, braft#182, AxonIQ#120,
+    openraft#2051
     """
     edit(membership, "_require_no_change_in_flight", ("if not raft.ready:", "if False:"))
     edit(membership, "_check_quorum", ("each.incarnation is None or ", ""))
 
 
-@mutant(
-    "B55",
-    "two membership changes in flight",
-    source="Dissertation section 4.1; hashicorp/raft#84, etcd pendingConfIndex",
-    needs=("membership",),
-    judge="configuration safety",
-    trap=two_at_once,
-)
+@with_trap(two_at_once)
+@mutant("B55", "two membership changes in flight", needs=("membership",), judge="configuration safety")
 def two_changes() -> None:
     """A leader starts a change before the previous one is committed. Each change alone moves one vote, both together
     move two, so the old and the new majority may not have a server in common.
+
+    Source: Dissertation section 4.1; hashicorp/raft#84, etcd pendingConfIndex
     """
     edit(
         membership,
@@ -235,77 +226,71 @@ def two_changes() -> None:
     )
 
 
+@with_trap(the_new_half_alone_follows)
 @mutant(
-    "B56",
-    "a joint configuration commits by its new half alone",
-    source="Raft section 6; openraft 6c0ccaf3",
-    needs=("membership", "hold"),
-    judge="commit quorum",
-    trap=the_new_half_alone_follows,
+    "B56", "a joint configuration commits by its new half alone", needs=("membership", "hold"), judge="commit quorum"
 )
 def joint_commit_by_one_half() -> None:
     """In a joint configuration a leader needs only a majority of the new voters. The old voters may not know of the
     change yet, and can elect another leader without the committed entries.
+
+    Source: Raft section 6; openraft 6c0ccaf3
     """
     edit(config, "committed_index", ("incoming if leaving is None else min(incoming, leaving)", "incoming"))
 
 
+@with_trap(the_new_half_alone_elects)
 @mutant(
     "B56",
     "a joint configuration elects by its new half alone",
-    source="Raft section 6; openraft 6c0ccaf3",
     needs=("membership", "partition", "crash"),
     judge="voters only",
-    trap=the_new_half_alone_elects,
 )
 def joint_election_by_one_half() -> None:
     """In a joint configuration a candidate needs only a majority of the new voters. The old voters may elect another
     leader at the same time.
+
+    Source: Raft section 6; openraft 6c0ccaf3
     """
     edit(config, "vote_result", ("_majority_vote(outgoing or (), votes)", ""))
 
 
-@mutant(
-    "B58",
-    "a leader that is removed counts itself",
-    source="Dissertation section 4.2.2; hashicorp/raft#79, #81, camunda#15232, RedisLabs/raft#13, NuRaft#92",
-    needs=("membership", "clog"),
-    judge="commit quorum",
-)
+@mutant("B58", "a leader that is removed counts itself", needs=("membership", "clog"), judge="commit quorum")
 def removed_leader_counts_itself() -> None:
     """A leader counts its own copy of the entry that removes it, although it is no voter in the new configuration. The
     removal is committed when less than a majority of the remaining voters has it.
+
+    Source: Dissertation section 4.2.2; hashicorp/raft#79, #81, camunda#15232, RedisLabs/raft#13, NuRaft#92
     """
     edit(commitment, "advance_commit", ("committed_index(config.voters,", "committed_index({*config.voters, raft.id},"))
     replace(config, "can_be_majority", lambda *_: True)
 
 
+@with_trap(one_of_two_removes_itself)
 @mutant(
-    "B59",
-    "a server that is about to be removed never stands",
-    source="Dissertation section 4.2.2 (the case of two servers); copycat#117, openraft 0023cff1, camunda#57390",
-    needs=("membership", "crash", "hold"),
-    judge="liveness",
-    trap=one_of_two_removes_itself,
+    "B59", "a server that is about to be removed never stands", needs=("membership", "crash", "hold"), judge="liveness"
 )
 def leaving_server_never_stands() -> None:
     """A server that finds its own removal in its log never starts an election, even if the removal is not committed. If
     no other server has that entry, no other server can be elected either, because this log is the longest one.
+
+    Source: Dissertation section 4.2.2 (the case of two servers); copycat#117, openraft 0023cff1, camunda#57390
     """
     edit(election, "on_timeout", ("in raft.configs", "in raft.configs[-1:]"))
 
 
+@with_trap(a_change_is_cut_off_again)
 @mutant(
     "B60",
     "a configuration stays when its entry is cut off",
-    source="Dissertation section 4.1; canonical/raft#250, #354, scylladb#31158, hashicorp/raft membership.md",
     needs=("membership", "partition"),
     judge="configuration safety",
-    trap=a_change_is_cut_off_again,
 )
 def config_not_rolled_back() -> None:
     """A server uses a new configuration as soon as it is in its log, and keeps it when another leader replaces that
     entry. It counts votes by a membership that was never committed.
+
+    Source: Dissertation section 4.1; canonical/raft#250, #354, scylladb#31158, hashicorp/raft membership.md
     """
     edit(
         RaftState,
@@ -315,34 +300,36 @@ def config_not_rolled_back() -> None:
     )
 
 
+@with_trap(a_change_is_replaced_by_a_snapshot)
 @mutant(
     "B61",
     "a configuration stays when a snapshot replaces its entry",
-    source="Raft section 7; openraft#1808",
     needs=("membership", "partition", "snapshot"),
     judge="configuration safety",
-    trap=a_change_is_replaced_by_a_snapshot,
 )
 def config_survives_snapshot() -> None:
     """A server that installs a snapshot keeps its own configuration if that has a higher index, although the snapshot
     has replaced this part of the log. Two servers with different configurations may find majorities without a common
     server.
+
+    Source: Raft section 7; openraft#1808
     """
     keep = "raft.configs if not later and raft.config_index > meta.config_index"
     edit(replication, "install_snapshot", ("raft.configs = [", f"raft.configs = {keep} else ["))
 
 
+@with_trap(a_snapshot_before_a_change)
 @mutant(
     "B62",
     "a snapshot with a configuration that is not committed",
-    source="Raft section 7; canonical/raft#250, hashicorp/raft#617",
     needs=("membership", "hold", "snapshot"),
     judge="snapshots are committed",
-    trap=a_snapshot_before_a_change,
 )
 def snapshot_of_config_in_force() -> None:
     """A server saves a snapshot with its present configuration, whose entry may be behind the index of the snapshot. If
     that entry is replaced or the server restarts, the snapshot restores a membership that was never committed.
+
+    Source: Raft section 7; canonical/raft#250, hashicorp/raft#617
     """
     edit(
         Compaction,
@@ -352,16 +339,12 @@ def snapshot_of_config_in_force() -> None:
     )
 
 
-@mutant(
-    "B64",
-    "a follower counts as lost until its first answer",
-    source="Dissertation section 6.2; etcd confchange (RecentActive), TestAddNodeCheckQuorum",
-    needs=("delay",),
-    judge="liveness",
-)
+@mutant("B64", "a follower counts as lost until its first answer", needs=("delay",), judge="liveness")
 def unheard_is_lost() -> None:
     """A new leader counts followers as lost before they had time to answer. If a round trip takes longer than the
     interval of heartbeats, every new leader steps down at its first quorum check.
+
+    Source: Dissertation section 6.2; etcd confchange (RecentActive), TestAddNodeCheckQuorum
     """
     edit(Progress, "__post_init__", ("self.contact)", 'self.contact)\n    self.contact = float("-inf")'))
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.experiments.mutants.mutant import edit, mutant, replace
+from raftsim.experiments.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.experiments.mutants.transfer import reads_after_handing_over
 from raftsim.raft import commitment, reads
 from raftsim.raft.messages import LEADER, AppendReply
@@ -10,13 +10,8 @@ from raftsim.raft.raft import Raft
 from raftsim.raft.settings import Settings
 
 
-@mutant(
-    "B22",
-    "lease kept during a leadership transfer",
-    needs=("transfer", "hold"),
-    judge="read index",
-    trap=reads_after_handing_over,
-)
+@with_trap(reads_after_handing_over)
+@mutant("B22", "lease kept during a leadership transfer", needs=("transfer", "hold"), judge="read index")
 def lease_kept_in_transfer() -> None:
     """A leader that has told another server to start an election still answers reads by its lease. The voters elect the
     new leader before the lease ends, so these reads miss later writes.

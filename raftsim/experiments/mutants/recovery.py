@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from raftsim.experiments.mutants.durability import a_sync_fails, a_write_is_torn
 from raftsim.experiments.mutants.membership import disk_lost, majority_lost
-from raftsim.experiments.mutants.mutant import edit, mutant, replace
+from raftsim.experiments.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.raft import membership
 from raftsim.raft.config import Config
 from raftsim.raft.state import Founding
@@ -25,13 +25,8 @@ def damage_taken_for_torn() -> None:
     replace(log_recovery, "_check_end", lambda *_: None)
 
 
-@mutant(
-    "B42",
-    "a torn write treated as damage",
-    needs=("power cut within a write",),
-    judge="convergence",
-    trap=a_write_is_torn,
-)
+@with_trap(a_write_is_torn)
+@mutant("B42", "a torn write treated as damage", needs=("power cut within a write",), judge="convergence")
 def torn_taken_for_damage() -> None:
     """A server treats every wrong checksum as damage. After a power cut during a write it refuses to start, although it
     had not acknowledged that write.
@@ -41,12 +36,12 @@ def torn_taken_for_damage() -> None:
     replace(Image, "frame_begun_later", lambda _: True)
 
 
+@with_trap(a_sync_fails)
 @mutant(
     "B40",
     "entries read at the start treated as durable",
     needs=("disk failure", "power cut"),
     judge="restored as written",
-    trap=a_sync_fails,
 )
 def page_cache_trusted() -> None:
     """After a failed sync the server stops, and after its next start it treats the entries that it reads as durable.
@@ -94,13 +89,8 @@ def wiped_server_counts() -> None:
     replace(membership, "_mark_lost_disk", lambda *_: None)
 
 
-@mutant(
-    "B44",
-    "a leader insists on a change that needs a lost disk",
-    needs=("wipe", "membership"),
-    judge="convergence",
-    trap=disk_lost,
-)
+@with_trap(disk_lost)
+@mutant("B44", "a leader insists on a change that needs a lost disk", needs=("wipe", "membership"), judge="convergence")
 def change_never_taken_back() -> None:
     """A leader keeps a new configuration that finds no majority, because a disk was lost just then. It resigns, and no
     server can be elected that has this configuration, although a majority of the old one has all data.
@@ -110,7 +100,8 @@ def change_never_taken_back() -> None:
     edit(membership, "take_back_change", ("    if (\n", "    if False and (\n"))
 
 
-@mutant("B44", "a refused demotion stops the leader", needs=("wipe",), judge="no exception", trap=majority_lost)
+@with_trap(majority_lost)
+@mutant("B44", "a refused demotion stops the leader", needs=("wipe",), judge="no exception")
 def refused_demotion_raises() -> None:
     """A leader takes the vote of a server away that lost its disk. If a majority did, this change is refused, and the
     leader does not handle that: the last server with data stops.

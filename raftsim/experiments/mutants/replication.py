@@ -6,7 +6,7 @@ from typing import Final
 from weakref import WeakKeyDictionary
 
 from raftsim.experiments.mutants.durability import a_follower_of_release_0_1_0_loses_entries
-from raftsim.experiments.mutants.mutant import edit, mutant, replace
+from raftsim.experiments.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.raft import commitment, config, membership, replication
 from raftsim.raft.config import committed_index
 from raftsim.raft.log import COMMAND, Durable, Entry, Log
@@ -167,13 +167,8 @@ def stale_write_completion() -> None:
     replace(Node, "synced", acknowledge)
 
 
-@mutant(
-    "B74",
-    "a follower told of its loss after every refusal",
-    needs=("disk", "power cut"),
-    judge="liveness",
-    trap=a_follower_of_release_0_1_0_loses_entries,
-)
+@with_trap(a_follower_of_release_0_1_0_loses_entries)
+@mutant("B74", "a follower told of its loss after every refusal", needs=("disk", "power cut"), judge="liveness")
 def loss_told_without_end() -> None:
     """A follower has lost entries that it acknowledged, and the leader tells it so after each refusal. A follower of an
     earlier release does not understand this and refuses again at once. Every heartbeat adds another endless exchange.

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from raftsim.experiments.mutants.durability import cut_power, real_log, starts, store_of, write
-from raftsim.experiments.mutants.mutant import edit, mutant, replace
+from raftsim.experiments.mutants.durability import real_log, restart_after_power_cut, starts, store_of, write
+from raftsim.experiments.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.experiments.swarm.final_repair import CONVERGENCE, converged, demand, settle
 from raftsim.raft import replication
 from raftsim.raft.log import SnapshotMeta
@@ -75,8 +75,7 @@ def a_received_snapshot_at_a_power_cut(seed: int) -> None:
     world.heal()
     _wait(world, lambda: converged(world))
     assert world.hosts[follower].disk.restored().snapshot is not None
-    cut_power(world, follower)
-    starts(world, follower)
+    restart_after_power_cut(world, follower)
     settle(world)
 
 
@@ -158,13 +157,8 @@ def log_cut_beyond_snapshot() -> None:
     replace(Compaction, "saved", saved)
 
 
-@mutant(
-    "B49",
-    "the log cut without regard to the older snapshot",
-    needs=("bit rot",),
-    judge="convergence",
-    trap=a_snapshot_rots,
-)
+@with_trap(a_snapshot_rots)
+@mutant("B49", "the log cut without regard to the older snapshot", needs=("bit rot",), judge="convergence")
 def log_cut_for_one_snapshot() -> None:
     """A server keeps two snapshots in case one is damaged, but cuts the log up to the newer one. If the newer one is
     damaged, the entries after the older one are missing.
@@ -198,9 +192,8 @@ def compacted_taken_for_conflict() -> None:
     replace(replication, "_append_entries", cut)
 
 
-@mutant(
-    "B51", "chunks of two snapshots mixed", needs=("crash", "hold"), judge="equal snapshots", trap=chunks_of_two_leaders
-)
+@with_trap(chunks_of_two_leaders)
+@mutant("B51", "chunks of two snapshots mixed", needs=("crash", "hold"), judge="equal snapshots")
 def chunks_mixed() -> None:
     """A follower checks only the offset of a chunk. When the leader changes, it appends the end of the new leader's
     snapshot to the beginning of the old leader's, and restores a state that never existed.
@@ -241,13 +234,8 @@ def chunk_never_sent_again() -> None:
     edit(replication, "send_snapshot", ("lost = now", "lost = False and now"))
 
 
-@mutant(
-    "B38",
-    "a received snapshot acknowledged before it is synced",
-    needs=("power cut",),
-    judge="convergence",
-    trap=a_received_snapshot_at_a_power_cut,
-)
+@with_trap(a_received_snapshot_at_a_power_cut)
+@mutant("B38", "a received snapshot acknowledged before it is synced", needs=("power cut",), judge="convergence")
 def snapshot_without_sync() -> None:
     """A follower renames a received snapshot to its final name without a sync. After a power cut the file is empty, and
     the log entries that it replaced were never there.
@@ -273,13 +261,8 @@ def later_configuration_saved() -> None:
     edit(Compaction, "begin", ("assert config_index <= applied, (config_index, applied)", ""))
 
 
-@mutant(
-    "B40",
-    "a server stopped by a snapshot without space",
-    needs=("disk failure",),
-    judge="no exception",
-    trap=no_space_for_a_snapshot,
-)
+@with_trap(no_space_for_a_snapshot)
+@mutant("B40", "a server stopped by a snapshot without space", needs=("disk failure",), judge="no exception")
 def snapshot_without_space_stops() -> None:
     """A server stops if there is no space for a snapshot, although its log has room. Servers with equal disks take a
     snapshot at the same entry, so the whole cluster stops.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from raftsim.experiments.mutants.membership import handed_over_twice
-from raftsim.experiments.mutants.mutant import edit, mutant, replace
+from raftsim.experiments.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.experiments.swarm.final_repair import demand, elected, get, put
 from raftsim.raft import election, membership
 from raftsim.raft.config import LEARNER
@@ -82,13 +82,8 @@ def _three(seed: int, settings: Settings | None = None) -> tuple[World, str, str
     return world, leader, first, second
 
 
-@mutant(
-    "B18",
-    "leadership transferred to a server without a vote",
-    needs=("membership",),
-    judge="leadership transfer",
-    trap=to_a_learner,
-)
+@with_trap(to_a_learner)
+@mutant("B18", "leadership transferred to a server without a vote", needs=("membership",), judge="leadership transfer")
 def transfer_to_non_voter() -> None:
     """A leader transfers the leadership to any member that an operator names. It tells a non-voter to start an
     election.
@@ -98,13 +93,8 @@ def transfer_to_non_voter() -> None:
     edit(membership, "begin_transfer", ("target not in voters", "target not in raft.progress"))
 
 
-@mutant(
-    "B20",
-    "writes accepted during a leadership transfer",
-    needs=("transfer", "hold"),
-    judge="leadership transfer",
-    trap=writes_meanwhile,
-)
+@with_trap(writes_meanwhile)
+@mutant("B20", "writes accepted during a leadership transfer", needs=("transfer", "hold"), judge="leadership transfer")
 def writes_during_transfer() -> None:
     """A leader accepts commands during a transfer, after it told the target that its log is complete. The target then
     lacks entries, so either it loses the election or the clients lose these writes.
@@ -114,13 +104,8 @@ def writes_during_transfer() -> None:
     edit(Raft, "propose", ("if self.transfer_target is not None:", "if False:"))
 
 
-@mutant(
-    "B20",
-    "a transfer without a look at the target's log",
-    needs=("transfer", "hold"),
-    judge="leadership transfer",
-    trap=to_one_that_lags,
-)
+@with_trap(to_one_that_lags)
+@mutant("B20", "a transfer without a look at the target's log", needs=("transfer", "hold"), judge="leadership transfer")
 def told_to_stand_too_early() -> None:
     """A leader tells the target of a transfer to start an election at once. A target whose log is behind cannot win,
     but its higher term deposes the leader, and the cluster waits for an election timeout.
@@ -144,7 +129,8 @@ def force_without_a_word() -> None:
     edit(election, "_ask", ("pre, force))", "pre, force or not pre))"))
 
 
-@mutant("B21", "a transfer is never given up", needs=("transfer", "crash"), judge="liveness", trap=to_one_that_died)
+@with_trap(to_one_that_died)
+@mutant("B21", "a transfer is never given up", needs=("transfer", "crash"), judge="liveness")
 def transfer_never_given_up() -> None:
     """A leader waits for ever for the target of a transfer to take over, and accepts no commands meanwhile. If the
     target is dead, the cluster has a leader but serves no client.
@@ -154,12 +140,9 @@ def transfer_never_given_up() -> None:
     replace(membership, "expire_transfer", lambda *_: None)
 
 
+@with_trap(to_one_that_died)
 @mutant(
-    "B21",
-    "a transfer reported as refused that still happens",
-    needs=("transfer", "hold"),
-    judge="leadership transfer",
-    trap=to_one_that_died,
+    "B21", "a transfer reported as refused that still happens", needs=("transfer", "hold"), judge="leadership transfer"
 )
 def refused_transfer_happens() -> None:
     """A leader gives up a transfer after an election timeout and reports that nothing was done. The target may get its
@@ -170,12 +153,12 @@ def refused_transfer_happens() -> None:
     edit(MembershipRequests, "settle", ("UNKNOWN if told else REFUSED", "REFUSED"))
 
 
+@with_trap(handed_over_twice)
 @mutant(
     "B54",
     "a failed transfer ends the joint configuration too early",
     needs=("membership", "transfer", "partition"),
     judge="configuration safety",
-    trap=handed_over_twice,
 )
 def joint_left_after_failed_transfer() -> None:
     """A new leader leaves a joint configuration as soon as its transfer of leadership has failed, although it has

@@ -7,13 +7,13 @@ from contextlib import suppress
 from functools import partial
 from itertools import combinations, permutations
 from math import isinf
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from raftsim.check.client_history.client_guarantees import DURABILITY as LOST
 from raftsim.check.client_history.client_guarantees import HISTORY_RULES
 from raftsim.check.ddmin import ddmin
 from raftsim.experiments.shrink.play_candidate import Played
-from raftsim.experiments.shrink.shrinker import TRIES, Budget, CandidateRunner, DoesNotFail, Run, Spent, Tell
+from raftsim.experiments.shrink.shrinker import TRIES, Budget, CandidateRunner, DoesNotFail, Spent, Tell
 from raftsim.experiments.shrink.swarm_replay import (
     CONVERGE_S,
     LEAD,
@@ -106,6 +106,7 @@ _STEPS: Final[Mapping[str, Callable[..., list[Step]]]] = {
 
 SEEDS: Final = 50  # are tried if a recording does not fail with its own seed
 OF_CLIENTS: Final = {SERVICE, *HISTORY_RULES} - {LOST}
+_Result = TypeVar("_Result", Played, Replayed)
 
 
 class NoScenario(Exception):
@@ -180,26 +181,19 @@ class SwarmShrinker:
             raise Spent
         self._budget.done += 1
         self._tell(f"{self._budget.done:,} of {self._budget.runs:,} runs, {len(acts)} acts of the swarm")
-
-        def run(runner: CandidateRunner) -> Replayed:
-            return runner.replay(self._head, acts, seed, self.judge)
-
-        replayed = run(self._runner)
-        return replayed if self._is_it(replayed, run) else None
+        return self._if_same_failure(lambda runner: runner.replay(self._head, acts, seed, self.judge))
 
     def _fails_as(self, text: str, seed: int) -> bool:
         """Whether that scenario fails by the same judge."""
         self._budget.done += 1
+        return self._if_same_failure(lambda runner: runner.play(text, seed)) is not None
 
-        def run(runner: CandidateRunner) -> Played | None:
-            return runner.play(text, seed)
-
-        played = run(self._runner)
-        return played is not None and self._is_it(played, run)
-
-    def _is_it(self, replayed: Played | Replayed, run: Run) -> bool:
-        same = self.judge in OF_THE_END.values() or signature(replayed.judge, replayed.reason) == self._signature
-        return replayed.judge == self.judge and same and self._runner.is_to_blame(self.judge, run)
+    def _if_same_failure(self, run: Callable[[CandidateRunner], _Result | None]) -> _Result | None:
+        result = run(self._runner)
+        if result is None or result.judge != self.judge:
+            return None
+        same = self.judge in OF_THE_END.values() or signature(result.judge, result.reason) == self._signature
+        return result if same and self._runner.is_to_blame(self.judge, run) else None
 
 
 def _signature(recording: Recording) -> str:

@@ -22,8 +22,6 @@ from raftsim.scenario.model.scenario_model import Cluster
 
 # Runs candidates in a copy of the package with a mutant, or in this one. The results are plain data.
 
-Run = Callable[["CandidateRunner"], Played | Replayed | None]
-
 
 class CandidateRunner:
     """The functions that play runs, from the package with that mutant, or from this one for an empty id."""
@@ -35,7 +33,7 @@ class CandidateRunner:
         self.play: Play = there.module("experiments.shrink.play_candidate").play
         self.replay: Replay = there.module("experiments.shrink.swarm_replay").replay
 
-    def is_to_blame(self, judge: str, run: Run) -> bool:
+    def is_to_blame(self, judge: str, run: Callable[[CandidateRunner], Played | Replayed | None]) -> bool:
         """Whether the mutant causes this failure: the same `run` without it must not fail by `judge`.
 
         Without a mutant this is always true, and no run is played.
@@ -209,6 +207,7 @@ class Shrinker:
         """Play the scenario once. Raises DoesNotFail."""
         document = {key: value for key, value in read(text).items() if key not in ("about", "paper")}
         document["name"] = f"{document['name'].removesuffix(SUFFIX)[: 64 - len(SUFFIX)]}{SUFFIX}"
+        self.mutant = runner.mutant  # the id of the planted bug, empty for none
         self._runner = runner
         self._budget = budget
         self._tell = tell
@@ -222,11 +221,6 @@ class Shrinker:
         self.start = document
         self.first = played
         self.best = Failure(document, played)
-
-    @property
-    def mutant(self) -> str:
-        """The id of the planted bug, empty for none."""
-        return self._runner.mutant
 
     def run(self) -> bool:
         """Shrink until no part can be left out or made simpler: True, or False when the budget is spent."""
@@ -291,14 +285,10 @@ class Shrinker:
             played = self._run(text, seed)
             if played is None:
                 return False
-            if self._fails_so(text, played):
+            if is_the_same(self.first, played) and self._is_to_blame(text, played):
                 self.best = Failure(document, played)
                 return True
         return False
-
-    def _fails_so(self, text: str, played: Played) -> bool:
-        """Whether this is the failure of the first run, and the mutant causes it."""
-        return is_the_same(self.first, played) and self._is_to_blame(text, played)
 
     def _is_to_blame(self, text: str, played: Played) -> bool:
         return self._runner.is_to_blame(played.judge, lambda runner: runner.play(text, played.seed))

@@ -131,7 +131,7 @@ class LeaderFaults:
 
     def _delay(self, leader: str) -> None:
         """Clog one direction of a link of the leader: messages arrive late, maybe in another term."""
-        link = leader, self._other(leader)
+        link = leader, self._rng.choice([name for name in self._world.names if name != leader])
         src, dst = link if self._rng.random() < 0.5 else reversed(link)
         self._world.clog(src, dst, self._timeout_s * self._rng.uniform(0.2, 3))
 
@@ -155,9 +155,6 @@ class LeaderFaults:
 
     def _write(self, name: str) -> None:
         self._world.submit(name, write(self._world, KEY, repr(self._world.now)))
-
-    def _other(self, leader: str) -> str:
-        return self._rng.choice([name for name in self._world.names if name != leader])
 
     def _after(self, delay_s: float, act: Callable[[], object]) -> None:
         def strike() -> None:
@@ -281,7 +278,9 @@ class Storm:
         elif luck < weather.crash:
             self._crash(name)
         elif (luck := luck - weather.crash) < weather.cut:
-            self.rng.choice([self._isolate, self._lose_links, self._split, self._cut])(name)
+            lose_links = partial(self.world.isolate, refused=True)
+            cuts: list[Callable[[str], None]] = [self.world.isolate, lose_links, self._split, self._cut]
+            self.rng.choice(cuts)(name)
         elif (luck := luck - weather.cut) < weather.pause:
             if name in self.world.alive and not self.world.hosts[name].paused:
                 self.world.pause(name)
@@ -354,12 +353,6 @@ class Storm:
         name = self._clocks.choice(self.world.names)
         rate = self._clocks.choice([1, 1 + self.drift, self._clocks.uniform(1, 1 + self.drift)])
         self.world.set_clock(name, rate=rate)
-
-    def _isolate(self, name: str) -> None:
-        self.world.isolate(name)
-
-    def _lose_links(self, name: str) -> None:
-        self.world.isolate(name, refused=True)
 
     def _split(self, name: str) -> None:
         self.world.partition([[name, self.rng.choice(self.world.names)]])
