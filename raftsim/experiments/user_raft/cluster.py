@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -156,32 +156,21 @@ class UnreadableLog(Exception):
 
 
 class StateEvents:
-    """The state of server `id` as its events have told it. `members` is the fixed configuration.
+    """The state of server `id` as its events have told it."""
 
-    `applied` has the entries that any server has applied, from index 1 on.
-    """
-
-    def __init__(
-        self,
-        id: str,
-        members: Config,
-        user: Implementation,
-        commands: ClientCommands,
-        applied: Sequence[Entry],
-        emit: Callable[[str, object], None],
-    ) -> None:
+    def __init__(self, id: str, cluster: Cluster, emit: Callable[[str, object], None]) -> None:
         self.durable_seq = 0  # of the last write that is durable
         self.role = FOLLOWER
         self.term = 0
         self._id = id
-        self._members = members
-        self._user = user
-        self._commands = commands
+        self._members = cluster.members  # the fixed configuration
+        self._user = cluster.user
+        self._commands = cluster.commands
         self._emit = emit
         self._commit = 0
         self._seq = 0  # of the last write
         self._hard = HardState()
-        self._applied = applied
+        self._applied = cluster.applied
         self._items: list[Any] = []  # the elements of the saved log
         self._entries: list[Entry] = []  # the whole log, from index 1 on
         self._base = 0  # the index before the first of the `_items`: that of the snapshot

@@ -99,10 +99,6 @@ class UserRaft:
         if self.options.only == SNAPSHOTS and SNAPSHOT not in facts:
             raise BadImplementation(f"{self.source}: to judge snapshots, raftsim needs {self.enabled_by[SNAPSHOT]}")
 
-    def plan(self, seed: int) -> Plan:
-        """The faults of the run of a seed."""
-        return Run(self.load(), seed, self.options).plan
-
     def replay(self, seed: int) -> str:
         """The command that repeats the run of a seed."""
         usual = MIXED if self.lab else Options().servers
@@ -290,7 +286,7 @@ def judge(
         results.sort(key=lambda result: result.seed)
     failure = min((result for result in results if result.judge), key=lambda result: result.seed, default=None)
     seed = seeds[0] if failure is None else failure.seed
-    plan = subject.plan(seed)
+    plan = Run(subject.load(), seed, subject.options).plan
     if failure is not None:
         found = f"seed {seed} breaks the rule '{failure.judge}'; looking for the shortest run"
         search = Search(subject.load(), seed, subject.options, lambda runs: progress(f"{found}: {runs}"))

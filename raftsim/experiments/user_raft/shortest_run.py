@@ -11,7 +11,6 @@ import re
 import sys
 from collections import deque
 from collections.abc import Callable
-from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from io import StringIO
 from pathlib import Path
@@ -55,9 +54,7 @@ class Recorded:
 class Search:
     """The search for the shortest run of `seed`. `progress` is called with the number of runs."""
 
-    def __init__(
-        self, user: Implementation, seed: int, options: Options, progress: Callable[[int], None] = lambda _: None
-    ) -> None:
+    def __init__(self, user: Implementation, seed: int, options: Options, progress: Callable[[int], None]) -> None:
         self._user = user
         self._seed = seed
         self._options = options
@@ -113,9 +110,8 @@ def record(
     Raises OSError if the trace cannot be written.
     """
     names, witness, places = options.names(seed), _Witness(), _KnownPlaces(user)
-    with ExitStack() as stack:
-        ids, rules = {name: name for name in names}, [rule.name for rule in invariants(user.facts)]
-        writer = stack.enter_context(TraceWriter(trace, Header(source, "", seed, ids, __version__, rules=rules)))
+    ids, rules = {name: name for name in names}, [rule.name for rule in invariants(user.facts)]
+    with TraceWriter(trace, Header(source, "", seed, ids, __version__, rules=rules)) as writer:
         run = witness.run = Run(places.user, seed, options, plan, [writer, witness.observe], places)
         printed = _Prefixed(output, run)
         ending = run.play(printed)

@@ -49,7 +49,7 @@ class UserHost:
         self._listeners = cluster.listeners
         self._rng = Random(f"{cluster.seed}/node/{name}")
         self._calls: Node
-        self._state = StateEvents(self.id, cluster.members, cluster.user, cluster.commands, cluster.applied, self.emit)
+        self._state = StateEvents(self.id, cluster, self.emit)
         self._forms = MessageForms(cluster.commands.entry, cluster.user.numbering, cluster.user.facts)
         self._deadline = inf
         self._waiting: list[tuple[Callable[..., None], tuple[Any, ...]]] = []  # inputs of a paused server
