@@ -58,12 +58,17 @@ class ProcessId:
 
     def wait(self, timeout_s: float) -> bool:
         """Wait until the process has ended. False when it has not within `timeout_s`."""
-        deadline = time.monotonic() + timeout_s
-        while self.state() != DEAD:
-            if time.monotonic() >= deadline:
-                return False
-            time.sleep(_POLL_S)
-        return True
+        return poll_until(lambda: self.state() == DEAD, timeout_s, _POLL_S)
+
+
+def poll_until(condition: Callable[[], bool], timeout_s: float, every_s: float) -> bool:
+    """Wait until `condition` holds. False when it does not within `timeout_s`."""
+    deadline = time.monotonic() + timeout_s
+    while not condition():
+        if (left_s := deadline - time.monotonic()) <= 0:
+            return False
+        time.sleep(min(every_s, left_s))
+    return True
 
 
 # Defers SIGINT, SIGTERM and SIGHUP until everything that was started can be stopped cleanly.

@@ -224,6 +224,7 @@ class LiveFaults:
     def __init__(self, cluster: LocalCluster, scenario: Scenario) -> None:
         servers = scenario.cluster
         self.fault_state = LiveFaultState(cluster, _plain(servers.settings) | _plain(servers.node_settings))
+        self._desired = self.fault_state.desired
         self.holds: list[LiveHold] = []
         self.cluster = cluster
         self.zone_of = dict(servers.zone_of)
@@ -361,10 +362,6 @@ class LiveFaults:
 
     def cause(self, fault: ServerFault, name: str) -> EffectCount:
         return fault.live(self, name)
-
-    @property
-    def _desired(self) -> dict[str, DesiredFaults]:
-        return self.fault_state.desired
 
     def _expect(self, name: str) -> None:
         """Write the first faults of a server that is about to start, and update those of the others."""

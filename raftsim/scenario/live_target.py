@@ -18,7 +18,7 @@ from raftsim.agent.cluster.products import ProductNode
 from raftsim.agent.cluster.state_folder import ClusterError
 from raftsim.agent.config_values import MAX_SERVERS
 from raftsim.agent.import_state_machine import NamedMachine, absolute, import_state_machine
-from raftsim.agent.process import DEAD, RUNNING
+from raftsim.agent.process import DEAD, RUNNING, poll_until
 from raftsim.raft.messages import LEADER
 from raftsim.scenario.live_clients import STATUS_TIMEOUT_S, LiveClients, LiveTicket, StatusReader, call
 from raftsim.scenario.live_faults import LiveFaults
@@ -169,17 +169,11 @@ class LiveTarget:
         statuses = {name: self._statuses.get(name) for name in self.names}
         if not self._cluster.plan.spec.program:
             return statuses
-        return _with_followers(
-            statuses, {link for one in self.faults.fault_state.desired.values() for link in one.cuts}
-        )
+        cuts = {link for one in self.faults.fault_state.desired.values() for link in one.cuts}
+        return _with_followers(statuses, cuts)
 
     def wait(self, predicate: Callable[[], bool], limit_s: float) -> bool:
-        deadline = time.monotonic() + limit_s
-        while not predicate():
-            if (left := deadline - time.monotonic()) <= 0:
-                return False
-            time.sleep(min(POLL_S, left))
-        return True
+        return poll_until(predicate, limit_s, POLL_S)
 
     async def wait_async(self, predicate: Callable[[], bool], limit_s: float) -> bool:
         return self.wait(predicate, limit_s)
@@ -220,9 +214,7 @@ class LiveTarget:
         return self._live_clients.begin(group, name, f"{self._seed}/{name}", self.samples)
 
     def leader(self) -> str | None:
-        leaders = [
-            (status["term"], name) for name, status in self._statuses.items() if status and status["role"] == LEADER
-        ]
+        leaders = [(one["term"], name) for name, one in self._statuses.items() if one and one["role"] == LEADER]
         return max(leaders, default=(0, None))[1]
 
     def zone_of(self, name: str) -> str | None:
@@ -257,10 +249,9 @@ class LiveTarget:
             return None  # a paused server would not respond
         if isinstance(node := self._cluster.nodes[name], ProductNode):
             return node.status(self._cluster.credentials, STATUS_TIMEOUT_S)
-        reader = self._readers.get(name)
-        if reader is None:
-            reader = self._readers[name] = StatusReader(node.plan.http_port, self._cluster.credentials)
-        return reader.read()
+        if name not in self._readers:
+            self._readers[name] = StatusReader(node.plan.http_port, self._cluster.credentials)
+        return self._readers[name].read()
 
 
 def _with_followers(statuses: Mapping[str, Status | None], cuts: Pairs) -> dict[str, Status | None]:

@@ -7,7 +7,7 @@ import os
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any, Final
 
@@ -40,16 +40,10 @@ class NodeStatus:
 
     def plain(self) -> dict[str, Any]:
         """The output of `raftsim cluster status -json` for this node. Without a response its Raft fields are null."""
-        said = self.raft or {}
+        of_process = asdict(self)
+        said = of_process.pop("raft") or {}
         keys = ("id", "role", "term", "leader", "commit_index", "applied_index")
-        return {
-            "name": self.name,
-            "pid": self.pid,
-            "process": self.process,
-            "http_address": self.http_address,
-            "rpc_address": self.rpc_address,
-            **{key: said.get(key) for key in keys},
-        }
+        return of_process | {key: said.get(key) for key in keys}
 
 
 def ask_all(nodes: Sequence[ClusterNode], credentials: Credentials) -> list[NodeStatus]:
@@ -98,10 +92,7 @@ def explain_start(directory: Path, plan: Plan, failure: str) -> str:
             for node in load_plan(other).nodes:
                 taken = wanted & {node.http_port, node.rpc_port}
                 if taken and ClusterNode(node, other / node.name, tied=False).state() != DEAD:
-                    return _advice(name, min(taken), tied=(other / "owner").exists())
+                    is_tied = (other / "owner").exists()
+                    end = "press Ctrl-C in its terminal" if is_tied else f"run 'raftsim cluster stop -name={name}'"
+                    return f"cluster {name} has port {min(taken)}: {end}, or {FREE_PORTS}"
     return f"{failure}: {FREE_PORTS}" if os.strerror(errno.EADDRINUSE) in failure else failure
-
-
-def _advice(name: str, port: int, *, tied: bool) -> str:
-    end = "press Ctrl-C in its terminal" if tied else f"run 'raftsim cluster stop -name={name}'"
-    return f"cluster {name} has port {port}: {end}, or {FREE_PORTS}"

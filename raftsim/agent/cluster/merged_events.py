@@ -25,7 +25,6 @@ from raftsim.agent.cluster.local_node import ClusterNode
 from raftsim.agent.cluster.plan import Plan
 from raftsim.agent.cluster.products import ProductNode
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
-from raftsim.raft.messages import LEADER
 from raftsim.server.secret_filter import SecretFilter
 from raftsim.trace.events import COMMIT, CONFIG, CRASH, FAULT, PAUSE, RESUME, START, SYNCED
 from raftsim.trace.file import Header
@@ -101,32 +100,6 @@ def membership(detail: str) -> Membership | None:
         return None
     voters, others = (frozenset(filter(None, parts.get(key, "").split(","))) for key in ("voters", "non-voters"))
     return Membership(int(parts["index"]), voters, others)
-
-
-class Leader:
-    """Follows the moments in order and keeps the current leader."""
-
-    def __init__(self) -> None:
-        self.node: str | None = None
-        self.changes = 0  # the number of elections won
-
-    def take(self, moment: HistoryEvent) -> None:
-        if moment.what == ROLE and moment.detail == LEADER:
-            self.node = moment.node
-            self.changes += 1
-        elif moment.node == self.node and (moment.what in _ENDS or moment.what == ROLE):
-            self.node = None
-
-
-_ENDS: Final = (
-    local_node.KILL,
-    local_node.STOP,
-    local_node.RESTART,
-    local_node.WIPE,
-    local_node.PAUSE,
-    local_node.READDRESS,
-    local_node.ISOLATE,
-)
 
 
 PATH: Final = "/v1/raftsim/events"

@@ -16,9 +16,8 @@ import subprocess
 import sys
 import threading
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
-from types import TracebackType
-from typing import IO, Final, Protocol, Self
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from typing import IO, Final, TypeAlias
 
 from raftsim import system
 
@@ -31,84 +30,9 @@ RUN_MODULE: Final = (sys.executable, "-P", "-m")  # -P: not the queue.py or rand
 CAN_FORK: Final = system.IS_LINUX  # other kernels cannot hand the servers over to this process
 
 
-class Child(Protocol):
-    """A child process, like `subprocess.Popen`."""
-
-    @property
-    def pid(self) -> int: ...
-    def poll(self) -> int | None: ...
-    def wait(self) -> int: ...
-
-
-Start = Callable[[Sequence[str], IO[bytes], int], Child]  # arguments of `raftsim`, its log, and the -ready-fd
-
-
-def execute(arguments: Sequence[str], log: IO[bytes], ready: int) -> Child:
-    """Start one server. Raises OSError."""
-    return subprocess.Popen(
-        [*RUN_MODULE, "raftsim", *arguments, f"-ready-fd={ready}"],
-        stdin=subprocess.DEVNULL,
-        stdout=log,
-        stderr=log,
-        pass_fds=(ready,),
-        start_new_session=True,  # Ctrl-C in the terminal must not stop the nodes
-    )
-
-
-class ForkingProcess:
-    """Starts servers that run from the end of the block on, and are children of this process only then.
-
-    An exception inside the block ends them all.
-    """
-
-    def __init__(self) -> None:
-        self._process: subprocess.Popen[bytes] | None = None
-        self._requests: socket.socket
-
-    def __enter__(self) -> Self:
-        return self
-
-    def start(self, arguments: Sequence[str], log: IO[bytes], ready: int) -> Child:
-        """Start one server. Raises OSError; the log of the first server has the reason of a ChildProcessError."""
-        if self._process is None:
-            self._process = self._open(arguments, log)
-        reply = b""
-        with suppress(ConnectionError):
-            system.send_fds(self._requests, [json.dumps(arguments).encode()], [log.fileno(), ready])
-            reply = self._requests.recv(_MAX_REPLY_BYTES)
-        if not reply:
-            raise ChildProcessError("the process that forks the servers has ended")
-        return _AdoptedChild(int(reply))
-
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, _: TracebackType | None) -> None:
-        if self._process is None:
-            return
-        if kind is None:
-            with _adopting_orphans():
-                self._end(self._process)
-        else:
-            system.signal_group(self._process.pid, system.SIGKILL)
-            self._end(self._process)
-
-    def _end(self, process: subprocess.Popen[bytes]) -> None:
-        self._requests.close()
-        process.wait()
-
-    def _open(self, arguments: Sequence[str], log: IO[bytes]) -> subprocess.Popen[bytes]:
-        self._requests, theirs = socket.socketpair(system.AF_UNIX, socket.SOCK_SEQPACKET)
-        self._requests.settimeout(_IMPORT_TIMEOUT_S)
-        with theirs:
-            return subprocess.Popen(
-                # The servers show their own arguments in the place of these, which must be as long.
-                [*RUN_MODULE, "raftsim.cli.forked_agents", *arguments],
-                stdin=theirs.fileno(),
-                stdout=log,
-                stderr=log,
-                start_new_session=True,
-            )
-
-
 class _AdoptedChild:
+    """A forked server, with the `pid`, `poll` and `wait` of `subprocess.Popen`."""
+
     def __init__(self, pid: int) -> None:
         self.pid = pid
         self._code: int | None = None
@@ -132,6 +56,67 @@ class _AdoptedChild:
                 if pid:
                     self._code = os.waitstatus_to_exitcode(status)
             return self._code
+
+
+Child: TypeAlias = "subprocess.Popen[bytes] | _AdoptedChild"
+Start = Callable[[Sequence[str], IO[bytes], int], Child]  # arguments of `raftsim`, its log, and the -ready-fd
+
+
+def execute(arguments: Sequence[str], log: IO[bytes], ready: int) -> Child:
+    """Start one server. Raises OSError."""
+    return subprocess.Popen(
+        [*RUN_MODULE, "raftsim", *arguments, f"-ready-fd={ready}"],
+        stdin=subprocess.DEVNULL,
+        stdout=log,
+        stderr=log,
+        pass_fds=(ready,),
+        start_new_session=True,  # Ctrl-C in the terminal must not stop the nodes
+    )
+
+
+class ForkingProcess(AbstractContextManager["ForkingProcess"]):
+    """Starts servers that run from the end of the block on, and are children of this process only then.
+
+    An exception inside the block ends them all.
+    """
+
+    def __init__(self) -> None:
+        self._process: subprocess.Popen[bytes] | None = None
+        self._requests: socket.socket
+
+    def start(self, arguments: Sequence[str], log: IO[bytes], ready: int) -> Child:
+        """Start one server. Raises OSError; the log of the first server has the reason of a ChildProcessError."""
+        if self._process is None:
+            self._process = self._open(arguments, log)
+        reply = b""
+        with suppress(ConnectionError):
+            system.send_fds(self._requests, [json.dumps(arguments).encode()], [log.fileno(), ready])
+            reply = self._requests.recv(_MAX_REPLY_BYTES)
+        if not reply:
+            raise ChildProcessError("the process that forks the servers has ended")
+        return _AdoptedChild(int(reply))
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if self._process is None:
+            return
+        if kind is not None:
+            system.signal_group(self._process.pid, system.SIGKILL)
+        with _adopting_orphans() if kind is None else nullcontext():
+            self._requests.close()
+            self._process.wait()
+
+    def _open(self, arguments: Sequence[str], log: IO[bytes]) -> subprocess.Popen[bytes]:
+        self._requests, theirs = socket.socketpair(system.AF_UNIX, socket.SOCK_SEQPACKET)
+        self._requests.settimeout(_IMPORT_TIMEOUT_S)
+        with theirs:
+            return subprocess.Popen(
+                # The servers show their own arguments in the place of these, which must be as long.
+                [*RUN_MODULE, "raftsim.cli.forked_agents", *arguments],
+                stdin=theirs.fileno(),
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+            )
 
 
 @contextmanager

@@ -5,8 +5,7 @@ from __future__ import annotations
 import shlex
 import shutil
 import sys
-from collections.abc import Mapping
-from dataclasses import replace
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -165,17 +164,19 @@ def node_group() -> None:
     """Break and repair one server of a cluster. NODE is a name, leader or follower."""
 
 
-@node_group.command("kill", ("Kill the leader", "raftsim cluster node kill leader"))
-@_name_option
-@_node_argument
+def _node_command(verb: str, example: str, node: str) -> Callable[[Callable[..., None]], click.Command]:
+    """Declare a command that takes -name and NODE. Its example acts on `node`."""
+    declare = node_group.command(verb, (example, f"raftsim cluster node {verb} {node}"))
+    return lambda function: declare(_name_option(_node_argument(function)))
+
+
+@_node_command("kill", "Kill the leader", "leader")
 def kill(*, name: str | None, node: str) -> None:
     """End a server's process at once (SIGKILL)."""
     print(f"Killed {_open(name).kill(node)}")
 
 
-@node_group.command("restart", ("Bring a server back", "raftsim cluster node restart n2"))
-@_name_option
-@_node_argument
+@_node_command("restart", "Bring a server back", "n2")
 def restart(*, name: str | None, node: str) -> None:
     """Start a server again with its data. A running server is stopped first."""
     print(f"Restarted {_open(name).restart(node)}")
@@ -191,42 +192,32 @@ def add(*, name: str | None) -> None:
     print(f"It is no member yet: raftsim operator raft add-peer -peer-address={node.rpc_address}{id}")
 
 
-@node_group.command("wipe", ("Lose the disk of a server", "raftsim cluster node wipe n2"))
-@_name_option
-@_node_argument
+@_node_command("wipe", "Lose the disk of a server", "n2")
 def wipe(*, name: str | None, node: str) -> None:
     """Kill a server and remove its log and snapshots, as if its disk was lost. It stays down until you restart it."""
     print(f"Wiped {_open(name).wipe(node)}")
 
 
-@node_group.command("readdress", ("Move a server", "raftsim cluster node readdress n2"))
-@_name_option
-@_node_argument
+@_node_command("readdress", "Move a server", "n2")
 def readdress(*, name: str | None, node: str) -> None:
     """Stop a server and start it with its data at another address for peers. Raft protocol 3 only."""
     moved = _open(name).readdress(node)
     print(f"Moved {moved.name}  rpc {moved.rpc_address}")
 
 
-@node_group.command("pause", ("Freeze the leader", "raftsim cluster node pause leader"))
-@_name_option
-@_node_argument
+@_node_command("pause", "Freeze the leader", "leader")
 def pause(*, name: str | None, node: str) -> None:
     """Freeze a server's process (SIGSTOP). Its connections stay open, but it does not answer."""
     print(f"Paused {_open(name).pause(node)}")
 
 
-@node_group.command("resume", ("Let it go on", "raftsim cluster node resume n1"))
-@_name_option
-@_node_argument
+@_node_command("resume", "Let it go on", "n1")
 def resume(*, name: str | None, node: str) -> None:
     """Continue a paused server."""
     print(f"Resumed {_open(name).resume(node)}")
 
 
-@node_group.command("isolate", ("Cut the leader off", "raftsim cluster node isolate leader"))
-@_name_option
-@_node_argument
+@_node_command("isolate", "Cut the leader off", "leader")
 def isolate(*, name: str | None, node: str) -> None:
     """Cut a server off from all others, until 'raftsim cluster heal' or a restart. Clients still reach it."""
     print(f"Isolated {_open(name).isolate(node)}")
@@ -261,12 +252,8 @@ def _open_or_create(directory: Path, wishes: dict[str, Any]) -> tuple[LocalClust
     if not directory.exists():
         return LocalCluster.create(directory, ClusterSpec(**wishes, faults=True)), True
     local = LocalCluster.open(directory)
-    if replace(local.plan.spec, **wishes) != local.plan.spec:
-        different = [
-            "-machine" if key == "config" else f"-{key.replace('_', '-')}"
-            for key, wish in wishes.items()
-            if getattr(local.plan.spec, key) != wish
-        ]
+    if changed := [key for key, wish in wishes.items() if getattr(local.plan.spec, key) != wish]:
+        different = ["-machine" if key == "config" else f"-{key.replace('_', '-')}" for key in changed]
         raise Failure(
             f"Cluster {directory.name} exists and was made otherwise ({', '.join(different)})",
             f"start it without these options, or remove it: raftsim cluster destroy -name={directory.name}",

@@ -65,12 +65,9 @@ def fidelity(
     if as_json:
         show_json([_plain(one) for one in comparisons])
     else:
-        print(columnize([("Scenario", "Runs", *_headings()), *map(_row, comparisons)]))
+        headings = [heading for title in FIGURES.values() for heading in (title, "live", "ratio")]
+        print(columnize([("Scenario", "Runs", *headings), *map(_row, comparisons)]))
     return int(any(one.ratio("outage_s") > ALIKE for one in comparisons))
-
-
-def _headings() -> list[str]:
-    return [heading for title in FIGURES.values() for heading in (title, "live", "ratio")]
 
 
 def _row(comparison: Comparison) -> tuple[str, ...]:
@@ -83,13 +80,9 @@ def _row(comparison: Comparison) -> tuple[str, ...]:
 
 
 def _plain(comparison: Comparison) -> dict[str, Any]:
-    runs = {"simulated": comparison.simulated, "live": comparison.live}
-    return {
-        "name": comparison.name,
-        **{world: [{key: getattr(one, key) for key in FIGURES} for one in figures] for world, figures in runs.items()},
-        "ratios": {figure: comparison.ratio(figure) for figure in FIGURES},
-        "failures": list(comparison.failures),
-    }
+    plain = asdict(comparison)
+    failures = plain.pop("failures")
+    return plain | {"ratios": {figure: comparison.ratio(figure) for figure in FIGURES}, "failures": failures}
 
 
 def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: float, *, as_json: bool) -> int:

@@ -12,6 +12,7 @@ from urllib.parse import parse_qs, unquote, urlsplit
 from raftsim.agent.cluster import local_node, merged_events
 from raftsim.agent.cluster.merged_events import HistoryEvent, Membership
 from raftsim.agent.cluster.plan import Plan
+from raftsim.raft.messages import LEADER
 from raftsim.scenario.interactive_steps import ONE_LEADER, RecordedSteps, hand_to
 from raftsim.scenario.language.yaml_output import Step
 
@@ -113,7 +114,7 @@ def _text(moment: HistoryEvent) -> str:
     if moment.what == merged_events.RECOVERY:
         return f"{moment.node} started from its peers.json"
     if moment.what == merged_events.ROLE:
-        return f"{moment.node} leads" if moment.detail == "leader" else ""
+        return f"{moment.node} leads" if moment.detail == LEADER else ""
     if moment.what == merged_events.REQUEST and not moment.detail.startswith(("GET ", "HEAD ")):
         return f"asked {moment.node}: " + unquote(re.sub(r"path=(\S+) status=(\d+)", r"\1 -> \2", moment.detail))
     return ""
@@ -133,6 +134,7 @@ def _clock(seconds: float) -> str:
 
 _TRANSFER: Final = "/v1/operator/raft/transfer-leadership"
 _MEMBERSHIP: Final = ("/v1/operator/raft/peer", "/v1/raftsim/members")  # the logged configurations show their effect
+_ENDS_LEADERSHIP: Final = (*_HARM, local_node.RESTART, local_node.READDRESS, merged_events.ROLE)
 _VERBS: Final = {
     local_node.START: "restart",
     local_node.STOP: "stop",
@@ -152,20 +154,24 @@ class ScenarioFromLog(RecordedSteps):
         super().__init__([ONE_LEADER, {"put": 10}])
         self.left_out: list[str] = []
         self._names = {word: node.name for node in plan.nodes for word in (node.id, node.rpc_address)}
-        self._leader = merged_events.Leader()
+        self._leader: str | None = None
         self._membership: Membership | None = None
         self._known = {node.name for node in plan.nodes[: plan.spec.nodes]}
         self._began: set[str] = set()
         self._up: set[str] = set()
         self._isolated: set[str] = set()
+        elections = 0  # that were won
         for moment in moments:
-            self.add(self._deed(moment), moment.time, self._leader.node, self._leader.changes)
-            self._leader.take(moment)
+            self.add(self._deed(moment), moment.time, self._leader, elections)
+            if moment.what == merged_events.ROLE and moment.detail == LEADER:
+                self._leader, elections = moment.node, elections + 1
+            elif moment.node == self._leader and moment.what in _ENDS_LEADERSHIP:
+                self._leader = None
         self._end(moments)
 
     def expectations(self) -> list[Step]:
         """Expectations that held at the end."""
-        return [{"acked": "present"}] if self._leader.node else [{"leader": "none"}]
+        return [{"acked": "present"}] if self._leader else [{"leader": "none"}]
 
     def _deed(self, moment: HistoryEvent) -> Iterator[Step]:
         """The steps for an event; most events need none."""
@@ -230,7 +236,7 @@ class ScenarioFromLog(RecordedSteps):
     def _end(self, moments: Sequence[HistoryEvent]) -> None:
         if self.deeds:
             self.pass_time(moments[-1].time)
-        if self._leader.node is None:
+        if self._leader is None:
             return
         self.steps += [ONE_LEADER, {"put": 5}]
         members = {self._names.get(id) for id in self._membership.all} if self._membership else set()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 import shlex
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from math import inf
 from secrets import randbelow
@@ -19,8 +19,6 @@ from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, closest, 
 from raftsim.cli.runs.run_output import PREFIX
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from raftsim.scenario.model.scenario_model import Scenario
     from raftsim.scenario.steps.run_report import Report
 
@@ -242,9 +240,7 @@ def run_options(given: Mapping[str, Any], *, many: bool) -> RunOptions:
     fail = click.get_current_context().fail
     check_mutant(given["mutant"])
     check_machine(given["machine"])
-    present = {name for name, value in given.items() if value not in (None, False, "", ())} | (
-        {"many"} if many else set()
-    )
+    present = {name for name, value in {**given, "many": many}.items() if value not in (None, False, "", ())}
     for one, other, why in _CLASHES:
         if {one, other} <= present:
             fail(why)
@@ -256,6 +252,14 @@ def run_options(given: Mapping[str, Any], *, many: bool) -> RunOptions:
         fail("-on needs -live: virtual time has raftsim's own servers")
     if given["slack"] is not None and not given["live"]:
         fail("-slack needs -live: virtual time is never slow")
+    flags = [
+        " -live" * given["live"],
+        f" -on={shlex.quote(given['on'])}" * bool(given["on"]),
+        f" -mutant={given['mutant']}" * bool(given["mutant"]),
+        f" -until={given['until']}" * bool(given["until"]),
+        f" -machine={shlex.quote(given['machine'])}" * bool(given["machine"]),
+        *(f" -set={shlex.quote(setting)}" for setting in given["set"]),
+    ]
     return RunOptions(
         seed=given["seed"],
         live=given["live"],
@@ -265,16 +269,7 @@ def run_options(given: Mapping[str, Any], *, many: bool) -> RunOptions:
         trace=given["trace"],
         report=given["report"],
         digested=given["as_json"],
-        flags="".join(
-            [
-                " -live" * given["live"],
-                f" -on={shlex.quote(given['on'])}" * bool(given["on"]),
-                f" -mutant={given['mutant']}" * bool(given["mutant"]),
-                f" -until={given['until']}" * bool(given["until"]),
-                f" -machine={shlex.quote(given['machine'])}" * bool(given["machine"]),
-                *(f" -set={shlex.quote(setting)}" for setting in given["set"]),
-            ]
-        ),
+        flags="".join(flags),
     )
 
 
