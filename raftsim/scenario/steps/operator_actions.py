@@ -214,10 +214,8 @@ class Join:
     bind: str | None
 
     async def take(self, context: RunContext) -> None:
-        op = VOTER if self.voter else LEARNER
-        bound = context.server_groups.bound
-        names = tuple(name for given in self.names for name in bound.get(given, (given,)))
-        _check_product(context, tuple((op, name) for name in names))
+        names = tuple(name for given in self.names for name in context.server_groups.bound.get(given, (given,)))
+        _check_product(context, tuple((VOTER if self.voter else LEARNER, name) for name in names))
         for name, zone in zip(names, self.zones or (None,) * len(names), strict=True):
             if name in context.target.names:
                 _replace(context, name, keeps=zone is None and self.raft_protocol is None)

@@ -84,6 +84,15 @@ def test_a_server_joins_etcd_as_a_learner_and_gets_its_vote(tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+def test_the_leader_of_consul_leaves_without_waiting_for_a_transfer_that_it_lacks(tmp_path):
+    """With this slack a wait for the transfer would outlast the test's timeout."""
+    needs("consul")
+    steps = "[{until: {leader: one}}, {leave: leader, retry: 1s}]"
+    (tmp_path / "x.yaml").write_text(f"name: x\ncluster: {{election: [3s, 6s]}}\nsteps: {steps}")
+    done = apart(*COMMAND, "run", "x.yaml", "-live", "-on=consul", "-slack=20", folder=tmp_path)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 def test_a_test_with_the_fixture_runs_on_nomad_by_one_option(tmp_path):
     needs("nomad")
     (tmp_path / "test_mine.py").write_text(TEST)
