@@ -165,17 +165,13 @@ def _plain(text: str, known: Mapping[str, Path]) -> str:
 _WIDTH: Final = (40, 100)
 
 
-def _complete_topic(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
-    return starting_with(incomplete, topics())
-
-
 @command(
     "guide",
     ("List all pages", "raftsim guide"),
     ("Repair a cluster", "raftsim guide something-is-wrong"),
     ("Find a page by any words", "raftsim guide disk full"),
 )
-@click.argument("topic", nargs=-1, shell_complete=_complete_topic)
+@click.argument("topic", nargs=-1, shell_complete=lambda _, __, incomplete: starting_with(incomplete, topics()))
 def guide(*, topic: tuple[str, ...]) -> None:
     """Read a page of the manual, or list all pages.
 

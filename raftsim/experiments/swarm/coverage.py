@@ -62,7 +62,7 @@ class Coverage:
             events.RESTORE: lambda node, now, _: self._see(INSTALLED, now > self._started[node]),
             events.RESUME: self._resume,
             events.ROLE: self._role,
-            events.SEND: self._sent,
+            events.SEND: lambda _, __, message: self._see(FORCED, getattr(message, "force", False)),
             events.START: self._start,
             events.WIPE: lambda *_: self._see(WIPED),
             events.WRITE: self._write,
@@ -103,10 +103,6 @@ class Coverage:
         if write.entries:
             self._see(CUT_OFF, write.first_index <= self._last[node])
             self._last[node] = write.first_index + len(write.entries) - 1
-
-    def _sent(self, _: str, __: float, message: Any) -> None:
-        if getattr(message, "force", False):
-            self._see(FORCED)
 
     def _delivered(self, node: str, now: float, message: Any) -> None:
         if isinstance(message, Relay) and isinstance(message.request, ReadIndex):

@@ -277,10 +277,9 @@ def elected(world: World) -> str:
 
 def leading(world: World) -> Raft:
     """The Raft state of the leader."""
-    leader = world.leader()
-    node = world.hosts[leader].node if leader else None
-    assert node is not None, "no leader"
-    return node.raft
+    raft = raft_of(world, leader) if (leader := world.leader()) else None
+    assert raft is not None, "no leader"
+    return raft
 
 
 def members(world: World) -> list[str]:

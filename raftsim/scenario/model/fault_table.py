@@ -33,10 +33,6 @@ def around(name: str, names: Collection[str]) -> LinkSet:
     return {link for link in permutations(names, 2) if name in link}
 
 
-def _isolate_one(names: Sequence[str]) -> LinkSet:
-    return around(names[0], names)
-
-
 def _halves(names: Sequence[str]) -> LinkSet:
     half = len(names) // 2
     return apart(names, [names[:half], names[half:]])
@@ -63,7 +59,7 @@ def _one_way(names: Sequence[str]) -> LinkSet:
 
 
 SHAPES: Final[dict[str, Callable[[Sequence[str]], LinkSet]]] = {
-    "isolate_one": _isolate_one,
+    "isolate_one": lambda names: around(names[0], names),
     "halves": _halves,
     "bridge": _bridge,
     "ring": _ring,
