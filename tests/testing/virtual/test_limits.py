@@ -325,3 +325,11 @@ def test_a_lock_from_outside_that_another_thread_holds(monkeypatch: pytest.Monke
     monkeypatch.setattr("raftsim.testing.virtual.threads.PATIENCE_S", 0.1)
     with pytest.raises(StandsStill, match="a lock that was made before the simulation"):
         simulate(main)
+
+
+@pytest.fixture(autouse=True)
+def epoll_only_on_linux(request):
+    from raftsim.system import IS_LINUX
+
+    if "epoll" in request.node.name and not IS_LINUX:
+        pytest.skip("only Linux has epoll")
