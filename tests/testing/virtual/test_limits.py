@@ -29,6 +29,7 @@ import aiohttp
 import pytest
 import uvloop
 
+from raftsim.system import IS_LINUX
 from raftsim.testing import OutsideSimulation, StandsStill, VirtualCluster, simulate
 
 
@@ -256,7 +257,7 @@ def in_loop(act: Callable[[], object]) -> Callable[[], Coroutine[Any, Any, objec
         (subprocess_shell, "refused"),
         (in_loop(lambda: os.system("true")), "os.system is refused"),
         (wait_for_a_real_file, "only TCP sockets are simulated"),
-        *[(in_loop(lambda: select.epoll()), "select.epoll is refused")] * (sys.platform == "linux"),  # noqa: PLW0108
+        *[(in_loop(lambda: select.epoll()), "select.epoll is refused")] * IS_LINUX,  # noqa: PLW0108
         (in_loop(lambda: _thread.start_new_thread(int, ())), "use threading.Thread"),
         (process_pool, "ProcessPoolExecutor is refused"),
         (uvloop_in_a_thread, "it would run in real time: use that of asyncio"),
@@ -325,11 +326,3 @@ def test_a_lock_from_outside_that_another_thread_holds(monkeypatch: pytest.Monke
     monkeypatch.setattr("raftsim.testing.virtual.threads.PATIENCE_S", 0.1)
     with pytest.raises(StandsStill, match="a lock that was made before the simulation"):
         simulate(main)
-
-
-@pytest.fixture(autouse=True)
-def epoll_only_on_linux(request):
-    from raftsim.system import IS_LINUX
-
-    if "epoll" in request.node.name and not IS_LINUX:
-        pytest.skip("only Linux has epoll")
