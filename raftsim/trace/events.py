@@ -97,11 +97,9 @@ def plain(value: object) -> Any:
         return value
     if isinstance(value, bytes):
         return value.hex()
-    if isinstance(value, list | tuple):
-        return [plain(item) for item in value]
     if isinstance(value, dict):
         return {str(key): plain(item) for key, item in value.items()}
-    if isinstance(value, Sequence):  # after the usual types, because this test is slow
+    if isinstance(value, (list, tuple, Sequence)):  # the usual types first, because the last test is slow
         return [plain(item) for item in value]
     if is_dataclass(value) and not isinstance(value, type):
         of = type(value)
@@ -113,7 +111,7 @@ def plain(value: object) -> Any:
     raise TypeError(f"cannot record a {type(value).__name__}")
 
 
-_encode: Final = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
+_encode: Final = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
 
 
 def compact(value: object) -> str:

@@ -130,7 +130,7 @@ class TraceWriter(AbstractContextManager["TraceWriter"]):
         self._file: IO[bytes] = self._raw
         self._packed: gzip.GzipFile | None = None
         if path.endswith(".gz"):  # without name and time in the gzip header, so that equal runs give equal files
-            self._packed = self._open.enter_context(gzip.GzipFile("", "wb", 6, self._raw, mtime=0))
+            self._packed = self._open.enter_context(gzip.GzipFile("", "wb", 5, self._raw, mtime=0))
             self._file = self._open.enter_context(BufferedWriter(cast("RawIOBase", self._packed), _BUFFER_BYTES))
         self._write(header.line())
         self._parts = PartsWriter(path, self._flush) if self._raw.seekable() else None
