@@ -146,9 +146,11 @@ async def test_statistics_of_an_interval(visit: Visit, alone: str) -> None:
     await expect(page.get_by_role("heading", name="Figures")).to_be_focused()
     await assert_accessible(page)
     figures = page.locator("#figures")
-    await page.get_by_label("From, in seconds").fill("0")
-    await page.get_by_label("To, in seconds").fill("9")
+    for label, seconds in (("From", "0"), ("To", "8.05")):  # 8.05 * 1000 is above 8050
+        await page.get_by_label(f"{label}, in seconds").press("ControlOrMeta+a")  # in Firefox, `fill` appends
+        await page.keyboard.type(seconds)
     await page.keyboard.press("Enter")
+    await expect(page).to_have_url(re.compile(r"span=0-8\.05$"))
     await expect(figures).to_contain_text("Elections4Without")
     await page.locator("#diagram").scroll_into_view_if_needed()
     diagram = await page.locator("#diagram").bounding_box()

@@ -29,7 +29,8 @@ export class IntervalStatistics {
 
   /** @param {number} one @param {number} other seconds, in any order */
   show(one, other) {
-    const [from, to] = [Math.min(one, other), Math.max(one, other)].map((time) => Math.max(0, time) * 1000);
+    const ms = (/** @type {number} */ time) => Math.round(Math.max(0, time) * 1e9) / 1e6; // 8.05 * 1000 is above 8050
+    const [from, to] = [ms(Math.min(one, other)), ms(Math.max(one, other))];
     if (Number.isFinite(from + to)) this.#take([Math.floor(from) / 1000, Math.ceil(to) / 1000]);
   }
 
