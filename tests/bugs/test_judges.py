@@ -41,9 +41,9 @@ from raftsim.testing import simulate
 from raftsim.trace.events import APPLY
 from raftsim.trace.file import Header, TraceWriter
 from tests.check.story import BREAKING, Story, command
-from tests.check.tales_of_logs import commit_index_falls, term_falls
-from tests.check.tales_of_promises import leader_takes_more_when_some_is_committed
-from tests.check.test_all_checkers import TALES
+from tests.check.test_all_checkers import MODULES
+from tests.check.test_logs import commit_index_falls, term_falls
+from tests.check.test_messages import leader_takes_more_when_some_is_committed
 from tests.experiments.user_raft.planted_bugs import MY_RAFT
 
 ROOM, REQUESTS = 10, 2  # the limits in the traces of tests/check
@@ -73,8 +73,9 @@ def applies_2_first(story: Story) -> None:
     story.tell("n1", APPLY, (2, command(1)))
 
 
-assert TALES  # their import registers them
-TRACES = {"apply order": applies_2_first, "terms rise": term_falls} | dict(reversed(BREAKING))
+assert MODULES  # their import registers the traces
+TRACES = {"apply order": applies_2_first, "terms rise": term_falls}
+TRACES |= {invariant: tale for tale, invariant in reversed(BREAKING.items())}
 TRACES["ordering"] = commit_index_falls  # the first one breaks "terms rise", too
 OF_SERVERS = [rule.name for rule in INVARIANTS]
 OF_USERS = [rule.invariant.name for rule in RULES]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable
 
 from raftsim.check.all_checkers import Judges
@@ -196,15 +197,16 @@ class Story:
 
 
 Tale = Callable[[Story], None]
-BREAKING: list[tuple[str, Tale]] = []
-KEEPING: list[Tale] = []
+TALES: defaultdict[str, list[Tale]] = defaultdict(list)  # by the module that has them; its import registers them
+BREAKING: dict[Tale, str] = {}  # the invariant that each breaks
 
 
 def breaks(invariant: str) -> Callable[[Tale], Tale]:
     """Registers a trace that breaks this invariant, and no other."""
 
     def note(tale: Tale) -> Tale:
-        BREAKING.append((invariant, tale))
+        BREAKING[tale] = invariant
+        TALES[tale.__module__].append(tale)
         return tale
 
     return note
@@ -212,5 +214,13 @@ def breaks(invariant: str) -> Callable[[Tale], Tale]:
 
 def keeps(tale: Tale) -> Tale:
     """Registers a trace of correct servers that comes close to breaking an invariant."""
-    KEEPING.append(tale)
+    TALES[tale.__module__].append(tale)
     return tale
+
+
+def judge(tale: Tale) -> None:
+    """Check that the trace breaks its invariant and no other, or none if it is of correct servers."""
+    story = Story()
+    tale(story)
+    expected = [BREAKING[tale]] if tale in BREAKING else []
+    assert story.broken == expected, (expected, [str(violation) for violation in story.judges.violations])

@@ -1,10 +1,8 @@
-"""Every invariant is broken by its traces, and by no other; traces of correct servers break none."""
+"""All checkers together: each invariant has a trace that breaks it, and counts as checked only when it was."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-
-import pytest
 
 from raftsim.check.all_checkers import INVARIANTS
 from raftsim.raft.config import of
@@ -12,38 +10,10 @@ from raftsim.raft.log import Restored
 from raftsim.raft.messages import LEADER, TimeoutNow
 from raftsim.server.requests import Command, Outcome, Query
 from raftsim.trace.events import OUTCOME, READ, REQUEST
-from tests.check import (
-    tales_of_elections,
-    tales_of_logs,
-    tales_of_membership,
-    tales_of_promises,
-    tales_of_snapshots,
-    tales_of_transfers,
-)
-from tests.check.story import BREAKING, KEEPING, Story, Tale, command, meta
+from tests.check import test_commitment, test_elections, test_logs, test_messages
+from tests.check.story import BREAKING, Story, command, meta
 
-TALES = (  # an import registers the traces
-    tales_of_elections,
-    tales_of_logs,
-    tales_of_membership,
-    tales_of_promises,
-    tales_of_snapshots,
-    tales_of_transfers,
-)
-
-
-@pytest.mark.parametrize(("invariant", "tale"), BREAKING, ids=[tale.__name__ for _, tale in BREAKING])
-def test_the_trace_breaks_this_invariant_and_no_other(invariant: str, tale: Tale) -> None:
-    story = Story()
-    tale(story)
-    assert story.broken == [invariant], [str(violation) for violation in story.judges.violations]
-
-
-@pytest.mark.parametrize("tale", KEEPING, ids=[tale.__name__ for tale in KEEPING])
-def test_the_trace_breaks_no_invariant(tale: Tale) -> None:
-    story = Story()
-    tale(story)
-    assert story.broken == [], [str(violation) for violation in story.judges.violations]
+MODULES = (test_commitment, test_elections, test_logs, test_messages)  # an import registers their traces
 
 
 def test_a_server_that_contradicts_itself_is_named_once() -> None:
@@ -101,4 +71,4 @@ def test_an_invariant_counts_as_checked_from_its_first_relevant_event() -> None:
 
 
 def test_every_invariant_has_a_trace_that_breaks_it() -> None:
-    assert {name for name, _ in BREAKING} == {invariant.name for invariant in INVARIANTS}
+    assert set(BREAKING.values()) == {invariant.name for invariant in INVARIANTS}

@@ -13,13 +13,14 @@ from raftsim.compiled.import_hook import use_compiled
 # The beginnings of the names of tests, by the reason
 LEFT_OUT = {
     "they extend a compiled class, which Python code cannot": (
-        *(f"tests/server/storage/test_{name}.py" for name in ("crash", "failures", "log_recovery", "snapshots", "wal")),
-        "tests/sim/test_slow_machine.py",
+        *(f"tests/server/storage/test_{name}.py" for name in ("log_recovery", "snapshots", "wal", "wal_crashes")),
+        "tests/sim/test_host.py::test_a_follower_that_restores_a_large_state",
+        "tests/sim/test_host.py::test_a_restore_in_one_slice",
     ),
     "they replace a constant, which machine code does not look up": (
-        "tests/server/test_operator_restore.py",
-        "tests/sim/test_restore.py",
-        "tests/machine/acl/test_acl_machine.py::test_limits_of_tokens_and_policies",
+        "tests/server/test_compaction_restore.py",
+        "tests/server/test_compaction_restore_cluster.py",
+        "tests/machine/test_acl_machine.py::test_limits_of_tokens_and_policies",
         "tests/machine/test_variable_table.py",
     ),
     "it copies objects, which compiled classes do not allow": (
@@ -27,7 +28,7 @@ LEFT_OUT = {
     ),
     "it looks for a generator of Python": ("tests/server/test_compaction.py::test_a_server_that_stops",),
     "they replace a method of a server": (
-        "tests/sim/test_ended_peers.py",
+        "tests/sim/test_host_ended_peers.py",
         "tests/sim/test_world.py::test_an_exception_in_a_server",
     ),
 }

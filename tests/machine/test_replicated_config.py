@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import astuple, replace
-from typing import Any
 
 import msgpack
 import pytest
@@ -19,13 +18,10 @@ from raftsim.machine.replicated_config import (
 )
 from raftsim.machine.standard import standard_machine
 from raftsim.machine.variables import Variables, put_command
+from tests.machine.helpers import state
 
 PUT = put_command("default", "a", {"b": "c"}, None, 0)
 THREE = AutopilotConfig(min_quorum=3)
-
-
-def state(machine: Any) -> bytes:
-    return b"".join(machine.snapshot())
 
 
 def test_defaults_need_no_entry_and_no_bytes_in_a_snapshot() -> None:

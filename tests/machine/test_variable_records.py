@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Iterable, Iterator
 from typing import Any
 
@@ -21,6 +20,7 @@ from raftsim.machine.variables import (
     put_command,
     release_command,
 )
+from tests.machine.helpers import cut
 
 SPACES = st.sampled_from(["default", "a", "b"])
 PATHS = st.sampled_from(["a", "a/b", "a/c", "b", "~"])
@@ -54,11 +54,6 @@ def restored(state: Iterable[bytes]) -> Variables:
     machine = Variables()
     at_once(machine.restore(state))
     return machine
-
-
-def cut(state: bytes, places: Iterable[int]) -> list[bytes]:
-    edges = [0, *sorted(min(place, len(state)) for place in places), len(state)]
-    return [state[start:end] for start, end in itertools.pairwise(edges)]
 
 
 def packed(*objects: object) -> bytes:

@@ -28,6 +28,7 @@ from raftsim.raft.config import (
     vote_result,
 )
 from raftsim.raft.progress import Progress, voting_followers
+from tests.raft.members import add, listen, remove
 
 # majorities and joint majorities, by table and against their definition
 
@@ -154,18 +155,6 @@ def test_a_voter_that_lost_its_disk_counts_in_no_quorum() -> None:
 ABC = of("a", "b", "c")
 WITH_LEARNER = simple(ABC, [Change(LEARNER, "d", "d")])
 JOINT = enter_joint(ABC, [Change(VOTER, "d", "d"), Change(LEARNER, "a"), Change(REMOVE, "b")])
-
-
-def add(id: str) -> Change:
-    return Change(VOTER, id, id)
-
-
-def listen(id: str) -> Change:
-    return Change(LEARNER, id, id)
-
-
-def remove(id: str) -> Change:
-    return Change(REMOVE, id)
 
 
 GOOD = [

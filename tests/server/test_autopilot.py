@@ -1,4 +1,4 @@
-"""The rules of the autopilot as unit tests; tests/sim/test_autopilot.py runs whole clusters."""
+"""The rules of the autopilot as unit tests; test_autopilot_cluster.py runs whole clusters."""
 
 from __future__ import annotations
 

@@ -1,24 +1,15 @@
-"""Requests that wait: forwarded to the leader, for a read of the whole state, or for a change."""
+"""Requests that are forwarded to the leader, and their outcomes when it does not answer."""
 
 from __future__ import annotations
 
-from itertools import pairwise
-
 import pytest
 
-from raftsim.machine.acl_commands import put_policy_command
-from raftsim.machine.acl_policy import read_rules
-from raftsim.machine.base import at_once
-from raftsim.machine.replicated_config import AutopilotConfig, set_command
-from raftsim.raft.config import LEARNER, Change, of, simple
-from raftsim.raft.log import COMMAND, CONFIG, Entry, SnapshotMeta
-from raftsim.raft.messages import Append, AppendReply
-from raftsim.server.read_requests import WOKEN_A_TURN
+from raftsim.experiments.swarm.final_repair import elected, get, put
+from raftsim.raft.config import LEARNER
 from raftsim.server.requests import (
     INVALID,
     LEADERSHIP_LOST,
     LINK_LOST,
-    NO_LEADER,
     NOT_LEADER,
     OK,
     REFUSED,
@@ -26,18 +17,23 @@ from raftsim.server.requests import (
     TIMED_OUT,
     UNKNOWN,
     UNREACHABLE,
+    ChangeMembership,
     Command,
     Outcome,
     Query,
     ReadIndex,
+    ReadMembership,
     ReadState,
+    ReadStatus,
     Relay,
     RelayReply,
     RemovePeer,
     Request,
+    TransferLeadership,
 )
+from raftsim.sim.simulation import PendingOutcome
+from raftsim.sim.world import World
 from tests.server.harness import ALL, Station, acknowledge, depose, follower_of_b, heartbeat, leader_of_three
-from tests.server.test_operator_restore import alone, ask
 
 X = Command(b"x")
 
@@ -278,98 +274,83 @@ def test_forwarded_requests_at_a_deposed_leader_are_unknown_or_returned() -> Non
     assert station.node.view.status()["pending_requests"] == 0
 
 
-# Reads of the whole state, with its index and the right time to read it, and blocking queries that wake together.
+# A leader whose process is frozen: it keeps its connections and answers nothing. A new leader is elected meanwhile.
+#
+# Followers had forwarded requests to the frozen leader. Each one gets its outcome as soon as the new leader is known.
 
-STALE = ReadState(stale=True)
-
-
-def taken(outcome: Outcome) -> tuple[SnapshotMeta, bytes]:
-    assert outcome.kind == OK
-    return outcome.value.meta, b"".join(outcome.value.parts)
-
-
-def test_the_leader_gives_its_state_with_index_and_term() -> None:
-    station = alone()
-    ask(station, Command(b"one"), Command(set_command(AutopilotConfig(min_quorum=3), None)))
-    [outcome] = station.ask(ReadState())
-    applied = station.node.applied_index
-    meta, state = taken(outcome)
-    assert (meta.index, meta.term, meta.config) == (applied, station.node.view.term, of("a"))
-    other = alone()
-    at_once(other.node.compaction._machine.restore(iter([state])))
-    assert other.machine.commands == [b"one"]
-    assert other.node.autopilot._machine.config.min_quorum == 3
+CHANGES = {
+    "write": put("asked", "1"),
+    "membership": ChangeMembership(((LEARNER, "n9", "n9:4647"),)),
+    "removal": RemovePeer(id="nobody"),
+    "transfer": TransferLeadership(),
+}
+READS = {
+    "variable": get("before"),
+    "members": ReadMembership(),
+    "snapshot": ReadState(),
+    "status of the leader": ReadStatus(leader=True),
+}
+SOON_S = 0.3  # the new leader's first heartbeat, and one round trip for a read
 
 
-def test_entries_applied_later_are_not_in_the_state() -> None:
-    station = alone()
-    ask(station, Command(b"one"))
-    [outcome] = station.ask(STALE)
-    ask(station, Command(b"two"))
-    assert b"two" not in taken(outcome)[1]
+def frozen(seed: int) -> tuple[World, str, list[str]]:
+    """A cluster whose leader has just frozen, its name, and its followers."""
+    world = World(3, seed=seed)
+    leader = elected(world)
+    assert world.ask(leader, put("before", "1")).kind == OK
+    world.run(0.5)
+    world.pause(leader)
+    return world, leader, [name for name in world.names if name != leader]
 
 
-def test_a_follower_without_a_leader_gives_only_a_stale_state() -> None:
-    station = follower_of_b()
-    station.node.link_lost("b")
-    stale, _ = taken(station.ask(STALE)[0])
-    assert stale.index == station.node.applied_index
-    lonely = Station("a", of("a", "b", "c"))
+def next_leader(world: World, old: str) -> None:
+    assert world.run_until(lambda: world.leader() != old, 10)
+    world.run(SOON_S)
+
+
+def kinds(asked: list[PendingOutcome]) -> list[str | None]:
+    return [pending.outcome and pending.outcome.kind for pending in asked]
+
+
+@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("request_", CHANGES.values(), ids=CHANGES)
+def test_a_change_is_unknown_as_soon_as_the_next_leader_is_known(request_: Request, seed: int) -> None:
+    """Clients waited five seconds longer. The frozen leader may have proposed the change, so it is never refused."""
+    world, leader, followers = frozen(seed)
+    asked = [world.submit(name, request_) for name in followers]
+    world.run(0.3)
+    assert kinds(asked) == [None, None]
+    next_leader(world, leader)
+    assert kinds(asked) == [UNKNOWN, UNKNOWN]
+
+
+@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("request_", READS.values(), ids=READS)
+def test_a_read_is_answered_by_way_of_the_next_leader(request_: Request, seed: int) -> None:
+    world, leader, followers = frozen(seed)
+    asked = [world.submit(name, request_) for name in followers]
+    world.run(0.3)
+    assert kinds(asked) == [None, None]
+    next_leader(world, leader)
+    assert kinds(asked) == [OK, OK]
+
+
+def test_an_operators_restore_goes_on_with_the_next_leader() -> None:
+    """Its steps can be repeated. Each try that the frozen leader kept for five seconds delayed it as long."""
+    world, leader, followers = frozen(1)
+    saved = world.ask(followers[0], ReadState(stale=True)).value
+    restore = world.restore(followers[0], saved.parts)
+    next_leader(world, leader)
+    assert restore.outcome is not None
+    assert restore.outcome.kind == OK
+
+
+def test_the_thawed_leader_changes_no_outcome() -> None:
+    """It finds the forwarded write in its buffers, and answers a request that has its outcome already."""
+    world, leader, followers = frozen(2)
     outcomes: list[Outcome] = []
-    lonely.node.request(ReadState(), outcomes.append)
-    lonely.wait(lonely.node_settings.leader_wait_s + 1)
-    assert outcomes == [Outcome(REFUSED, reason=NO_LEADER)]
-
-
-def test_a_server_that_has_just_started_waits_for_its_own_snapshot() -> None:
-    station = alone(snapshot_threshold_entries=5, trailing_entries=0)
-    ask(station, Command(b"one"), Command(b"two"), Command(b"three"))
-    saved = station.save()
-    station.node.stop()
-    station.start(turn=False)
-    outcomes: list[Outcome] = []
-    station.node.request(STALE, outcomes.append)
-    station.turn()
-    while not outcomes:
-        station.turn()
-    meta, state = taken(outcomes[0])
-    assert meta.index >= saved.index
-    assert state == b"one|two|three"
-
-
-def test_a_server_that_lags_waits_for_the_configuration_of_its_state() -> None:
-    """A saved state named a configuration later than its index, and nobody could read it."""
-    station = follower_of_b(apply_batch_entries=1)
-    config = simple(of("a", "b", "c"), [Change(LEARNER, "d", "host:4")])
-    entries = [Entry(1, COMMAND, b"x"), Entry(1, CONFIG, config), Entry(1, COMMAND, b"y")]
-    station.node.receive(Append(1, "b", "a", 1, 0, entries, 4, 1))
-    station.node.turn()
-    assert station.node.applied_index < 3
-    [outcome] = station.ask(STALE)
-    meta, _ = taken(outcome)
-    assert meta.index >= 3
-    assert (meta.config, meta.config_index) == (config, 3)
-
-
-# Blocking queries that wake together are answered in several turns, so that their responses leave time for others.
-
-
-def test_none_is_forgotten_while_every_turn_applies_an_entry() -> None:
-    """The first ones wait for something else, and are looked at again and again."""
-    station = leader_of_three()
-    count = 2 * WOKEN_A_TURN + 10
-    others = station.ask(*[Query(("acl-tokens",), stale=True, after=1, wait_s=60.0)] * count)
-    outcomes = station.ask(*[Query(("acl-policies",), stale=True, after=1, wait_s=60.0)] * count)
-    raft = station.node.raft
-    first = raft.log.last_index + 1
-    station.ask(*(Command(put_policy_command(f"p{number}", "", "", read_rules(""))) for number in range(6)))
-    station.sync()
-    answered = [0]
-    for index in range(first, first + 6):
-        station.node.receive(AppendReply(raft.term, "b", "a", ok=True, index=index, round=raft.round))
-        station.node.turn()
-        answered.append(len(outcomes))
-    assert max(after - before for before, after in pairwise(answered)) <= WOKEN_A_TURN
-    assert answered[-1] > WOKEN_A_TURN
-    station.turn()
-    assert (len(others), len(outcomes)) == (0, count)
+    world.submit(followers[0], put("asked", "1"), outcomes.append)
+    next_leader(world, leader)
+    world.resume(leader)
+    world.run(5)
+    assert [outcome.kind for outcome in outcomes] == [UNKNOWN]

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 
 import pytest
 
 from raftsim.experiments.swarm.final_repair import elected, leading, put
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
+from raftsim.raft.messages import LEADER
 from raftsim.server.requests import OK, TransferLeadership
 from raftsim.sim.world import World
-from tests.sim.leases import LEASES, reads_until
+from tests.sim.leases import DRIFT, LEASES, cut_off, reads_until
 from tests.sim.scenes import change, changes
 
 
@@ -117,3 +119,73 @@ def test_no_way_to_a_vote_makes_a_read_by_lease_stale(way: Callable[[World, str]
             reads_until(world, old, lambda: False, within_s=0.025)
         elections += world.leader() not in {None, old}
     assert elections
+
+
+# Clocks within the bound of their drift, and beyond it (scenes in leases.py).
+
+
+@pytest.mark.parametrize("apart", [1 / (1 + DRIFT), 1.0, 1 + DRIFT])
+def test_within_the_bound_no_read_of_a_leader_that_was_cut_off_is_stale(apart: float) -> None:
+    world, answered = cut_off(apart)
+    assert world.violations == []
+    assert answered > 200  # the lease is useful, though: it lasts 417 of 500 ms
+
+
+@pytest.mark.parametrize("apart", [1.5, 3.0])
+def test_beyond_the_bound_the_judge_finds_stale_reads(apart: float) -> None:
+    world, _ = cut_off(apart)
+    assert {found.invariant for found in world.violations} == {"read index"}
+    assert "confirmed a read at index" in str(world.violations[0])
+
+
+@pytest.mark.parametrize(("leader_jumps", "judges"), [(True, set()), (False, {"read index"})])
+def test_a_clock_that_jumps_ends_the_lease_or_the_promise_of_its_server(leader_jumps: bool, judges: set[str]) -> None:
+    """A lease that ends early does no harm. A promise that ends early exceeds any clock bound."""
+    world = World(3, settings=LEASES, strict=False)
+    old = elected(world)
+    world.run(1)
+    world.isolate(old)
+    for name in world.names:
+        if (name == old) is leader_jumps:
+            world.set_clock(name, jump_s=0.4)
+    answered = reads_until(world, old, lambda: world.leader() not in {None, old})
+    world.submit(world.leader() or "", put("key", "after"))
+    answered += reads_until(world, old, lambda: False)
+    assert {found.invariant for found in world.violations} == judges
+    assert bool(answered) is not leader_jumps
+
+
+def test_without_leases_no_clock_makes_a_read_stale() -> None:
+    world, answered = cut_off(3.0, replace(LEASES, lease_reads=False))
+    assert (world.violations, answered) == ([], 0)
+
+
+def test_a_paused_leader_answers_no_reads_by_its_expired_lease() -> None:
+    """Its clock runs on while it is paused. Reads of its clients wait for it, and after them a message of the new
+    leader.
+    """
+    world = World(3, settings=LEASES)
+    old = elected(world)
+    world.run(1)
+    world.pause(old)
+    assert world.run_until(lambda: world.leader() != old, 2)
+    world.resume(old)
+    node = world.hosts[old].node
+    assert node is not None
+    assert reads_until(world, old, lambda: node.raft.role != LEADER) == 0
+
+
+def test_a_suspended_machine_exceeds_any_clock_bound() -> None:
+    """A suspended virtual machine, whose clock stops, too, resumes in the middle of an expired lease."""
+    world = World(3, settings=LEASES, strict=False)
+    old = elected(world)
+    world.run(1)
+    world.isolate(old)
+    world.pause(old)
+    world.set_clock(old, rate=1e-9)
+    assert world.run_until(lambda: world.leader() != old, 2)
+    world.run(0.5)
+    world.set_clock(old)
+    world.resume(old)
+    assert reads_until(world, old, lambda: False) > 0
+    assert {found.invariant for found in world.violations} == {"read index"}

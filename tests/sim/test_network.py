@@ -3,28 +3,18 @@
 from __future__ import annotations
 
 from collections import Counter
-from random import Random
-from statistics import median
 
 import pytest
 
 from raftsim.experiments.swarm.final_repair import elected, put, settle
 from raftsim.raft.messages import (
     Append,
-    AppendReply,
-    IncarnationCheck,
-    Install,
-    InstallReply,
-    Message,
-    TimeoutNow,
     Vote,
-    VoteReply,
 )
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import (
     CLOG,
     DROPPED,
-    KINDS,
     LOSS,
     QUEUE,
     SENT,
@@ -35,14 +25,11 @@ from raftsim.server.faults.link_model import (
     Match,
     NetworkModel,
     Uniform,
-    index_of,
-    kind_of,
     zoned,
 )
 from raftsim.server.requests import OK, Outcome
 from raftsim.sim.world import World
 from raftsim.trace.events import DELIVER, DROP, SEND, Digest, Event
-from tests.raft.harness import command
 from tests.sim.scenes import follower
 
 
@@ -51,20 +38,6 @@ def link(world: World, src: str, dst: str) -> tuple[str, str]:
 
 
 # delay
-
-
-def test_a_long_tail_has_its_median_and_its_worst_hundredth() -> None:
-    rng = Random(1)
-    drawn = sorted(LongTail(0.01, 0.2).draw(rng) for _ in range(20_000))
-    assert median(drawn) == pytest.approx(0.01, rel=0.05)
-    assert drawn[19_800] == pytest.approx(0.2, rel=0.15)
-    assert drawn[-1] > 0.5  # it is a tail
-
-
-@pytest.mark.parametrize(("middle", "worst"), [(0, 1), (2, 1)])
-def test_an_invalid_long_tail_is_refused(middle: float, worst: float) -> None:
-    with pytest.raises(ValueError, match="a long tail needs"):
-        LongTail(middle, worst)
 
 
 def test_a_cluster_lives_with_a_long_tail() -> None:
@@ -106,12 +79,6 @@ def test_a_full_queue_drops_messages_and_a_huge_one_waits_for_an_empty_queue() -
     assert world.network.dropped[QUEUE] > 0
     assert world.network.effect_counts[link(world, leader, thin), QUEUE] == world.network.dropped[QUEUE]
     settle(world)
-
-
-@pytest.mark.parametrize("model", [{"bytes_per_s": 0}, {"queue_bytes": -1}])
-def test_bandwidth_and_queue_must_be_positive(model: dict[str, int]) -> None:
-    with pytest.raises(ValueError, match="bandwidth and queue must be positive"):
-        NetworkModel(**model)  # type: ignore[arg-type]
 
 
 # clogs
@@ -211,26 +178,6 @@ def test_zones_and_their_matrix() -> None:
 # holds
 
 
-def test_the_kinds_and_indexes_of_messages() -> None:
-    one, two, meta = "a", "b", World(1).status("n1")
-    assert meta is not None
-    votes = [Vote(2, one, two, 7, 1, pre=pre) for pre in (False, True)]
-    replies: list[Message] = [VoteReply(2, one, two, granted=True, pre=pre) for pre in (False, True)]
-    rest: list[tuple[Message, str, int | None]] = [
-        (Append(2, one, two, 5, 1, [command(1, 6), command(1, 7)]), "append", 7),
-        (Append(2, one, two, 5, 1), "heartbeat", 5),
-        (AppendReply(2, one, two, ok=True, index=9), "append-reply", 9),
-        (InstallReply(2, one, two, 4, 0, done=False), "install-reply", 4),
-        (TimeoutNow(2, one, two), "timeout-now", None),
-        (IncarnationCheck(2, one, two, 1, 0, begun=False), "hail", None),
-    ]
-    assert [(kind_of(vote), index_of(vote)) for vote in votes] == [("vote", 7), ("pre-vote", 7)]
-    assert [(kind_of(reply), index_of(reply)) for reply in replies] == [("vote-reply", None), ("pre-vote-reply", None)]
-    assert [(message, kind_of(message), index_of(message)) for message, *_ in rest] == rest
-    assert {kind_of(m) for m in (*votes, *replies, *(message for message, *_ in rest))} | {"install"} == set(KINDS)
-    assert Install.__name__ == "Install"
-
-
 def test_a_hold_keeps_matching_messages_only() -> None:
     world = World(3, seed=6, settings=Settings(check_quorum=False))
     leader = elected(world)
@@ -299,26 +246,6 @@ def test_released_messages_ignore_cuts_but_not_a_crash() -> None:
     settle(world)
 
 
-@pytest.mark.parametrize(
-    ("match", "fits"),
-    [
-        (Match(), True),
-        (Match(kinds={"append"}), True),
-        (Match(kinds={"heartbeat", "vote"}), False),
-        (Match(src={"a"}, dst={"b"}), True),
-        (Match(src={"b"}), False),
-        (Match(dst={"a"}), False),
-        (Match(term=lambda term: term == 2), True),
-        (Match(term=lambda term: term > 2), False),
-        (Match(index=lambda index: index == 6), True),
-        (Match(index=lambda index: index == 5), False),
-    ],
-)
-def test_the_fields_of_a_match(match: Match, fits: bool) -> None:
-    assert match.fits(Append(2, "a", "b", 5, 1, [command(1, 6)])) is fits
-    assert not Match(index=lambda _: True).fits(TimeoutNow(2, "a", "b"))
-
-
 def test_network_faults_are_the_same_for_the_same_seed() -> None:
     def digest() -> str:
         told = Digest()
@@ -382,3 +309,38 @@ def test_waiting_entries_cause_no_avalanche_of_appends(delay: Delay) -> None:
     assert world.run_until(lambda: kinds.total() == WAITING, 20)
     assert kinds == {OK: WAITING}
     assert sent < APPENDS
+
+
+# order, and the model of one link
+
+
+@pytest.mark.parametrize("fifo", [True, False])
+def test_only_a_fifo_network_keeps_the_order(fifo: bool) -> None:
+    sent: dict[tuple[str, str], list[int]] = {}
+    overtaken = []
+
+    def watch(event: Event) -> None:
+        message = event.subject
+        if event.kind == SEND:
+            sent.setdefault((message.src, message.dst), []).append(id(message))
+            kept.append(message)
+        elif event.kind == DELIVER:
+            queue = sent[message.src, message.dst]
+            overtaken.append(queue.index(id(message)) > 0)
+            queue.remove(id(message))
+
+    kept: list[object] = []  # so that no id is used twice
+    world = World(3, seed=1, network=NetworkModel(Exponential(0.2), fifo=fifo), observers=[watch])
+    world.run(60)
+    assert any(overtaken) is not fifo
+
+
+def test_one_link_can_have_a_model_of_its_own() -> None:
+    world = World(3, seed=1)
+    world.link("n1", "n2", NetworkModel(loss=1))
+    world.run(3)
+    lost = world.network.dropped["loss"]
+    assert lost > 0
+    world.link("n1", "n2", None)
+    world.run(3)
+    assert world.network.dropped["loss"] == lost

@@ -1,19 +1,12 @@
-"""The clock and the network without a world."""
+"""The queue of events, and the clocks of servers. test_leases.py has the leases that depend on them."""
 
 from __future__ import annotations
 
-from dataclasses import replace
-from random import Random
-
 import pytest
 
-from raftsim.experiments.swarm.final_repair import elected, put, settle
-from raftsim.raft.messages import LEADER
-from raftsim.server.faults.link_model import Delay, Exponential, NetworkModel, Normal, Uniform
+from raftsim.experiments.swarm.final_repair import settle
 from raftsim.sim.virtual_time import EPOCH_NS, SimClock, Timeline
 from raftsim.sim.world import World
-from raftsim.trace.events import DELIVER, SEND, Event
-from tests.sim.leases import DRIFT, LEASES, cut_off, reads_until
 from tests.sim.parts import play
 
 
@@ -80,55 +73,7 @@ def test_a_turn_asked_for_twice_is_taken_once() -> None:
     assert turns == [0.0, 0.0]
 
 
-@pytest.mark.parametrize(
-    ("delay", "mean"), [(Uniform(0.01, 0.03), 0.02), (Normal(0.02, 0.002), 0.02), (Exponential(0.02, 0.005), 0.02)]
-)
-def test_delays_have_the_mean_they_say(delay: Delay, mean: float) -> None:
-    rng = Random(1)
-    draws = [delay.draw(rng) for _ in range(5_000)]
-    assert min(draws) >= 0
-    assert sum(draws) / len(draws) == pytest.approx(mean, rel=0.05)
-
-
-@pytest.mark.parametrize("wrong", [{"loss": 1.5}, {"loss": -0.1}, {"duplicate": 2}])
-def test_a_probability_is_between_0_and_1(wrong: dict[str, float]) -> None:
-    with pytest.raises(ValueError, match=r"must be a probability between 0 and 1"):
-        NetworkModel(**wrong)  # type: ignore[arg-type]
-
-
-@pytest.mark.parametrize("fifo", [True, False])
-def test_only_a_fifo_network_keeps_the_order(fifo: bool) -> None:
-    sent: dict[tuple[str, str], list[int]] = {}
-    overtaken = []
-
-    def watch(event: Event) -> None:
-        message = event.subject
-        if event.kind == SEND:
-            sent.setdefault((message.src, message.dst), []).append(id(message))
-            kept.append(message)
-        elif event.kind == DELIVER:
-            queue = sent[message.src, message.dst]
-            overtaken.append(queue.index(id(message)) > 0)
-            queue.remove(id(message))
-
-    kept: list[object] = []  # so that no id is used twice
-    world = World(3, seed=1, network=NetworkModel(Exponential(0.2), fifo=fifo), observers=[watch])
-    world.run(60)
-    assert any(overtaken) is not fifo
-
-
-def test_one_link_can_have_a_model_of_its_own() -> None:
-    world = World(3, seed=1)
-    world.link("n1", "n2", NetworkModel(loss=1))
-    world.run(3)
-    lost = world.network.dropped["loss"]
-    assert lost > 0
-    world.link("n1", "n2", None)
-    world.run(3)
-    assert world.network.dropped["loss"] == lost
-
-
-# Clocks that run fast or slow, jump, or stand still, and the leases that depend on them (scenes in leases.py).
+# Clocks that run fast or slow, jump, or stand still.
 
 
 class Watch:
@@ -205,73 +150,3 @@ def test_a_cluster_lives_with_clocks_far_apart() -> None:
         world.set_clock(name, rate=0.5 + number, jump_s=100.0 * number)
     world.run(5)
     settle(world)
-
-
-# leases
-
-
-@pytest.mark.parametrize("apart", [1 / (1 + DRIFT), 1.0, 1 + DRIFT])
-def test_within_the_bound_no_read_of_a_leader_that_was_cut_off_is_stale(apart: float) -> None:
-    world, answered = cut_off(apart)
-    assert world.violations == []
-    assert answered > 200  # the lease is useful, though: it lasts 417 of 500 ms
-
-
-@pytest.mark.parametrize("apart", [1.5, 3.0])
-def test_beyond_the_bound_the_judge_finds_stale_reads(apart: float) -> None:
-    world, _ = cut_off(apart)
-    assert {found.invariant for found in world.violations} == {"read index"}
-    assert "confirmed a read at index" in str(world.violations[0])
-
-
-@pytest.mark.parametrize(("leader_jumps", "judges"), [(True, set()), (False, {"read index"})])
-def test_a_clock_that_jumps_ends_the_lease_or_the_promise_of_its_server(leader_jumps: bool, judges: set[str]) -> None:
-    """A lease that ends early does no harm. A promise that ends early exceeds any clock bound."""
-    world = World(3, settings=LEASES, strict=False)
-    old = elected(world)
-    world.run(1)
-    world.isolate(old)
-    for name in world.names:
-        if (name == old) is leader_jumps:
-            world.set_clock(name, jump_s=0.4)
-    answered = reads_until(world, old, lambda: world.leader() not in {None, old})
-    world.submit(world.leader() or "", put("key", "after"))
-    answered += reads_until(world, old, lambda: False)
-    assert {found.invariant for found in world.violations} == judges
-    assert bool(answered) is not leader_jumps
-
-
-def test_without_leases_no_clock_makes_a_read_stale() -> None:
-    world, answered = cut_off(3.0, replace(LEASES, lease_reads=False))
-    assert (world.violations, answered) == ([], 0)
-
-
-def test_a_paused_leader_answers_no_reads_by_its_expired_lease() -> None:
-    """Its clock runs on while it is paused. Reads of its clients wait for it, and after them a message of the new
-    leader.
-    """
-    world = World(3, settings=LEASES)
-    old = elected(world)
-    world.run(1)
-    world.pause(old)
-    assert world.run_until(lambda: world.leader() != old, 2)
-    world.resume(old)
-    node = world.hosts[old].node
-    assert node is not None
-    assert reads_until(world, old, lambda: node.raft.role != LEADER) == 0
-
-
-def test_a_suspended_machine_exceeds_any_clock_bound() -> None:
-    """A suspended virtual machine, whose clock stops, too, resumes in the middle of an expired lease."""
-    world = World(3, settings=LEASES, strict=False)
-    old = elected(world)
-    world.run(1)
-    world.isolate(old)
-    world.pause(old)
-    world.set_clock(old, rate=1e-9)
-    assert world.run_until(lambda: world.leader() != old, 2)
-    world.run(0.5)
-    world.set_clock(old)
-    world.resume(old)
-    assert reads_until(world, old, lambda: False) > 0
-    assert {found.invariant for found in world.violations} == {"read index"}

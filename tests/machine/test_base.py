@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Callable, Iterable
 from typing import Any
 
@@ -23,7 +22,7 @@ from raftsim.machine.acl_commands import delete_command as acl_delete_command
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.acl_records import Token
-from raftsim.machine.base import InvalidRequest, Machine, at_once
+from raftsim.machine.base import Change, EventSource, InvalidRequest, Machine, at_once
 from raftsim.machine.locks import Locks, acquire_command, lock_service, release_command
 from raftsim.machine.replicated_config import (
     ALGORITHMS,
@@ -33,9 +32,10 @@ from raftsim.machine.replicated_config import (
     WithAutopilot,
     set_command,
 )
-from raftsim.machine.sessions import close_command, register_command, session_command
+from raftsim.machine.sessions import Sessions, close_command, register_command, session_command
 from raftsim.machine.standard import standard_machine
 from raftsim.machine.variables import Variables, delete_command, put_command
+from tests.machine.helpers import REPLACED, Heard, cut, state
 
 Factory = Callable[[], Machine]
 
@@ -109,15 +109,6 @@ def played(name: str, commands: Iterable[bytes], machine: Machine | None = None,
         machine.check_command(command)
         results.append(machine.apply(place, command))
     return machine, results
-
-
-def state(machine: Machine) -> bytes:
-    return b"".join(machine.snapshot())
-
-
-def cut(data: bytes, places: Iterable[int]) -> list[bytes]:
-    edges = [0, *sorted(min(place, len(data)) for place in places), len(data)]
-    return [data[start:end] for start, end in itertools.pairwise(edges)]
 
 
 @pytest.mark.slow
@@ -232,3 +223,87 @@ def test_a_state_is_restored_with_msgpack_in_pure_python(name: str, monkeypatch:
     assert state(found) == state(machine)
     with pytest.raises(ValueError, match="state"):
         at_once(found.restore([state(machine)[:-1]]))
+
+
+# Events of machines: one for each change of the state, and one for each restore.
+
+
+def listened(machine: Any) -> Heard:
+    heard = Heard()
+    assert isinstance(machine, EventSource)
+    machine.listen(heard)
+    return heard
+
+
+def put(path: str, cas: int | None = None, time: int = 7) -> bytes:
+    return put_command("other", path, {"k": "secret"}, cas, time)
+
+
+def told(index: int, *, created: int, modified: int, deleted: bool = False) -> Change:
+    metadata = {
+        "CreateIndex": created,
+        "CreateTime": 7,
+        "ModifyIndex": modified,
+        "ModifyTime": 7,
+        "Namespace": "other",
+        "Path": "a/b",
+    }
+    payload = {"Deleted": deleted, "Metadata": metadata}
+    return Change(index, "Variable", "VariableUpdated", "a/b", "other", payload)
+
+
+def test_events_of_variables_have_no_items() -> None:
+    heard = listened(machine := Variables())
+    machine.apply(3, put("a/b"))
+    machine.apply(4, put("a/b", cas=3))
+    machine.apply(6, delete_command("other", "a/b", 4))
+    assert heard == [
+        told(3, created=3, modified=3),
+        told(4, created=3, modified=4),
+        told(6, created=3, modified=4, deleted=True),
+    ]
+
+
+def test_a_command_without_effect_makes_no_event() -> None:
+    machine = Variables()
+    machine.apply(3, put("a/b"))
+    heard = listened(machine)
+    machine.apply(4, put("a/b", cas=2))
+    machine.apply(5, delete_command("other", "a/b", 2))
+    machine.apply(6, delete_command("other", "nobody", None))
+    assert not heard
+
+
+def test_events_share_nothing_with_the_state() -> None:
+    heard = listened(machine := Variables())
+    machine.apply(3, put("a/b"))
+    heard[0].payload["Metadata"]["ModifyIndex"] = 99
+    assert machine.query(("get", "other", "a/b"))["variable"]["ModifyIndex"] == 3
+
+
+def test_a_restore_is_reported_after_its_last_slice() -> None:
+    source = Variables()
+    source.apply(3, put("a/b"))
+    heard = listened(machine := Variables())
+    slices = machine.restore(source.snapshot())
+    next(slices)
+    assert not heard
+    assert list(slices) == []
+    assert heard == [REPLACED]
+    at_once(machine.replace(9, source.snapshot()))
+    assert heard == [REPLACED, REPLACED]
+
+
+def test_a_repeated_session_command_makes_one_event() -> None:
+    heard = listened(machine := standard_machine())
+    machine.apply(1, register_command(7))
+    for index in (2, 3):
+        machine.apply(index, session_command(1, 1, put("a/b")))
+    assert heard == [told(2, created=2, modified=2)]
+    at_once(machine.restore(machine.snapshot()))
+    assert heard[1:] == [REPLACED]
+
+
+def test_sessions_work_around_a_machine_without_events() -> None:
+    assert not isinstance(Locks(), EventSource)
+    assert listened(Sessions(Locks())) == []

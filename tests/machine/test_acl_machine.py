@@ -23,10 +23,11 @@ from raftsim.machine.acl_commands import (
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.acl_records import PREFIX, Table, Token, digest, pack_table
-from raftsim.machine.base import Change, InvalidRequest, at_once
+from raftsim.machine.base import InvalidRequest, at_once
 from raftsim.machine.replicated_config import AutopilotConfig, WithAutopilot, set_command
 from raftsim.machine.standard import standard_machine
 from raftsim.machine.variables import Variables, put_command
+from tests.machine.helpers import REPLACED, Heard, state
 
 PUT = put_command("default", "a", {"b": "c"}, None, 0)
 READ = 'node { policy = "read" }'
@@ -61,10 +62,6 @@ def filled() -> WithAcl:
         made.check_command(command)
         made.apply(index, command)
     return made
-
-
-def state(of: Any) -> bytes:
-    return b"".join(of.snapshot())
 
 
 def who(of: WithAcl, secret: str) -> dict[str, Any]:
@@ -238,20 +235,6 @@ def test_a_state_with_two_tokens_of_one_secret_is_refused() -> None:
         at_once(machine().restore([*pack_table(table), state(standard_machine())]))
 
 
-class Heard:
-    """Records all events."""
-
-    def __init__(self) -> None:
-        self.changes: list[Change] = []
-        self.replacements = 0
-
-    def changed(self, change: Change) -> None:
-        self.changes.append(change)
-
-    def replaced(self) -> None:
-        self.replacements += 1
-
-
 def test_events_do_not_contain_secrets() -> None:
     made, heard = machine(), Heard()
     made.listen(heard)
@@ -259,16 +242,16 @@ def test_events_do_not_contain_secrets() -> None:
     tokens = [creation(2), delete_command([uuid(2)]), delete_command([uuid(2)])]
     for index, command in enumerate([*policies, *tokens, PUT], 2):
         made.apply(index, command)
-    assert [(change.index, change.type, change.key) for change in heard.changes] == [
+    assert [(change.index, change.type, change.key) for change in heard] == [
         (2, "ACLPolicyUpserted", "p"),
         (3, "ACLPolicyDeleted", "p"),
         (4, "ACLTokenUpserted", uuid(2)),
         (5, "ACLTokenDeleted", uuid(2)),
     ]
-    assert heard.changes[2].payload["ACLToken"]["secret"] == ""
-    assert uuid(102) not in repr(heard.changes)
+    assert heard[2].payload["ACLToken"]["secret"] == ""
+    assert uuid(102) not in repr(heard)
     at_once(made.restore(filled().snapshot()))
-    assert heard.replacements == 1
+    assert heard[4:] == [REPLACED]
 
 
 def test_a_role_is_stored_as_a_policy() -> None:

@@ -1,11 +1,134 @@
-"""Traces for the invariants of snapshots."""
+"""Traces for the invariants of logs, of their order, and of snapshots."""
 
 from __future__ import annotations
 
+import pytest
+
 from raftsim.raft.config import of
 from raftsim.raft.log import NOOP, Entry, HardState, Restored, bootstrapped
-from raftsim.raft.messages import FOLLOWER, Install, InstallReply
-from tests.check.story import TRIO, Story, breaks, keeps, meta
+from raftsim.raft.messages import (
+    FOLLOWER,
+    Install,
+    InstallReply,
+)
+from tests.check.story import TALES, TRIO, Story, Tale, breaks, command, judge, keeps, meta
+
+
+@pytest.mark.parametrize("tale", TALES[__name__])
+def test_the_trace(tale: Tale) -> None:
+    judge(tale)
+
+
+@breaks("leader append-only")
+def leader_cuts_its_log(story: Story) -> None:
+    story.elect("n1", 1, "n2")
+    story.write("n1", None, 2, Entry(1, NOOP))
+
+
+@keeps
+def follower_cuts_what_was_never_committed(story: Story) -> None:
+    story.elect("n1", 1, "n2")
+    story.elect("n3", 2, "n2")
+    story.role("n1", FOLLOWER, 2)
+    story.write("n1", (2, None))
+    story.replicate("n3", "n1", 2, 2)
+
+
+@breaks("log matching")
+def two_entries_of_one_term_at_one_index(story: Story) -> None:
+    story.elect("n1", 1, "n2")
+    story.write("n2", None, 2, command(1))
+
+
+@breaks("log matching")
+def same_entry_after_different_ones(story: Story) -> None:
+    story.elect("n1", 1, "n2")
+    story.lead_write("n1", command(2))
+    story.write("n2", None, 2, command(0), command(2))
+
+
+@breaks("state machine safety")
+def different_entries_applied(story: Story) -> None:
+    story.lead_and_commit()
+    story.apply("n1", 1)
+    story.apply("n1", 2)
+    story.write("n3", None, 2, command(0))
+    story.commit("n3", 2)
+    story.apply("n3", 1)
+    story.apply("n3", 2)
+
+
+@keeps
+def equal_entries_applied_in_two_lives(story: Story) -> None:
+    story.lead_and_commit()
+    story.apply("n2", 1)
+    story.crash("n2")
+    story.start("n2", Restored(HardState(1, "n1"), [*bootstrapped(TRIO).entries, Entry(1, NOOP)]))
+    story.commit("n2", 2)
+    story.apply("n2", 1)
+    story.apply("n2", 2)
+
+
+@breaks("ordering")
+def term_falls(story: Story) -> None:
+    story.role("n1", FOLLOWER, 2)
+    story.role("n1", FOLLOWER, 1)
+
+
+@breaks("ordering")
+def durable_term_falls(story: Story) -> None:
+    story.write("n1", (2, None))
+    story.write("n1", (1, None))
+
+
+@breaks("ordering")
+def commit_index_falls(story: Story) -> None:
+    story.lead_and_commit()
+    story.commit("n2", 1)
+
+
+@breaks("ordering")
+def entry_skipped(story: Story) -> None:
+    story.lead_and_commit()
+    story.apply("n1", 2)
+
+
+@breaks("ordering")
+def applied_before_it_is_committed(story: Story) -> None:
+    story.lead_and_commit()
+    story.write("n3", None, 2, Entry(1, NOOP))
+    story.apply("n3", 1)
+
+
+@breaks("ordering")
+def gap_in_the_log(story: Story) -> None:
+    story.write("n1", None, 3, command(1))
+
+
+@breaks("restored as written")
+def durable_entry_missing_after_a_restart(story: Story) -> None:
+    story.write("n1", None, 2, command(1))
+    story.sync("n1")
+    story.crash("n1")
+    story.start("n1", bootstrapped(TRIO))
+
+
+@breaks("restored as written")
+def durable_term_missing_after_a_restart(story: Story) -> None:
+    story.write("n1", (1, None))
+    story.crash("n1")
+    story.start("n1", bootstrapped(TRIO))
+
+
+@keeps
+def lost_write_missing_after_a_restart(story: Story) -> None:
+    story.write("n1", (1, None))
+    story.write("n1", None, 2, command(1))
+    story.crash("n1", 1)
+    story.start("n1", Restored(HardState(1, None), bootstrapped(TRIO).entries))
+
+
+# snapshots, also under the invariants of other modules
 
 PAIR = of("n1", "n2")
 

@@ -8,19 +8,12 @@ from raftsim.raft.config import of, simple
 from raftsim.raft.log import CONFIG, Entry, HardState, Restored, SnapshotMeta
 from raftsim.raft.messages import LEADER, Append, AppendReply, ConfigChanged, Install, Vote, VoteReply
 from raftsim.raft.progress import SNAPSHOT
-from tests.raft.harness import Cluster, Host, command, log_of, terms_of
+from tests.raft.harness import Cluster, Host, command, terms_of
 from tests.raft.members import add, change, listen, remove, settled
+from tests.raft.test_replication_snapshot_follower import follower
 
 THREE = of("a", "b", "c")
 FOUR = simple(THREE, [listen("d")])
-
-
-def follower(*terms: int, commit: int) -> Host:
-    """`b` in term 2, whose log has these terms from index 2 on; `a` leads."""
-    host = Host("b", log_of(THREE, *terms), hard=HardState(2))
-    host.receive(Append(2, "a", "b", commit, host.raft.log.term_at(commit) or 0, [], commit, 1))
-    host.take()
-    return host
 
 
 # compaction

@@ -1,17 +1,12 @@
-"""Section 5.3, the leader: match and next index of each follower, pipelined Appends, and commits."""
+"""Section 5.3, the leader: match and next index of each follower, and pipelined Appends."""
 
 from __future__ import annotations
 
-import pytest
-
-from raftsim.raft.config import of
-from raftsim.raft.errors import Busy, NotLeader
-from raftsim.raft.log import NOOP
 from raftsim.raft.messages import LEADER, Append, AppendReply
 from raftsim.raft.progress import PROBE, REPLICATE, SNAPSHOT, Progress
 from raftsim.raft.raft import has_output
 from raftsim.raft.settings import Settings
-from tests.raft.harness import Cluster, Host, log_of, terms_of
+from tests.raft.harness import Cluster, Host, terms_of
 
 
 def leader_of_three(**settings: int) -> tuple[Cluster, Host]:
@@ -35,17 +30,6 @@ def ok(index: int, src: str = "b", round: int = 0) -> AppendReply:
 
 def no(index: int, hint: tuple[int, int], src: str = "b", round: int = 0) -> AppendReply:
     return AppendReply(1, src, "a", ok=False, index=index, hint_index=hint[0], hint_term=hint[1], round=round)
-
-
-# the opening of a term
-
-
-def test_a_term_opens_with_an_entry_of_its_own() -> None:
-    """Without one, entries of earlier terms would stay uncommitted until the next write of a client."""
-    cluster = Cluster("a", "b", "c", logs={"a": [1, 1], "b": [1, 1], "c": [1, 1]}, term=1)
-    leader = cluster.elect("a")
-    assert leader.raft.log.slice(3, 4)[0].kind == NOOP
-    assert (terms_of(leader.raft), leader.raft.commit) == ([0, 1, 1, 2], 4)
 
 
 def test_a_new_leader_takes_nothing_for_granted() -> None:
@@ -340,87 +324,3 @@ def test_a_follower_that_does_not_understand_its_loss_is_told_once_a_round() -> 
         return delivered
 
     assert [messages_of_a_round() for _ in range(4)] == [4, 6, 6, 6]
-
-
-# When a leader commits entries and tells its followers, and how many uncommitted bytes it accepts.
-
-
-def test_a_leader_counts_its_own_copy_only_when_it_is_durable() -> None:
-    """If it counted before, an entry could be committed that only the disk of one follower holds."""
-    _, host = leader_of_three()
-    host.slow_disk = True
-    host.propose(b"x")
-    host.receive(ok(3))
-    assert host.raft.commit == 2
-    host.sync()
-    assert host.raft.commit == 3
-
-
-def test_a_leader_commits_no_further_than_its_own_disk() -> None:
-    _, host = leader_of_three()
-    host.slow_disk = True
-    host.propose(b"x")
-    host.receive(ok(3, "b"), ok(3, "c"))
-    assert (host.raft.commit, host.applied[-1].kind) == (2, NOOP)
-    host.sync()
-    assert (host.raft.commit, host.applied[-1].data) == (3, b"x")
-
-
-def test_a_single_voter_applies_after_its_disk_only() -> None:
-    """If it applied an entry and answered the client before the write is durable, a power cut would lose the entry."""
-    host = Host("a", log_of(of("a")))
-    host.time_out()
-    host.slow_disk = True
-    host.propose(b"x")
-    assert (host.raft.commit, len(host.applied)) == (2, 2)
-    host.sync()
-    assert [entry.data for entry in host.applied[2:]] == [b"x"]
-
-
-def test_appends_leave_while_the_own_disk_is_still_working() -> None:
-    _, host = leader_of_three()
-    host.slow_disk = True
-    host.propose(b"x")
-    assert to("b", host) == [(2, 1)]
-
-
-def test_a_commit_is_told_soon_when_no_entry_carries_the_news() -> None:
-    cluster, host = leader_of_three()
-    host.propose(b"x")
-    before = host.raft.deadline
-    host.receive(ok(3))
-    assert host.raft.deadline == min(before, cluster.time.now + host.settings.commit_delay_s)
-    host.take()
-    host.time_out()
-    assert {message.commit for message in host.took(Append)} == {3}
-
-
-def test_too_much_uncommitted_is_refused_until_it_is_committed() -> None:
-    """Without a limit, the log of an isolated leader would grow until its memory is full."""
-    _, host = leader_of_three(max_uncommitted_bytes=10)
-    host.propose(b"12345", b"12345")
-    with pytest.raises(Busy) as busy:
-        host.raft.propose(b"1")
-    assert busy.value.limit == "max_uncommitted_bytes"
-    assert host.raft.log.last_index == 4
-    host.receive(ok(3))
-    assert host.propose(b"12345") == [5]
-    with pytest.raises(Busy):
-        host.raft.propose(b"1")
-
-
-def test_what_a_leader_inherits_counts_as_uncommitted() -> None:
-    cluster = Cluster("a", "b", "c", logs={"a": [1, 1]}, term=1, settings=Settings(max_uncommitted_bytes=2000))
-    cluster["a"].time_out()
-    while cluster.raft("a").role != LEADER:
-        cluster.deliver()
-    assert cluster.raft("a").uncommitted_bytes == 1024 + 3 + 3
-    cluster.run()
-    assert (cluster.raft("a").commit, cluster.raft("a").uncommitted_bytes) == (4, 0)
-
-
-def test_only_a_leader_proposes_and_the_others_name_it() -> None:
-    cluster, _ = leader_of_three()
-    with pytest.raises(NotLeader) as refusal:
-        cluster.raft("b").propose(b"x")
-    assert refusal.value.leader == "a"

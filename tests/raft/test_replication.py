@@ -1,4 +1,4 @@
-"""Section 5.3, the follower: the Appends that it accepts, and its replies. The leader: test_section_5_3_leader.py."""
+"""Section 5.3, the follower: the Appends that it accepts, and its replies. The leader: test_progress.py."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Sections 5.1 and 5.2: random election timeouts, the rule of terms, and votes.
+"""Sections 5.1, 5.2 and 5.4.1: random election timeouts, the rule of terms, and votes.
 
-Pre-vote, stickiness and check-quorum are in test_section_5_2_disruption.py.
+Pre-vote, stickiness and check-quorum are in test_election_disruption.py.
 """
 
 from __future__ import annotations
@@ -344,3 +344,30 @@ def test_who_believes_itself_no_voter_votes_all_the_same(pre: bool) -> None:
     host = Host("d", log_of(LISTENING), settings=PRE_VOTE)
     host.receive(Vote(3, "a", "d", 5, 2, pre=pre))
     assert host.only(VoteReply).granted
+
+
+# 5.4.1: only a server with an up-to-date log is elected
+
+UP_TO_DATE = [  # the voter's log after the configuration at 1, the candidate's (last index, last term), granted
+    ([1, 1, 1], (4, 1), True),
+    ([1, 1, 1], (5, 1), True),
+    ([1, 1, 1], (3, 1), False),
+    ([1, 1, 1], (2, 2), True),  # 5.4.1: the later term wins, however short the log
+    ([1, 2], (9, 1), False),  # and the longer log with the earlier term loses
+    ([1, 2], (3, 2), True),
+    ([1, 2], (2, 3), True),
+    ([], (1, 0), True),
+    ([], (0, 0), False),
+]
+
+
+@pytest.mark.parametrize(("terms", "last", "granted"), UP_TO_DATE)
+@pytest.mark.parametrize("pre", [False, True])
+def test_a_vote_goes_only_to_a_log_that_is_up_to_date(
+    terms: list[int], last: tuple[int, int], granted: bool, pre: bool
+) -> None:
+    """If only the length counted, a server without committed entries could win. If term and index each had to be
+    higher, no server might win."""
+    host = Host("a", log_of(of("a", "b", "c"), *terms), settings=PLAIN)
+    host.receive(Vote(7, "b", "a", *last, pre=pre))
+    assert host.only(VoteReply).granted is granted

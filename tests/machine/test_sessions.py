@@ -1,4 +1,4 @@
-"""Exactly-once semantics: a repeated or reordered command is applied once, and all its copies get the same answer.
+"""Dissertation 6.3: a repeated or reordered command is applied once, and all its copies get the same answer.
 
 A checker follows the commands and answers of a run, without looking at the table of sessions. Planted bugs show that it
 finds mistakes.

@@ -1,48 +1,19 @@
-"""Traces for the invariants of messages, answers to clients, and durability."""
+"""Traces for the invariants of messages, queues and exceptions."""
 
 from __future__ import annotations
 
-from raftsim.raft.log import NOOP, Entry, HardState, Restored, bootstrapped
-from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE, Append, AppendReply, Vote, VoteReply
-from raftsim.server.requests import Command, Outcome, Query
-from raftsim.trace.events import ERROR, HALT, OUTCOME, READ, REQUEST
-from tests.check.story import TRIO, Story, breaks, command, keeps, meta
+import pytest
+
+from raftsim.raft.log import HardState, Restored
+from raftsim.raft.messages import FOLLOWER, LEADER, Append, AppendReply, VoteReply
+from raftsim.server.requests import Command, Outcome
+from raftsim.trace.events import ERROR, HALT, OUTCOME, REQUEST
+from tests.check.story import TALES, Story, Tale, breaks, command, judge, keeps, meta
 
 
-@breaks("durable before send")
-def vote_told_before_it_is_durable(story: Story) -> None:
-    story.campaign("n1", 1, "n2")
-    story.role("n2", FOLLOWER, 1)
-    story.write("n2", (1, "n1"))
-    story.send(VoteReply(1, "n2", "n1", granted=True))
-
-
-@breaks("durable before send")
-def entry_acknowledged_before_it_is_durable(story: Story) -> None:
-    story.elect("n1", 1, "n2")
-    story.write("n2", None, 2, Entry(1, NOOP))
-    story.send(AppendReply(1, "n2", "n1", ok=True, index=2))
-
-
-@breaks("durable before send")
-def candidate_asks_before_its_own_vote_is_durable(story: Story) -> None:
-    story.role("n1", CANDIDATE, 1)
-    story.write("n1", (1, "n1"))
-    story.ask("n1", 1, "n2")
-
-
-@breaks("durable before send")
-def candidate_claims_entries_that_are_not_durable(story: Story) -> None:
-    story.stand("n1", 1)
-    story.write("n1", None, 2, command(1))
-    story.send(Vote(1, "n1", "n2", 2, 1))
-
-
-@keeps
-def pre_vote_promises_nothing(story: Story) -> None:
-    story.role("n1", PRE_CANDIDATE, 0)
-    story.send(Vote(1, "n1", "n2", 1, 0, pre=True))
-    story.send(VoteReply(1, "n2", "n1", granted=True, pre=True))
+@pytest.mark.parametrize("tale", TALES[__name__])
+def test_the_trace(tale: Tale) -> None:
+    judge(tale)
 
 
 @breaks("message sanity")
@@ -81,67 +52,6 @@ def late_append_of_a_deposed_leader(story: Story) -> None:
     story.elect("n1", 1, "n2")
     story.role("n1", FOLLOWER, 2)
     story.send(Append(1, "n1", "n2", 2, 1))
-
-
-@breaks("read index")
-def read_confirmed_below_what_was_committed(story: Story) -> None:
-    story.lead_and_commit()
-    story.tell("n1", REQUEST, (7, Query(("get",))))
-    story.tell("n1", READ, (7, 1))
-
-
-@breaks("read index")
-def read_answered_before_it_was_applied(story: Story) -> None:
-    story.lead_and_commit()
-    story.tell("n1", REQUEST, (7, Query(("get",))))
-    story.tell("n1", READ, (7, 2))
-    story.tell("n1", OUTCOME, (7, Outcome("ok")))
-
-
-@keeps
-def stale_read(story: Story) -> None:
-    story.lead_and_commit()
-    story.tell("n3", REQUEST, (7, Query(("get",), stale=True)))
-    story.tell("n3", OUTCOME, (7, Outcome("ok")))
-
-
-@keeps
-def linearizable_read(story: Story) -> None:
-    story.lead_and_commit()
-    story.apply("n1", 1)
-    story.tell("n1", REQUEST, (7, Query(("get",))))
-    story.tell("n1", READ, (7, 2))
-    story.apply("n1", 2)
-    story.tell("n1", OUTCOME, (7, Outcome("ok")))
-
-
-@breaks("restored as written")
-def durable_entry_missing_after_a_restart(story: Story) -> None:
-    story.write("n1", None, 2, command(1))
-    story.sync("n1")
-    story.crash("n1")
-    story.start("n1", bootstrapped(TRIO))
-
-
-@breaks("restored as written")
-def durable_term_missing_after_a_restart(story: Story) -> None:
-    story.write("n1", (1, None))
-    story.crash("n1")
-    story.start("n1", bootstrapped(TRIO))
-
-
-@keeps
-def lost_write_missing_after_a_restart(story: Story) -> None:
-    story.write("n1", (1, None))
-    story.write("n1", None, 2, command(1))
-    story.crash("n1", 1)
-    story.start("n1", Restored(HardState(1, None), bootstrapped(TRIO).entries))
-
-
-@breaks("durability")
-def acknowledged_without_being_applied(story: Story) -> None:
-    story.tell("n1", REQUEST, (7, Command(b"put")))
-    story.tell("n1", OUTCOME, (7, Outcome("ok")))
 
 
 @breaks("bounded queues")

@@ -1,0 +1,318 @@
+"""Traces for the invariants of commitment: quorums, durability, reads and membership changes."""
+
+from __future__ import annotations
+
+import pytest
+
+from raftsim.raft.config import LEARNER, REMOVE, VOTER, Change, enter_joint, leave_joint, of, simple
+from raftsim.raft.log import NOOP, Entry
+from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE, AppendReply, Vote, VoteReply
+from raftsim.server.requests import Command, Outcome, Query
+from raftsim.trace.events import DELIVER, OUTCOME, READ, REQUEST
+from tests.check.story import TALES, TRIO, Story, Tale, breaks, command, config, judge, keeps
+
+
+@pytest.mark.parametrize("tale", TALES[__name__])
+def test_the_trace(tale: Tale) -> None:
+    judge(tale)
+
+
+@breaks("committed is immutable")
+def committed_entry_replaced(story: Story) -> None:
+    story.lead_and_commit()
+    story.write("n1", (2, None))
+    story.role("n1", FOLLOWER, 2)
+    story.write("n1", None, 2, command(2))
+
+
+@breaks("committed is immutable")
+def committed_entry_cut_behind_an_equal_one(story: Story) -> None:
+    story.elect("n1", 1, "n2")
+    story.lead_write("n1", command(1))
+    story.replicate("n1", "n2", 1, 2)
+    story.replicate("n1", "n3", 1, 2)
+    story.commit("n1", 3, LEADER)
+    story.write("n3", None, 2, Entry(1, NOOP))
+
+
+@keeps
+def committed_entries_written_again(story: Story) -> None:
+    story.elect("n1", 1, "n2")
+    story.lead_write("n1", command(1))
+    story.replicate("n1", "n2", 1, 2)
+    story.commit("n1", 3, LEADER)
+    story.replicate("n1", "n2", 1, 2)
+
+
+@breaks("commit quorum")
+def committed_by_the_leader_alone(story: Story) -> None:
+    story.elect("n1", 1, "n2")
+    story.commit("n1", 2, LEADER)
+
+
+@breaks("commit quorum")
+def copies_that_are_not_durable_counted(story: Story) -> None:
+    story.elect("n1", 1, "n2")
+    story.write("n2", None, 2, Entry(1, NOOP))
+    story.commit("n1", 2, LEADER)
+
+
+@breaks("commit quorum")
+def committed_before_the_leader_knows_of_the_copies(story: Story) -> None:
+    story.elect("n1", 1, "n2")
+    story.tell("n1", DELIVER, AppendReply(1, "n3", "n1", ok=True, index=1))
+    story.replicate("n1", "n2", 1, 2)  # and the reply is on its way
+    story.commit("n1", 2, LEADER)
+
+
+@breaks("commit quorum")
+def entry_of_an_older_term_committed_by_counting(story: Story) -> None:
+    story.elect("n1", 1, "n2")
+    story.replicate("n1", "n2", 1, 2)
+    story.elect("n1", 2, "n2")
+    story.commit("n1", 2, LEADER, 2)
+
+
+@breaks("commit quorum")
+def follower_runs_ahead_of_all_leaders(story: Story) -> None:
+    story.elect("n1", 1, "n2")
+    story.commit("n2", 1)
+
+
+@keeps
+def opening_entry_carries_an_older_one(story: Story) -> None:
+    story.elect("n1", 1, "n2")
+    story.replicate("n1", "n2", 1, 2)
+    story.elect("n1", 2, "n2")
+    story.replicate("n1", "n2", 2, 3)
+    story.commit("n1", 3, LEADER, 2)
+
+
+@breaks("committed is durable")
+def leader_commits_before_its_own_disk(story: Story) -> None:
+    story.elect("n1", 1, "n2")
+    story.write("n1", None, 3, command(1))
+    story.replicate("n1", "n2", 1, 2)
+    story.replicate("n1", "n3", 1, 2)
+    story.commit("n1", 3, LEADER)
+
+
+@breaks("durable before send")
+def vote_told_before_it_is_durable(story: Story) -> None:
+    story.campaign("n1", 1, "n2")
+    story.role("n2", FOLLOWER, 1)
+    story.write("n2", (1, "n1"))
+    story.send(VoteReply(1, "n2", "n1", granted=True))
+
+
+@breaks("durable before send")
+def entry_acknowledged_before_it_is_durable(story: Story) -> None:
+    story.elect("n1", 1, "n2")
+    story.write("n2", None, 2, Entry(1, NOOP))
+    story.send(AppendReply(1, "n2", "n1", ok=True, index=2))
+
+
+@breaks("durable before send")
+def candidate_asks_before_its_own_vote_is_durable(story: Story) -> None:
+    story.role("n1", CANDIDATE, 1)
+    story.write("n1", (1, "n1"))
+    story.ask("n1", 1, "n2")
+
+
+@breaks("durable before send")
+def candidate_claims_entries_that_are_not_durable(story: Story) -> None:
+    story.stand("n1", 1)
+    story.write("n1", None, 2, command(1))
+    story.send(Vote(1, "n1", "n2", 2, 1))
+
+
+@keeps
+def pre_vote_promises_nothing(story: Story) -> None:
+    story.role("n1", PRE_CANDIDATE, 0)
+    story.send(Vote(1, "n1", "n2", 1, 0, pre=True))
+    story.send(VoteReply(1, "n2", "n1", granted=True, pre=True))
+
+
+@breaks("read index")
+def read_confirmed_below_what_was_committed(story: Story) -> None:
+    story.lead_and_commit()
+    story.tell("n1", REQUEST, (7, Query(("get",))))
+    story.tell("n1", READ, (7, 1))
+
+
+@breaks("read index")
+def read_answered_before_it_was_applied(story: Story) -> None:
+    story.lead_and_commit()
+    story.tell("n1", REQUEST, (7, Query(("get",))))
+    story.tell("n1", READ, (7, 2))
+    story.tell("n1", OUTCOME, (7, Outcome("ok")))
+
+
+@keeps
+def stale_read(story: Story) -> None:
+    story.lead_and_commit()
+    story.tell("n3", REQUEST, (7, Query(("get",), stale=True)))
+    story.tell("n3", OUTCOME, (7, Outcome("ok")))
+
+
+@keeps
+def linearizable_read(story: Story) -> None:
+    story.lead_and_commit()
+    story.apply("n1", 1)
+    story.tell("n1", REQUEST, (7, Query(("get",))))
+    story.tell("n1", READ, (7, 2))
+    story.apply("n1", 2)
+    story.tell("n1", OUTCOME, (7, Outcome("ok")))
+
+
+@breaks("durability")
+def acknowledged_without_being_applied(story: Story) -> None:
+    story.tell("n1", REQUEST, (7, Command(b"put")))
+    story.tell("n1", OUTCOME, (7, Outcome("ok")))
+
+
+# membership changes, also under the invariants of elections
+
+WITH_LEARNER = simple(TRIO, [Change(LEARNER, "n4", "n4")])
+# n1 stays, n4 and n5 take the places of n2 and n3
+JOINT = enter_joint(
+    TRIO, [Change(REMOVE, "n2"), Change(REMOVE, "n3"), Change(VOTER, "n4", "n4"), Change(VOTER, "n5", "n5")]
+)
+
+
+@breaks("configuration safety")
+def two_changes_at_once(story: Story) -> None:
+    story.lead_and_commit()
+    for index, voters in ((3, ("n1", "n2")), (4, ("n1",))):
+        story.config("n1", index, of(*voters))
+        story.lead_write("n1", config(1, *voters))
+
+
+@breaks("configuration safety")
+def change_before_a_commit_in_the_own_term(story: Story) -> None:
+    story.lead_and_commit()
+    story.elect("n1", 2, "n2")
+    story.config("n1", 4, of("n1", "n2"))
+    story.lead_write("n1", config(2, "n1", "n2"))
+
+
+@breaks("configuration safety")
+def two_voters_changed_at_once(story: Story) -> None:
+    story.lead_and_commit()
+    story.config("n1", 3, of("n1"))
+    story.lead_write("n1", config(1, "n1"))
+
+
+@breaks("configuration safety")
+def configuration_not_rolled_back(story: Story) -> None:
+    story.config("n2", 2, of("n1", "n2"))
+    story.write("n2", None, 2, config(1, "n1", "n2"))
+    story.write("n2", None, 2, Entry(2, NOOP))
+
+
+@keeps
+def configuration_rolled_back(story: Story) -> None:
+    story.config("n2", 2, of("n1", "n2"))
+    story.write("n2", None, 2, config(1, "n1", "n2"))
+    story.config("n2", 1, TRIO)
+    story.write("n2", None, 2, Entry(2, NOOP))
+
+
+@keeps
+def two_voters_replaced_through_a_joint_configuration(story: Story) -> None:
+    story.lead_and_commit()
+    index = story.change("n1", JOINT, "n2", "n4")
+    story.commit("n1", index, LEADER)
+    index = story.change("n1", leave_joint(JOINT), "n4")
+    story.commit("n1", index, LEADER)
+
+
+@breaks("configuration safety")
+def joint_configuration_that_leaves_out_an_old_voter(story: Story) -> None:
+    story.lead_and_commit()
+    story.change("n1", enter_joint(of("n1", "n2"), [Change(REMOVE, "n2"), Change(VOTER, "n4", "n4")]))
+
+
+@breaks("configuration safety")
+def joint_configuration_left_for_other_voters(story: Story) -> None:
+    story.lead_and_commit()
+    index = story.change("n1", JOINT, "n2", "n4")
+    story.commit("n1", index, LEADER)
+    story.change("n1", of("n1", "n4"))
+
+
+@breaks("configuration safety")
+def joint_configuration_left_before_it_is_committed(story: Story) -> None:
+    story.lead_and_commit()
+    story.change("n1", JOINT, "n2", "n4")
+    story.change("n1", leave_joint(JOINT))
+
+
+@breaks("commit quorum")
+def only_the_old_half_counted(story: Story) -> None:
+    story.lead_and_commit()
+    story.commit("n1", story.change("n1", JOINT, "n2"), LEADER)
+
+
+@breaks("commit quorum")
+def only_the_new_half_counted(story: Story) -> None:
+    story.lead_and_commit()
+    story.commit("n1", story.change("n1", JOINT, "n4"), LEADER)
+
+
+@breaks("commit quorum")
+def copy_of_a_non_voter_counted(story: Story) -> None:
+    story.lead_and_commit()
+    story.commit("n1", story.change("n1", WITH_LEARNER, "n4"), LEADER)
+
+
+@keeps
+def non_voter_added_and_made_a_voter(story: Story) -> None:
+    story.lead_and_commit()
+    story.commit("n1", story.change("n1", WITH_LEARNER, "n2", "n4"), LEADER)
+    voters = simple(WITH_LEARNER, [Change(VOTER, "n4")])
+    story.commit("n1", story.change("n1", voters, "n2", "n4"), LEADER)
+
+
+@breaks("voters only")
+def elected_by_the_new_half_alone(story: Story) -> None:
+    _joint_in_term_one(story)
+    story.stand("n1", 2)
+    for voter in ("n4", "n5"):
+        story.ask("n1", 2, voter)
+        story.grant(voter, 2, "n1")
+    story.role("n1", LEADER, 2)
+
+
+@keeps
+def elected_by_both_halves(story: Story) -> None:
+    _joint_in_term_one(story)
+    story.stand("n1", 2)
+    for voter in ("n2", "n4"):
+        story.ask("n1", 2, voter)
+        story.grant(voter, 2, "n1")
+    story.role("n1", LEADER, 2)
+
+
+@breaks("voters only")
+def vote_of_a_non_voter_counted(story: Story) -> None:
+    story.lead_and_commit()
+    story.change("n1", WITH_LEARNER, "n4")
+    story.role("n1", FOLLOWER, 1)
+    story.stand("n1", 2)
+    story.ask("n1", 2, "n4")
+    story.grant("n4", 2, "n1")
+    story.role("n1", LEADER, 2)
+
+
+@breaks("voters only")
+def non_voter_stands(story: Story) -> None:
+    story.lead_and_commit()
+    story.change("n1", WITH_LEARNER, "n4")
+    story.role("n4", PRE_CANDIDATE, 1)
+
+
+def _joint_in_term_one(story: Story) -> None:
+    story.lead_and_commit()
+    story.change("n1", JOINT, "n2", "n4", "n5")
+    story.role("n1", FOLLOWER, 1)

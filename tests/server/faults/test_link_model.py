@@ -1,0 +1,110 @@
+"""The model of a link by itself. tests/sim/test_network.py has its effects on a cluster."""
+
+from __future__ import annotations
+
+from random import Random
+from statistics import median
+
+import pytest
+
+from raftsim.raft.messages import (
+    Append,
+    AppendReply,
+    IncarnationCheck,
+    Install,
+    InstallReply,
+    Message,
+    TimeoutNow,
+    Vote,
+    VoteReply,
+)
+from raftsim.server.faults.link_model import (
+    KINDS,
+    Delay,
+    Exponential,
+    LongTail,
+    Match,
+    NetworkModel,
+    Normal,
+    Uniform,
+    index_of,
+    kind_of,
+)
+from raftsim.sim.world import World
+from tests.raft.harness import command
+
+
+@pytest.mark.parametrize(
+    ("delay", "mean"), [(Uniform(0.01, 0.03), 0.02), (Normal(0.02, 0.002), 0.02), (Exponential(0.02, 0.005), 0.02)]
+)
+def test_delays_have_the_mean_they_say(delay: Delay, mean: float) -> None:
+    rng = Random(1)
+    draws = [delay.draw(rng) for _ in range(5_000)]
+    assert min(draws) >= 0
+    assert sum(draws) / len(draws) == pytest.approx(mean, rel=0.05)
+
+
+@pytest.mark.parametrize("wrong", [{"loss": 1.5}, {"loss": -0.1}, {"duplicate": 2}])
+def test_a_probability_is_between_0_and_1(wrong: dict[str, float]) -> None:
+    with pytest.raises(ValueError, match=r"must be a probability between 0 and 1"):
+        NetworkModel(**wrong)  # type: ignore[arg-type]
+
+
+def test_a_long_tail_has_its_median_and_its_worst_hundredth() -> None:
+    rng = Random(1)
+    drawn = sorted(LongTail(0.01, 0.2).draw(rng) for _ in range(20_000))
+    assert median(drawn) == pytest.approx(0.01, rel=0.05)
+    assert drawn[19_800] == pytest.approx(0.2, rel=0.15)
+    assert drawn[-1] > 0.5  # it is a tail
+
+
+@pytest.mark.parametrize(("middle", "worst"), [(0, 1), (2, 1)])
+def test_an_invalid_long_tail_is_refused(middle: float, worst: float) -> None:
+    with pytest.raises(ValueError, match="a long tail needs"):
+        LongTail(middle, worst)
+
+
+@pytest.mark.parametrize("model", [{"bytes_per_s": 0}, {"queue_bytes": -1}])
+def test_bandwidth_and_queue_must_be_positive(model: dict[str, int]) -> None:
+    with pytest.raises(ValueError, match="bandwidth and queue must be positive"):
+        NetworkModel(**model)  # type: ignore[arg-type]
+
+
+def test_the_kinds_and_indexes_of_messages() -> None:
+    one, two, meta = "a", "b", World(1).status("n1")
+    assert meta is not None
+    votes = [Vote(2, one, two, 7, 1, pre=pre) for pre in (False, True)]
+    replies: list[Message] = [VoteReply(2, one, two, granted=True, pre=pre) for pre in (False, True)]
+    rest: list[tuple[Message, str, int | None]] = [
+        (Append(2, one, two, 5, 1, [command(1, 6), command(1, 7)]), "append", 7),
+        (Append(2, one, two, 5, 1), "heartbeat", 5),
+        (AppendReply(2, one, two, ok=True, index=9), "append-reply", 9),
+        (InstallReply(2, one, two, 4, 0, done=False), "install-reply", 4),
+        (TimeoutNow(2, one, two), "timeout-now", None),
+        (IncarnationCheck(2, one, two, 1, 0, begun=False), "hail", None),
+    ]
+    assert [(kind_of(vote), index_of(vote)) for vote in votes] == [("vote", 7), ("pre-vote", 7)]
+    assert [(kind_of(reply), index_of(reply)) for reply in replies] == [("vote-reply", None), ("pre-vote-reply", None)]
+    assert [(message, kind_of(message), index_of(message)) for message, *_ in rest] == rest
+    assert {kind_of(m) for m in (*votes, *replies, *(message for message, *_ in rest))} | {"install"} == set(KINDS)
+    assert Install.__name__ == "Install"
+
+
+@pytest.mark.parametrize(
+    ("match", "fits"),
+    [
+        (Match(), True),
+        (Match(kinds={"append"}), True),
+        (Match(kinds={"heartbeat", "vote"}), False),
+        (Match(src={"a"}, dst={"b"}), True),
+        (Match(src={"b"}), False),
+        (Match(dst={"a"}), False),
+        (Match(term=lambda term: term == 2), True),
+        (Match(term=lambda term: term > 2), False),
+        (Match(index=lambda index: index == 6), True),
+        (Match(index=lambda index: index == 5), False),
+    ],
+)
+def test_the_fields_of_a_match(match: Match, fits: bool) -> None:
+    assert match.fits(Append(2, "a", "b", 5, 1, [command(1, 6)])) is fits
+    assert not Match(index=lambda _: True).fits(TimeoutNow(2, "a", "b"))

@@ -1,0 +1,272 @@
+"""Reads: linearizable ones on a follower, those of the whole state, and blocking queries."""
+
+from __future__ import annotations
+
+from itertools import pairwise
+
+import pytest
+
+from raftsim.experiments.swarm.final_repair import elected
+from raftsim.machine.acl_commands import put_policy_command
+from raftsim.machine.acl_policy import read_rules
+from raftsim.machine.base import at_once
+from raftsim.machine.replicated_config import AutopilotConfig, set_command
+from raftsim.raft.config import LEARNER, Change, of, simple
+from raftsim.raft.log import COMMAND, CONFIG, Entry, SnapshotMeta
+from raftsim.raft.messages import Append, AppendReply
+from raftsim.server.ports import NodeSettings
+from raftsim.server.read_requests import WOKEN_A_TURN
+from raftsim.server.requests import (
+    BUSY,
+    INVALID,
+    NO_LEADER,
+    OK,
+    REFUSED,
+    Command,
+    Outcome,
+    Query,
+    ReadIndex,
+    ReadState,
+    Relay,
+    RelayReply,
+)
+from raftsim.sim.world import World
+from tests.server.harness import ALL, Station, acknowledge, follower_of_b, leader_of_three
+from tests.server.test_compaction_restore import alone, ask
+
+# Dissertation 6.4: a follower gets a read index from the leader and answers by itself.
+
+
+def answer(station: Station, relay: Relay, index: int) -> None:
+    station.receive(RelayReply(relay.dst, relay.src, relay.id, Outcome(OK, index)))
+
+
+def feed(station: Station, commit: int) -> None:
+    """The leader b sends one more command and its commit index."""
+    log = station.node.raft.log
+    entry = Entry(1, COMMAND, b"%d" % (log.last_index + 1))
+    station.receive(Append(1, "b", "a", log.last_index, log.last_term, [entry], commit, 0))
+    station.sync()
+
+
+def test_the_answer_waits_until_the_read_index_is_applied() -> None:
+    station = follower_of_b()
+    outcomes = station.ask(ALL)
+    (relay,) = station.took(Relay)
+    answer(station, relay, index=3)
+    feed(station, commit=2)
+    assert outcomes == []
+    feed(station, commit=3)
+    assert outcomes == [Outcome(OK, (b"2", b"3"))]
+
+
+def test_the_queries_of_a_turn_ask_once_and_later_ones_ask_again() -> None:
+    """A query must not be answered at an index that was confirmed before it came in."""
+    station = follower_of_b()
+    first = station.ask(ALL, ALL, ALL)
+    (relay,) = station.took(Relay)
+    later = station.ask(ALL)
+    (again,) = station.took(Relay)
+    answer(station, relay, index=0)
+    assert (first, later) == ([Outcome(OK, ())] * 3, [])
+    answer(station, again, index=0)
+    assert later == [Outcome(OK, ())]
+
+
+def test_a_bad_query_is_refused_by_the_server_that_was_asked() -> None:
+    station = follower_of_b()
+    outcomes = station.ask(Query(("bad",)))
+    (relay,) = station.took(Relay)
+    answer(station, relay, index=0)
+    assert outcomes == [Outcome(REFUSED, reason=INVALID, detail="a bad query")]
+
+
+def test_one_that_is_late_does_not_take_the_others_with_it() -> None:
+    station = follower_of_b(max_query_wait_s=1.0)
+    outcomes = station.ask(ALL, ALL)
+    station.receive(Append(2, "c", "a", 1, 0, [], 0, 0))  # another leader: both ask again
+    one, two = station.took(Relay)
+    assert (one.dst, two.dst) == ("b", "c")
+    answer(station, one, index=0)
+    assert outcomes == []
+    answer(station, two, index=0)
+    assert len(outcomes) == 2
+
+
+def test_a_read_that_timed_out_never_reaches_the_machine(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The request has timed out. A blocking query would otherwise start to wait without a client."""
+    station = follower_of_b()
+    outcomes = station.ask(ALL)
+    (relay,) = station.took(Relay)
+    answer(station, relay, index=3)
+    station.wait(station.node_settings.request_timeout_s + 1)
+    assert [outcome.kind for outcome in outcomes] == [REFUSED]
+    asked: list[object] = []
+    monkeypatch.setattr(station.machine, "query", asked.append)
+    feed(station, commit=2)
+    feed(station, commit=3)
+    assert station.node.applied_index == 3
+    assert asked == []
+
+
+def test_a_read_that_was_confirmed_survives_a_change_of_leader() -> None:
+    station = follower_of_b()
+    outcomes = station.ask(ALL)
+    (relay,) = station.took(Relay)
+    answer(station, relay, index=2)
+    station.receive(Append(2, "c", "a", 1, 0, [Entry(2, COMMAND, b"x")], 2, 0))
+    station.sync()
+    assert outcomes == [Outcome(OK, (b"x",))]
+    assert station.took(Relay) == []
+
+
+def test_the_leader_gives_an_index_when_a_quorum_has_confirmed_it() -> None:
+    station = leader_of_three()
+    (put,) = (station.ask(Command(b"x")),)
+    station.receive(Relay("b", "a", 70, ReadIndex()))
+    assert station.took(RelayReply) == []
+    station.sync()
+    acknowledge(station)
+    assert put[0].kind == OK
+    (reply,) = station.took(RelayReply)
+    assert reply.outcome == Outcome(OK, 2)  # the commit index at the time of the request
+
+
+# Reads of the whole state, with its index and the right time to read it.
+
+STALE = ReadState(stale=True)
+
+
+def taken(outcome: Outcome) -> tuple[SnapshotMeta, bytes]:
+    assert outcome.kind == OK
+    return outcome.value.meta, b"".join(outcome.value.parts)
+
+
+def test_the_leader_gives_its_state_with_index_and_term() -> None:
+    station = alone()
+    ask(station, Command(b"one"), Command(set_command(AutopilotConfig(min_quorum=3), None)))
+    [outcome] = station.ask(ReadState())
+    applied = station.node.applied_index
+    meta, state = taken(outcome)
+    assert (meta.index, meta.term, meta.config) == (applied, station.node.view.term, of("a"))
+    other = alone()
+    at_once(other.node.compaction._machine.restore(iter([state])))
+    assert other.machine.commands == [b"one"]
+    assert other.node.autopilot._machine.config.min_quorum == 3
+
+
+def test_entries_applied_later_are_not_in_the_state() -> None:
+    station = alone()
+    ask(station, Command(b"one"))
+    [outcome] = station.ask(STALE)
+    ask(station, Command(b"two"))
+    assert b"two" not in taken(outcome)[1]
+
+
+def test_a_follower_without_a_leader_gives_only_a_stale_state() -> None:
+    station = follower_of_b()
+    station.node.link_lost("b")
+    stale, _ = taken(station.ask(STALE)[0])
+    assert stale.index == station.node.applied_index
+    lonely = Station("a", of("a", "b", "c"))
+    outcomes: list[Outcome] = []
+    lonely.node.request(ReadState(), outcomes.append)
+    lonely.wait(lonely.node_settings.leader_wait_s + 1)
+    assert outcomes == [Outcome(REFUSED, reason=NO_LEADER)]
+
+
+def test_a_server_that_has_just_started_waits_for_its_own_snapshot() -> None:
+    station = alone(snapshot_threshold_entries=5, trailing_entries=0)
+    ask(station, Command(b"one"), Command(b"two"), Command(b"three"))
+    saved = station.save()
+    station.node.stop()
+    station.start(turn=False)
+    outcomes: list[Outcome] = []
+    station.node.request(STALE, outcomes.append)
+    station.turn()
+    while not outcomes:
+        station.turn()
+    meta, state = taken(outcomes[0])
+    assert meta.index >= saved.index
+    assert state == b"one|two|three"
+
+
+def test_a_server_that_lags_waits_for_the_configuration_of_its_state() -> None:
+    """A saved state named a configuration later than its index, and nobody could read it."""
+    station = follower_of_b(apply_batch_entries=1)
+    config = simple(of("a", "b", "c"), [Change(LEARNER, "d", "host:4")])
+    entries = [Entry(1, COMMAND, b"x"), Entry(1, CONFIG, config), Entry(1, COMMAND, b"y")]
+    station.node.receive(Append(1, "b", "a", 1, 0, entries, 4, 1))
+    station.node.turn()
+    assert station.node.applied_index < 3
+    [outcome] = station.ask(STALE)
+    meta, _ = taken(outcome)
+    assert meta.index >= 3
+    assert (meta.config, meta.config_index) == (config, 3)
+
+
+# Blocking queries that wake together are answered in several turns, so that their responses leave time for others.
+
+
+def test_none_is_forgotten_while_every_turn_applies_an_entry() -> None:
+    """The first ones wait for something else, and are looked at again and again."""
+    station = leader_of_three()
+    count = 2 * WOKEN_A_TURN + 10
+    others = station.ask(*[Query(("acl-tokens",), stale=True, after=1, wait_s=60.0)] * count)
+    outcomes = station.ask(*[Query(("acl-policies",), stale=True, after=1, wait_s=60.0)] * count)
+    raft = station.node.raft
+    first = raft.log.last_index + 1
+    station.ask(*(Command(put_policy_command(f"p{number}", "", "", read_rules(""))) for number in range(6)))
+    station.sync()
+    answered = [0]
+    for index in range(first, first + 6):
+        station.node.receive(AppendReply(raft.term, "b", "a", ok=True, index=index, round=raft.round))
+        station.node.turn()
+        answered.append(len(outcomes))
+    assert max(after - before for before, after in pairwise(answered)) <= WOKEN_A_TURN
+    assert answered[-1] > WOKEN_A_TURN
+    station.turn()
+    assert (len(others), len(outcomes)) == (0, count)
+
+
+# Blocking queries, and clients that disconnect while they wait.
+
+WAITS = Query(("list", "default", ""), after=1, wait_s=300.0)
+
+
+class Client:
+    """Sends WAITS to a server."""
+
+    def __init__(self, world: World, name: str) -> None:
+        self.outcomes: list[Outcome] = []
+        node = world.hosts[name].node
+        assert node is not None
+        self._node = node
+        node.request(WAITS, self.hear)
+
+    def hear(self, outcome: Outcome) -> None:
+        self.outcomes.append(outcome)
+
+    def go(self) -> None:
+        self._node.clients_gone([self.hear])
+
+
+@pytest.mark.parametrize("leads", [True, False])
+def test_a_disconnected_client_frees_its_place_at_once(leads: bool) -> None:
+    world = World(3, seed=1, node_settings=NodeSettings(max_blocking_queries=1))
+    leader = elected(world)
+    name = leader if leads else next(name for name in world.names if name != leader)
+    first = Client(world, name)
+    world.run(1)
+    second = Client(world, name)
+    world.run(1)
+    assert first.outcomes == []
+    assert [(outcome.kind, outcome.reason) for outcome in second.outcomes] == [(REFUSED, BUSY)]
+    first.go()
+    third = Client(world, name)
+    third.go()  # before it begins to watch
+    world.run(1)
+    fourth = Client(world, name)
+    world.run(1)
+    assert [outcome.kind for client in (first, third) for outcome in client.outcomes] == [OK, OK]
+    assert fourth.outcomes == []
