@@ -17,11 +17,7 @@ from raftsim.server.faults.fault_json import ClockModel
 from raftsim.server.faults.link_model import CUT, LOSS, SENT
 from raftsim.server.ports import PeerMessage
 from raftsim.trace.events import APPLY, DELIVER, DUPLICATE
-from tests.network.helpers import eventually
-
-
-def vote(src: str, dst: str, term: int = 1) -> Vote:
-    return Vote(term, src, dst, 0, 0, pre=False, force=False)
+from tests.network.helpers import eventually, vote
 
 
 class Wire:

@@ -17,8 +17,8 @@ from raftsim.scenario.language.load import load
 from raftsim.scenario.runner import play_traced
 from raftsim.server.faults.link_model import LossReason
 from raftsim.server.requests import Command
-from raftsim.trace.events import DELIVER, DROP, FAULT, REQUEST, ROLE, Event
-from raftsim.trace.file import TraceWriter
+from raftsim.trace.events import DELIVER, DROP, FAULT, REQUEST, ROLE, Event, compact
+from raftsim.trace.file import TraceReader, TraceWriter, first_difference
 from raftsim.trace.highlights import highlights
 from raftsim.trace.sentences import WORDS, Names, printable, sentence
 from raftsim.trace.state_so_far import ActiveFaults
@@ -218,3 +218,32 @@ def test_a_compressed_file_that_was_cut_off(trace: Path, tmp_path: Path) -> None
     path = tmp_path / "short.jsonl.gz"
     path.write_bytes(trace.read_bytes()[:-1000])
     assert page_output("errors", path) == ["The file cannot be read to its end: it is damaged, or was cut off."]
+
+
+# The page finds the same first difference of two runs as `raftsim diff`.
+
+
+def test_the_first_difference_of_two_runs(trace: Path, tmp_path: Path) -> None:
+    calm = tmp_path / "calm.jsonl"
+    runs.calm(calm)
+    lines = calm.read_text().splitlines()
+    event, end = json.loads(lines[300]), json.loads(lines[-1])
+    others = {
+        "same": lines,
+        "cause": [*lines[:300], compact(event | {"cause": 7}), *lines[301:]],
+        "shorter": [*lines[:400], compact(end | {"events": 399})],
+    }
+    for name, text in others.items():
+        (tmp_path / name).write_text("\n".join(text) + "\n")
+    paths = [*(tmp_path / name for name in others), trace]
+    wanted = [_parting(calm, path) for path in paths]
+    assert wanted[:3] == [0, 300, 400]
+    assert page_output("difference", calm, *map(str, paths)) == wanted
+
+
+def _parting(one: Path, other: Path) -> int:
+    with TraceReader(str(one)) as left, TraceReader(str(other)) as right:
+        found = first_difference(left, right)
+    if found is None:
+        return 0
+    return next(record.seq for record in (found.left, found.right) if record is not None)

@@ -22,7 +22,7 @@ from raftsim.web.page_actions import TraceParts
 from raftsim.web.page_server import PageServer
 from tests.web.asking import Answer, ask
 from tests.web.node import page_output
-from tests.web.test_page_interfaces import do
+from tests.web.test_page_server_control import do
 from tests.web.test_state_so_far import SHOWN, assert_same_end
 
 SHORT = "name: well\nsteps:\n  - run: 1ms\n"

@@ -9,13 +9,15 @@ from typing import Any
 
 import pytest
 
+from raftsim.agent import process
 from raftsim.experiments.swarm.final_repair import elected, put
 from raftsim.raft.config import LEARNER
 from raftsim.server.ports import NodeSettings
 from raftsim.server.requests import OK, ContactServers, RemovePeer
 from raftsim.sim.world import World
-from raftsim.web.verdict import DEAD, MUTE, PAUSED, Facts, LocalProcesses, Verdict, verdict
+from raftsim.web.verdict import DEAD, MUTE, PAUSED, Facts, LocalProcesses, Verdict, facts_of_all, verdict
 from tests.sim.scenes import change
+from tests.web.situations import SITUATIONS, situation
 
 LOST = "if their disks are lost: raftsim guide lost-quorum"
 GONE = "if it is gone: raftsim operator raft remove-peer -peer-address=127.0.0.1:4657"
@@ -358,3 +360,20 @@ def test_protocol_3_names_servers_by_their_ids() -> None:
     facts = look(world, "n1")
     found = verdict(replace(facts, status={**facts.status, "raft_protocol": 3}))
     assert found.text.endswith(f"remove-peer -peer-id={world.ids['n2']}")
+
+
+# The first sentence of `raftsim why`, when it knows all servers of a local cluster. browser/test_headline.py has the
+# same table.
+
+
+@pytest.mark.parametrize("row", SITUATIONS, ids=lambda row: row["says"])
+def test_the_first_sentence_is_the_headline(row: dict[str, Any]) -> None:
+    world = situation(row["servers"], row["steps"])
+    awake = [name for name in world.alive if not world.hosts[name].paused]
+    answers: list[Any] = [world.status(name) for name in awake]
+    states = {
+        name: process.DEAD if name not in world.alive else process.RUNNING if name in awake else process.PAUSED
+        for name in world.names
+    }
+    local = LocalProcesses({world.ids[name]: state for name, state in states.items()})
+    assert verdict(facts_of_all(answers, None, local)).text.startswith(f"{row['says']}. ")

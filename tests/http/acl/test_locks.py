@@ -5,14 +5,12 @@ Nor does a response show the items to a token that may only write.
 
 from __future__ import annotations
 
-from http.client import HTTPConnection
-
 import pytest
 
 from tests.http.acl.server import AclServer
+from tests.http.acl.test_streams import followed
 
 pytestmark = pytest.mark.live
-TIMEOUT_S = 60
 RULES = 'namespace "default" { variables { path "locked/*" { capabilities = ["read", "list"] } } }'
 
 
@@ -32,15 +30,8 @@ def reader(server: AclServer) -> str:
 
 def first_line(server: AclServer, secret: str) -> str:
     """The first event of the variable, after the initial heartbeat."""
-    connection = HTTPConnection(server.address, timeout=TIMEOUT_S)
-    try:
-        path = "/v1/event/stream?topic=Variable:locked/a&index=0"
-        connection.request("GET", path, headers={"X-Nomad-Token": secret})
-        answer = connection.getresponse()
-        assert answer.readline() == b"{}\n"
-        return answer.readline().decode()
-    finally:
-        connection.close()
+    with followed(server, "topic=Variable:locked/a&index=0", secret) as stream:
+        return stream.readline().decode()
 
 
 @pytest.mark.parametrize("path", ["/v1/var/locked/a", "/v1/vars?prefix=locked"])

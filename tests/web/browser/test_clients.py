@@ -10,7 +10,7 @@ from playwright.async_api import expect
 
 from raftsim.testing import simulate
 from raftsim.web.page_server import PageServer
-from tests.testing.virtual.test_trace import write_and_lose_an_answer
+from tests.testing.virtual.test_simulate import write_and_lose_an_answer
 from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
 

@@ -209,6 +209,6 @@ def test_mistakes_are_one_sentence(pytester: pytest.Pytester) -> None:
 @pytest.mark.slow
 @pytest.mark.live
 def test_the_readme_shows_both_kinds_of_clusters(pytester: pytest.Pytester) -> None:
-    readme = (Path(__file__).parents[3] / "README.md").read_text()
+    readme = (Path(__file__).parents[1] / "README.md").read_text()
     pytester.makepyfile(test_my_tool=readme.partition("test_my_tool.py <<'END'\n")[2].partition("\nEND\n")[0])
     pytester.runpytest_inprocess("-p", "no:asyncio", *OWN).assert_outcomes(passed=2)

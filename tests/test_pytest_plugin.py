@@ -114,7 +114,7 @@ def test_an_own_machine_is_reused(raftsim_cluster, number):
 @pytest.mark.slow
 def test_a_failed_test_tells_what_happened(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FAILS)
-    tickets = Path(__file__).parents[1] / "machine" / "tickets.py"
+    tickets = Path(__file__).parent / "machine" / "tickets.py"
     (pytester.path / "tickets.py").write_text(tickets.read_text())
     result = pytester.runpytest_subprocess(*OWN)
     result.assert_outcomes(failed=2, passed=2)

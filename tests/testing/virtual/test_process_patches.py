@@ -296,8 +296,8 @@ async def turn_for_ever() -> None:
 @pytest.mark.parametrize(
     ("act", "message"),
     [
-        (wait_for_ever, r"after 50 s .* It waits in test_limits.py:\d+, test_limits.py:\d+$"),
-        (wait_for_each_other, r"waits in test_limits.py:\d+, test_limits.py:\d+; locks.py:\d+$"),
+        (wait_for_ever, r"after 50 s .* It waits in test_process_patches.py:\d+, test_process_patches.py:\d+$"),
+        (wait_for_each_other, r"waits in test_process_patches.py:\d+, test_process_patches.py:\d+; locks.py:\d+$"),
         (block_the_loop, "It waits in a call that blocks its event loop$"),
         (turn_for_ever, "busy without end"),
     ],
