@@ -69,6 +69,14 @@ class VariableTable:
         else:
             self._writable(place).variables[key] = variable
 
+    def overwrite(self, key: Key, items: dict[str, str], index: int, time_ns: int) -> bool:
+        """Give a variable new items, in half the time of `get` and `put`. False if it is absent or locked."""
+        place = self._place_of.get(key)
+        if place is None or (old := (variables := self._writable(place).variables)[key]).lock is not None:
+            return False
+        variables[key] = Variable(old.namespace, old.path, items, old.create_index, old.create_time, index, time_ns)
+        return True
+
     def remove(self, key: Key) -> None:
         """Remove the variable with this name, which must exist."""
         place = self._place_of.pop(key)

@@ -82,7 +82,7 @@ class Config:
 
     def members(self) -> tuple[str, ...]:
         """The ids of all servers that receive the log, in order of addition."""
-        return tuple(server.id for server in self.servers)
+        return tuple([server.id for server in self.servers])
 
     def address(self, id: str) -> str | None:
         """The address of member `id`, or None."""

@@ -13,6 +13,7 @@ from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.log import COMMAND, CONFIG, INCARNATIONS, NOOP, RESTORE_STEP, Entry, HardState, SnapshotMeta
 
 Plain = tuple[Any, ...]
+_WITH_BYTES = (COMMAND, NOOP, RESTORE_STEP)
 
 
 def entry_to_plain(entry: Entry) -> Plain:
@@ -25,7 +26,7 @@ def entry_from_plain(plain: object) -> Entry:
     if type(plain) is tuple and len(plain) == 3:
         term, kind, data = plain
         if type(term) is int and term >= 0 and type(kind) is int:
-            if type(data) is bytes and kind in (NOOP, COMMAND, RESTORE_STEP):
+            if type(data) is bytes and kind in _WITH_BYTES:
                 return Entry(term, kind, data)
             if kind == CONFIG:
                 return Entry(term, CONFIG, config_from_plain(data))

@@ -43,6 +43,11 @@ class Entry:
         return len(data) if isinstance(data, bytes) else max(CONFIG_SIZE, data.size)
 
 
+def size_of(entries: list[Entry]) -> int:
+    """The sum of their sizes. Most need no call: a start adds up the whole log."""
+    return sum([len(data) if isinstance(data := entry.data, bytes) else entry.size for entry in entries])
+
+
 @dataclass(frozen=True, slots=True)
 class HardState:
     """The current term and the vote in it. They are one record, because two writes can be torn apart (B02).

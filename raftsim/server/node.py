@@ -16,7 +16,7 @@ from raftsim.machine.base import Listener, Machine, leasing
 from raftsim.machine.replicated_config import WithAutopilot
 from raftsim.machine.sessions import Sessions
 from raftsim.raft.config import Config
-from raftsim.raft.log import COMMAND, RESTORE_STEP, Entry, Restored, SnapshotMeta
+from raftsim.raft.log import COMMAND, RESTORE_STEP, Restored, SnapshotMeta
 from raftsim.raft.messages import (
     LEADER,
     AppendReply,
@@ -127,7 +127,7 @@ class Node:
             requests.ReadStatus: lambda _: Outcome(OK, self.view.status()),
             requests.SetCompaction: self.compaction.set_policy,
             requests.RenewLock: self._renew,
-            requests.ForceLeave: self._force_leave,
+            requests.ForceLeave: lambda request: self.failure_detector.force_leave(request, self.clock.now()),
             requests.AnnounceLeave: self.failure_detector.depart,
             requests.ContactServers: lambda _: Outcome(
                 REFUSED, reason=requests.INVALID, detail="this server cannot reach others by address"
@@ -316,10 +316,12 @@ class Node:
             self._apply()
 
     def _apply(self) -> None:
-        lo, hi = self.applied_index, min(self.apply_to, self.applied_index + self.apply_batch)
-        entries = self.raft.log.slice(lo, hi)
-        replayed = self._replay(lo + 1, entries) if self.apply_to - hi > self.far_behind else 0
-        for place, entry in enumerate(entries):
+        hi = min(self.apply_to, self.applied_index + self.apply_batch)
+        far_behind = self.apply_to - hi > self.far_behind
+        if far_behind:
+            self._replay(hi)
+        lo = self.applied_index
+        for place, entry in enumerate(self.raft.log.slice(lo, hi)):
             index = lo + place + 1
             if entry.kind == RESTORE_STEP and not self.restore_buffer.go_on(index, entry):
                 hi = index - 1  # the rest of it in the next turns
@@ -328,18 +330,23 @@ class Node:
                 self.observer(APPLY, (index, entry))
             self.applied_index = index
             self.compaction.applied_bytes += entry.size
-            if place >= replayed:
-                self.router.applied(index, entry)
+            self.router.applied(index, entry)
         if hi < self.apply_to:
             self.clock.schedule_turn()
-        self.compaction.consider(hi, self.clock.now())
+        self.compaction.consider(hi, self.clock.now(), far_behind=far_behind)
 
-    def _replay(self, first: int, entries: list[Entry]) -> int:
-        """Apply the leading commands in the faster way, if no request can wait for their results. Returns how many."""
-        if self.replay is None or any(index < first + len(entries) for index in self.router.proposed):
-            return 0
+    def _replay(self, hi: int) -> None:
+        """Apply the leading commands up to `hi` in the faster way, if no request can wait for their results."""
+        first, entries = self.applied_index + 1, self.raft.log.slice(self.applied_index, hi)
         commands = [entry.data for entry in entries if entry.kind == COMMAND and isinstance(entry.data, bytes)]
-        return self.replay(first, commands) if len(commands) == len(entries) else 0
+        if self.replay is None or len(commands) < len(entries) or any(index <= hi for index in self.router.proposed):
+            return
+        count = self.replay(first, commands)
+        if (observer := self.observer) is not None:
+            for applied in enumerate(entries[:count], first):
+                observer(APPLY, applied)
+        self.applied_index += count
+        self.compaction.applied_bytes += sum(map(len, commands[:count]))
 
     def _begin_to_restore(self, meta: SnapshotMeta) -> None:
         self.apply_to = max(self.apply_to, meta.index)
@@ -360,9 +367,6 @@ class Node:
             if observer is not None:
                 observer(SEND, message)
             network.send(message)
-
-    def _force_leave(self, request: requests.ForceLeave) -> Outcome:
-        return self.failure_detector.force_leave(request, self.clock.now())
 
     def _renew(self, request: requests.RenewLock) -> Outcome:
         return self.lock_expiry.renew(request)

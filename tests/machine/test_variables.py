@@ -11,7 +11,14 @@ from hypothesis import strategies as st
 
 from raftsim.machine.base import InvalidRequest, Machine
 from raftsim.machine.variable_records import MAX_ITEMS_BYTES, MAX_NAME_BYTES
-from raftsim.machine.variables import Variables, delete_command, put_command
+from raftsim.machine.variables import (
+    Variables,
+    acquire_command,
+    delete_command,
+    put_command,
+    put_locked_command,
+    release_command,
+)
 
 K = {"k": "v"}
 
@@ -190,6 +197,38 @@ def test_invalid_commands_are_refused(command: bytes) -> None:
 def test_a_refusal_names_wrong_items(items: dict[object, object]) -> None:
     with pytest.raises(InvalidRequest, match="items map strings to strings"):
         Variables().check_command(msgpack.packb(("put", "default", "a", items, None, 1)))
+
+
+_NAME = st.sampled_from(["default", "other"]), st.sampled_from("ab")
+_ITEMS = st.dictionaries(st.sampled_from("xyz"), st.sampled_from("12"))
+_CAS = st.none() | st.integers(0, 8)
+_TIME = st.integers(0, 99)
+_LOCK = st.sampled_from("lm")
+_COMMANDS = st.lists(
+    st.builds(put_command, *_NAME, _ITEMS, st.none(), _TIME)
+    | st.builds(put_command, *_NAME, _ITEMS, _CAS, _TIME)
+    | st.builds(delete_command, *_NAME, _CAS)
+    | st.builds(put_locked_command, *_NAME, _ITEMS, _CAS, _TIME, _LOCK)
+    | st.builds(acquire_command, *_NAME, st.none() | _ITEMS, _TIME, _LOCK, st.just(10**10), st.just(0))
+    | st.builds(release_command, *_NAME, _TIME, _LOCK),
+    min_size=4,
+)
+
+
+@given(_COMMANDS, _COMMANDS)
+def test_a_replay_gives_the_same_state_and_changes_no_snapshot_that_has_begun(
+    before: list[bytes], later: list[bytes]
+) -> None:
+    fast, slow = Variables(), Variables()
+    snapshots = []
+    for first, commands in ((2, before), (2 + len(before), later)):
+        assert fast.replay(first, commands) == len(commands)
+        for index, command in enumerate(commands, first):
+            slow.apply(index, command)
+        assert list(fast.leases().items()) == list(slow.leases().items())
+        snapshots.append((fast.snapshot(), b"".join(slow.snapshot())))
+    for begun, expected in snapshots:
+        assert b"".join(begun) == expected
 
 
 @given(st.binary(max_size=40))

@@ -11,7 +11,7 @@ from raftsim.machine.replicated_config import AutopilotConfig, set_command
 from raftsim.machine.sessions import register_command, session_command
 from raftsim.machine.standard import standard_machine
 from raftsim.machine.variables import acquire_command, delete_command, put_command
-from raftsim.raft.log import COMMAND, NOOP, Entry
+from raftsim.raft.log import COMMAND, CONFIG_SIZE, NOOP, Entry
 from raftsim.raft.messages import Append
 from raftsim.server.change_events import ANY, AT_ONCE, MAX_BATCHES, Events, Follower, Gap, Wanted
 from raftsim.server.ports import NodeSettings
@@ -166,9 +166,9 @@ def put(number: int, cas: int | None = None) -> bytes:
     return put_command("default", f"a/{number % 5}", {"b": "x", "a": str(number)}, cas, number)
 
 
-def after(commands: list[bytes], far_behind: int = 8) -> harness.Station:
+def after(commands: list[bytes], far_behind: int = 8, **settings: int) -> harness.Station:
     """A follower that gets these commands at once, all committed. An empty one is a new leader's entry."""
-    station = harness.follower_of_b(apply_batch_entries=4)
+    station = harness.follower_of_b(apply_batch_entries=4, **settings)
     station.node.far_behind = far_behind
     entries = [Entry(1, COMMAND if data else NOOP, data) for data in commands]
     station.receive(Append(1, "b", "a", 1, 0, entries, 1 + len(entries), 1))
@@ -189,6 +189,21 @@ def test_far_behind_the_state_is_the_same_and_followers_learn_of_the_gap(events:
     assert fast.told == slow.told
     states = [b"".join(station.node.router._machine.snapshot()) for station in (fast, slow)]
     assert states[0] == states[1]
+    assert fast.node.compaction.applied_bytes == slow.node.compaction.applied_bytes
+
+
+@pytest.mark.usefixtures("events")
+@pytest.mark.parametrize(
+    ("threshold", "eightfold"),
+    [({"snapshot_threshold_entries": 4}, 32), ({"snapshot_threshold_bytes": CONFIG_SIZE + 3 * len(put(1))}, 284)],
+)
+def test_far_behind_a_snapshot_waits_for_eight_thresholds(threshold: dict[str, int], eightfold: int) -> None:
+    def first_snapshot(count: int, far_behind: int) -> int:
+        return after([put(1)] * count, far_behind, **threshold).saving[0][0].index
+
+    assert first_snapshot(400, far_behind=400) == 4
+    assert first_snapshot(400, far_behind=8) == eightfold
+    assert first_snapshot(23, far_behind=8) == 16  # it is no longer far behind
 
 
 @pytest.mark.usefixtures("events")

@@ -200,10 +200,10 @@ def _extend(restored: Restored, first_index: int, plains: tuple[object, ...]) ->
     log = restored.entries
     del log[first_index - restored.base_index - 1 :]
     term = log[-1].term if log else restored.base_term
-    for index, plain in enumerate(plains, first_index):
+    for plain in plains:
         entry = entry_from_plain(plain)
         if entry.term < term:
-            raise BadRecord(f"the term falls from {term} to {entry.term} at index {index}")
+            raise BadRecord(f"the term falls from {term} to {entry.term} at index {restored.base_index + len(log) + 1}")
         term = entry.term
         log.append(entry)
 

@@ -91,8 +91,8 @@ def settle(directory: Directory, content: DiskContent) -> Segment | None:
         return None
     file = directory.open(name_of(image.number), writable=True)
     try:
-        if image.has_rest():
-            file.pwrite(bytes(image.used - image.offset), image.offset)
+        if rest := image.rest():
+            file.pwrite(bytes(rest), image.offset)
         file.pwrite(image.data[image.last : image.offset], image.last)
         file.sync()
         directory.sync()
@@ -122,7 +122,7 @@ def _read_segments(directory: Directory, content: DiskContent) -> None:
         if number != expected:
             _leap(directory, expected, image, content.restored)
         _replay(image, content.restored)
-        if not image.has_rest():
+        if not image.rest():
             continue
         if number != numbers[-1]:
             raise image.damaged("no valid frame, and this is not the last segment")

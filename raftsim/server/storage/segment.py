@@ -84,7 +84,6 @@ class Image:
     path: str
     number: int
     data: bytes
-    used: int  # length without the zeros at the end
     position: Position  # the end of the log before this segment
     offset: int  # offset of the next frame to read
     last: int = 0  # offset of the frame that was read last; the header counts
@@ -95,7 +94,7 @@ class Image:
         path = f"{directory.path}/{name_of(number)}"
         data = read_file(directory, name_of(number))
         _check_prefix(data, path)
-        image = cls(path, number, data, len(data.rstrip(b"\0")), Position(), len(_PREFIX))
+        image = cls(path, number, data, Position(), len(_PREFIX))
         header = image.next_payload()
         if header is None:
             raise image.damaged("its header is not valid")
@@ -112,13 +111,14 @@ class Image:
             self.last, self.offset = self.offset, self.offset + log_records.frame_size(len(payload))
         return payload
 
-    def has_rest(self) -> bool:
-        """Whether there are bytes other than zeros after the valid frames."""
-        return self.used > self.offset
+    def rest(self) -> int:
+        """The number of bytes after the valid frames, without the zeros at the end."""
+        return len(self.data[self.offset :].rstrip(b"\0"))
 
     def frame_begun_later(self) -> bool:
         """Whether there is a frame header after the end of the valid frames."""
-        return log_records.begun_between(self.data, self.number, self.offset + log_records.ALIGNMENT, self.used)
+        start, end = self.offset + log_records.ALIGNMENT, self.offset + self.rest()
+        return log_records.begun_between(self.data, self.number, start, end)
 
     def damaged(self, reason: str, offset: int | None = None) -> StorageError:
         """The error for data that was durable once and is corrupt now."""
