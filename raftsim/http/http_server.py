@@ -35,7 +35,8 @@ class HttpServer:
 
     `extra_headers` are added to every response below /v1. `names`: the names of this server, if it refuses requests
     from pages of other sites; None if it answers them. `Access-Control-Allow-Origin` in `extra_headers` can allow a
-    site.
+    site. `bursts`: responses that are ready together are first all made and then all sent, in the next iteration of the
+    event loop. So the kernel wakes their readers less often. Simulated servers gain nothing by it.
     """
 
     def __init__(
@@ -48,16 +49,17 @@ class HttpServer:
         extra_headers: Mapping[str, str] | None = None,
         tls: TlsPorts | None = None,
         names: Collection[str] | None = None,
+        bursts: bool = True,
     ) -> None:
         self.port = port  # if it is 0, the actual one after the start
         self._hosts = hosts
         self._limits = limits or HttpLimits()
         self._names = names if names is None else tuple(names)
-        self._responder = Responder(agent, self._connection, lambda: self._limits, self._refuse_other_sites)
+        self._open: dict[asyncio.BaseProtocol, ClientConnection] = {}
+        self._responder = Responder(agent, self._open, lambda: self._limits, self._refuse_other_sites, bursts)
         self._set_extra_headers(extra_headers or {})
         self._tls = tls
         self._warnings = ConnectionWarnings(LOGGER)
-        self._open: dict[asyncio.BaseProtocol, ClientConnection] = {}
         self._of_each_client: Counter[str] = Counter()
         self._runner: web.AppRunner | None = None
         self._aiohttp: web.Server | None = None
@@ -159,9 +161,6 @@ class HttpServer:
         self._of_each_client[connection.address] -= 1
         if self._of_each_client[connection.address] == 0:
             del self._of_each_client[connection.address]
-
-    def _connection(self, request: web.BaseRequest) -> ClientConnection:
-        return self._open[request.protocol]
 
     def _set_extra_headers(self, headers: Mapping[str, str]) -> None:
         self._responder.extra_headers = headers

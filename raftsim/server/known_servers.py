@@ -273,24 +273,19 @@ class UpgradeGate:
         """The refusal of a request that needs upgraded servers, or None."""
         if type(request) not in _GATED:
             return None
-        members, known = self._concerned(), self._known
+        raft, known = self._raft, self._known
+        # The servers that must understand the request: for the leader all members, for others the leader.
+        members: Iterable[str] = raft.config.members() if raft.role == LEADER else known.keys() & {raft.leader}
         older = [id for id in members if id not in known or known[id].info.peer_protocol < PEER_PROTOCOL]
         if not older:
             return None  # the usual case, at the price of one loop
         needed = self._needed(request)
-        if needed <= LOCKS_SINCE and self._raft.role == LEADER and self._leasing is not None and self._leasing.leases():
+        if needed <= LOCKS_SINCE and raft.role == LEADER and self._leasing is not None and self._leasing.leases():
             return None  # while a lock is held the state is new already, and its holder must be able to release it
         names = [known[id].info.name for id in older if id in known and known[id].info.peer_protocol < needed]
         if isinstance(request, Command) and needed:
             names += [id for id in older if id not in known]
         return Outcome(REFUSED, reason=requests.TOO_OLD, detail={"needed": needed, "servers": names}) if names else None
-
-    def _concerned(self) -> Iterable[str]:
-        """The servers that must understand the request: for the leader all members, for others the leader."""
-        raft = self._raft
-        if raft.role != LEADER:
-            return [id for id in (raft.leader,) if id is not None and id in self._known]
-        return raft.config.members()
 
     def _needed(self, request: Request) -> int:
         if isinstance(request, Command):

@@ -1,4 +1,4 @@
-"""Streamed responses: framing, ends, and slow or vanished clients."""
+"""Streamed responses: framing, ends, and slow or vanished clients. Whole responses, which are sent in bursts."""
 
 from __future__ import annotations
 
@@ -7,13 +7,14 @@ from collections.abc import AsyncGenerator, AsyncIterator
 from dataclasses import dataclass, field
 
 import pytest
+from aiohttp import web
 
 from raftsim.http import routes
 from raftsim.http.http_server import HttpServer
 from raftsim.http.request_response import HttpRequest, Streamed
 from raftsim.http.server_interface import ServerInfo
 from raftsim.network.settings import HttpLimits
-from tests.http.fakes import Client
+from tests.http.fakes import Client, FakeAgent, membership, ok
 from tests.network.helpers import eventually
 
 GET = b"GET /made HTTP/1.1\r\nHost: x\r\n\r\n"
@@ -210,3 +211,35 @@ async def rest(client: Client) -> bytes:
         await client.reader.readexactly(2)
     await client.reader.readexactly(2)
     return body
+
+
+@pytest.mark.parametrize(("bursts", "expected"), [(True, [3, 3, 3]), (False, [1, 2, 3])])
+async def test_responses_that_are_ready_together_are_all_made_before_one_is_sent(
+    agent: FakeAgent,
+    monkeypatch: pytest.MonkeyPatch,
+    caplog: pytest.LogCaptureFixture,
+    bursts: bool,
+    expected: list[int],
+) -> None:
+    made_when_sent = []
+    send = web.Response.write_eof
+
+    async def counting(response: web.Response) -> None:
+        made_when_sent.append(caplog.text.count("answered:"))
+        await send(response)
+
+    monkeypatch.setattr(web.Response, "write_eof", counting)
+    caplog.set_level("DEBUG", "raftsim.http")
+    agent.outcome, agent.held = ok(membership()), True
+    server = HttpServer(agent, "127.0.0.1", 0, bursts=bursts)
+    await server.start()
+    clients = [await Client.connect(server.port) for _ in expected]
+    for client in clients:
+        client.send(b"GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n")
+    await eventually(lambda: len(agent.waiting) == len(clients))
+    agent.release()
+    for client in clients:
+        assert (await client.reply()).status == "HTTP/1.1 200 OK"
+        await client.close()
+    await server.stop()
+    assert made_when_sent == expected

@@ -144,7 +144,7 @@ class Port(HttpServer):
     """The port of one life of a server."""
 
     def __init__(self, agent: VirtualAgent, port: int, reach: Callable[[Callable[[], None]], None]) -> None:
-        super().__init__(agent, LOOPBACK, port, names=())
+        super().__init__(agent, LOOPBACK, port, names=(), bursts=False)
         self.agent = agent
         self._reach = reach
 
