@@ -16,8 +16,8 @@ from raftsim.agent.cluster.local_cluster import LocalCluster
 from raftsim.agent.cluster.plan import ClusterSpec
 from raftsim.agent.config_values import new_gossip_key
 from raftsim.client import Client
+from tests.agent.machines import Machines
 from tests.agent.processes import raftsim, running, wait_until
-from tests.agent.test_joining import Machines
 
 pytestmark = [pytest.mark.live, pytest.mark.slow]
 WARNING = "any program that reaches the RPC port can join as a server"

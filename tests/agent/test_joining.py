@@ -1,4 +1,7 @@
-"""Real agents that find each other by `retry_join`: they found a cluster, join it, leave it and return."""
+"""Real agents that find each other by `retry_join`: they found a cluster, join it, leave it and return.
+
+Servers of different regions are never members of one cluster, whichever way they are brought together.
+"""
 
 from __future__ import annotations
 
@@ -16,57 +19,13 @@ import pytest
 
 from raftsim.agent.addresses import free_ports
 from raftsim.network.wire.frames import HTTP_PORT
-from tests.agent.processes import PATIENCE_S, Running, get, raftsim, running, wait_until
+from tests.agent.machines import Machines
+from tests.agent.processes import PATIENCE_S, Running, raftsim, running, wait_until
 from tests.network.helpers import reserved_ports
 
 pytestmark = pytest.mark.live
 
 STARTED = "==> raftsim agent started!"
-
-
-class Machines:
-    """Agents n1, n2, ..., each with its own configuration file, directory and ports."""
-
-    def __init__(self, directory: Path, count: int) -> None:
-        self.directory = directory
-        ports = free_ports("127.0.0.1", 2 * count)
-        self.http = [f"127.0.0.1:{port}" for port in ports[:count]]
-        self.rpc = [f"127.0.0.1:{port}" for port in ports[count:]]
-
-    def agent(self, number: int, *join: int, expect: int = 0, interval: str = "200ms", **more: Any) -> list[str]:
-        """The command line of agent `number`, with the agents `join` in its `retry_join`."""
-        name = f"n{number}"
-        server = {"retry_join": [self.rpc[other - 1] for other in join], "retry_interval": interval}
-        document = {
-            "name": name,
-            "data_dir": str(self.directory / name),
-            "ports": {"http": int(self.http[number - 1].split(":")[1]), "rpc": int(self.rpc[number - 1].split(":")[1])},
-            "server": {"enabled": True, "raft_protocol": 3, "bootstrap_expect": expect, "server_join": server},
-            **more,
-        }
-        path = self.directory / f"{name}.json"
-        path.write_text(json.dumps(document))
-        return ["agent", f"-config={path}"]
-
-    def peers(self, number: int) -> dict[str, bool]:
-        """The members in the configuration, by name, and whether they vote, as agent `number` reports them."""
-        found = self.asked(number, "/v1/operator/raft/configuration")
-        return {server["Node"]: server["Voter"] for server in found["Servers"]} if found else {}
-
-    def addresses(self, number: int) -> list[str]:
-        return self.asked(number, "/v1/status/peers") or []
-
-    def statuses(self, number: int) -> dict[str, str]:
-        found = self.asked(number, "/v1/agent/members")
-        return {member["Name"]: member["Status"] for member in found["Members"]}
-
-    def asked(self, number: int, path: str) -> Any:
-        """The JSON response, None if the agent does not respond yet or has no leader."""
-        try:
-            code, body = get(self.http[number - 1], path)
-        except OSError:
-            return None
-        return json.loads(body) if code == 200 else None
 
 
 @pytest.fixture
@@ -368,3 +327,65 @@ def test_a_misspelt_name_in_a_complete_list(tmp_path: Path, stack: ExitStack) ->
     reason = f"1 of 2 servers have met; failed to resolve tow:{named.rpc}: "
     first.wait_for(f"the cluster has not begun: {reason}")
     assert reason in named.command("why").stdout
+
+
+CONFLICT = "n2 is in region rome, this server in oslo"
+
+
+def why(machines: Machines, number: int) -> str:
+    return raftsim("why", env={"NOMAD_ADDR": f"http://{machines.http[number - 1]}"}).stdout
+
+
+def leader(machines: Machines, number: int) -> Any:
+    return machines.asked(number, "/v1/status/leader")
+
+
+@pytest.mark.slow
+def test_first_servers_of_two_regions_begin_no_cluster(tmp_path: Path) -> None:
+    """With raft protocol 2 the lists name all first servers, so they do not ask each other before they begin."""
+    machines = Machines(tmp_path, 2)
+    both = {"enabled": True, "bootstrap_expect": 2, "retry_join": machines.rpc}
+    with (
+        running(*machines.agent(1, region="oslo", server=both)) as first,
+        running(*machines.agent(2, region="rome", server=both)) as second,
+    ):
+        first.wait_for(CONFLICT)
+        second.wait_for("n1 is in region oslo, this server in rome")
+        wait_until(lambda: CONFLICT in why(machines, 1))
+        assert not leader(machines, 1)
+
+
+@pytest.mark.slow
+def test_a_member_whose_region_was_changed_is_cut_off(tmp_path: Path) -> None:
+    machines = Machines(tmp_path, 3)
+    with ExitStack() as stack:
+        agents = {
+            number: stack.enter_context(running(*machines.agent(number, 1, expect=3, region="oslo")))
+            for number in (1, 2, 3)
+        }
+        wait_until(lambda: len(machines.peers(1)) == 3)
+        agents[2].end(signal.SIGTERM)
+        moved = stack.enter_context(running(*machines.agent(2, 1, expect=3, region="rome")))
+        agents[1].wait_for(CONFLICT)
+        moved.wait_for("is in region oslo, this server in rome")
+        wait_until(lambda: CONFLICT in why(machines, 1))
+        assert leader(machines, 1)
+        assert not leader(machines, 2)
+
+
+@pytest.mark.slow
+def test_a_peers_json_cannot_unite_two_regions(tmp_path: Path) -> None:
+    machines = Machines(tmp_path, 2)
+    for number, region in ((1, "oslo"), (2, "rome")):
+        with running(*machines.agent(number, expect=1, region=region), "-cluster-id=same") as agent:
+            agent.wait_for("entering leader state")
+    ids = [(tmp_path / f"n{number}/server/node-id").read_text() for number in (1, 2)]
+    members = [{"id": id, "address": address} for id, address in zip(ids, machines.rpc, strict=True)]
+    for number in (1, 2):
+        (tmp_path / f"n{number}/server/raft/peers.json").write_text(json.dumps(members))
+    with (
+        running(*machines.agent(1, expect=1, region="oslo"), "-cluster-id=same") as first,
+        running(*machines.agent(2, expect=1, region="rome"), "-cluster-id=same"),
+    ):
+        first.wait_for(CONFLICT)
+        assert not leader(machines, 1)

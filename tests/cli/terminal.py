@@ -9,12 +9,14 @@ import os
 import pty
 import subprocess
 import sys
+from pathlib import Path
 from typing import NamedTuple
 
 from tests import forked
 
 COMMAND = (sys.executable, "-m", "raftsim")
 TIMEOUT_S = 60
+CRASH = str(Path(__file__).parents[2] / "scenarios" / "leader-crash.yaml")
 
 
 class Ended(NamedTuple):

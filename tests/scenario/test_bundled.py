@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shlex
 import sys
 from collections.abc import Iterator
@@ -19,10 +20,13 @@ from raftsim.scenario.language.load import load, only_simulated
 from raftsim.scenario.library import find, groups
 from raftsim.scenario.runner import play_live, play_simulated
 from raftsim.scenario.steps.run_context import Line
-from raftsim.scenario.steps.run_report import PASS
+from raftsim.scenario.steps.run_report import PASS, VACUOUS
+from raftsim.sim.host import Host
+from raftsim.sim.world import World
+from tests.docs.scenarios import FOLDER, HINT, SECTIONS
 
-FOLDER = Path(__file__).parents[2] / "scenarios"
-FILES = [*sorted(FOLDER.glob("*.yaml")), *sorted(FOLDER.glob("outages/*.yaml"))]
+SCENARIOS = Path(__file__).parents[2] / "scenarios"
+FILES = [*sorted(SCENARIOS.glob("*.yaml")), *sorted(SCENARIOS.glob("outages/*.yaml"))]
 SEEDS = 200
 
 # These are played on real servers in every run of the tests, one for each kind of fault or request; the others with -m
@@ -86,7 +90,7 @@ def _report_on(file: Path, process: Popen[str]) -> dict[str, Any]:
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["stale-candidate", "split-vote", "two-operators"])
 def test_the_replay_line_repeats_a_run(name: str, capsys: pytest.CaptureFixture[str]) -> None:
-    file = str(FOLDER / f"{name}.yaml")
+    file = str(SCENARIOS / f"{name}.yaml")
     assert main(["run", file]) == 0
     replay = capsys.readouterr().out.splitlines()[-1].removeprefix("Replay: raftsim ")
     assert main([*shlex.split(replay), "-json"]) == 0
@@ -131,3 +135,54 @@ def test_every_lecture_passes(name: str) -> None:
 def test_they_follow_the_paper() -> None:
     scenes = ["election", "split-vote", "replication", "conflict", "figure-8", "membership", "reads"]
     assert list(LECTURES) == [f"lectures/{scene}" for scene in scenes]
+
+
+OUTAGES = SECTIONS["Famous outages"].split()
+DURATION = re.compile(r"([Nn]o leader|stood still) for ([\d.,]+).(ms|s)")
+
+
+def lost_s(command: str, capsys: pytest.CaptureFixture[str]) -> tuple[float, float]:
+    """Play a scenario: the seconds without a leader, and the longest time without a write."""
+    assert main([*shlex.split(command.removeprefix("raftsim ")), "-seed=1", "-json"]) == 0
+    story = json.loads(capsys.readouterr().out)["story"]
+    times = {
+        what.lower(): float(number) / (1000 if unit == "ms" else 1) for what, number, unit in DURATION.findall(story)
+    }
+    return times.get("no leader", 0.0), times.get("stood still", 0.0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", OUTAGES)
+def test_the_command_in_the_file_changes_the_outcome(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+    hint = HINT.search(load(str(FOLDER / f"{name}.yaml")).text)
+    assert hint is not None
+    assert hint[3] == name
+    played, changed = lost_s(f"raftsim run {name}", capsys), lost_s(hint[2], capsys)
+    worse, better = (played, changed) if hint[1] == "Prevent it" else (changed, played)
+    assert any(long > 0.4 and long > 3 * short for long, short in zip(worse, better, strict=True)), (worse, better)
+
+
+def nothing(*_: Any, **__: Any) -> None: ...
+
+
+@pytest.mark.parametrize(
+    ("name", "fault", "reason"),
+    [
+        ("leader-isolated", (World, "cut"), "isolate n1: no message was lost to the cut"),
+        ("bridge", (World, "cut"), "no message was lost to it"),
+        ("leader-crash", (Host, "crash"), "crash leader: n1 is still up"),
+        ("remove-dead-peer", (Host, "crash"), "is still up"),
+    ],
+)
+def test_a_fault_that_is_made_ineffective_makes_a_run_vacuous(
+    name: str, fault: tuple[type, str], reason: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    scenario = load(str(SCENARIOS / f"{name}.yaml"))
+    report = play_simulated(scenario, 1, nothing)
+    assert report.verdict == PASS
+    assert report.faults
+    assert all(count for _, count in report.faults)
+    monkeypatch.setattr(*fault, nothing)
+    report = play_simulated(scenario, 1, nothing)
+    assert report.verdict == VACUOUS, report.reason
+    assert reason in report.reason

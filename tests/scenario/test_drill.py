@@ -1,4 +1,4 @@
-"""`raftsim drill`: the outage, and the report on the trainee's work."""
+"""`raftsim drill`: the outage, and when it is repaired."""
 
 from __future__ import annotations
 
@@ -13,13 +13,12 @@ from typing import Any
 
 import pytest
 
-from raftsim.agent.cluster import local_node, merged_events
-from raftsim.agent.cluster.merged_events import HistoryEvent, moments
+from raftsim.agent.cluster.merged_events import moments
 from raftsim.agent.process import RUNNING
 from raftsim.cli.main import main
-from raftsim.cli.runs.cluster_history import debrief, summary_lines
+from raftsim.cli.runs.cluster_history import debrief
 from raftsim.scenario import drill as drills
-from raftsim.scenario.drill import DRILLS, MARK, Course, Drill, NoDrill, broken_by, is_well
+from raftsim.scenario.drill import DRILLS, MARK, Drill, NoDrill, broken_by, is_well
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.library import names
 from tests.cli.terminal import run
@@ -111,67 +110,6 @@ def test_a_drill_ends_only_when_every_member_follows_and_writes_succeed(
     changes: dict[str, Any], answers: list[float], well: bool
 ) -> None:
     assert is_well(WELL | changes, answers, since=5.0) == well
-
-
-def request(time: float, text: str, status: int = 200) -> HistoryEvent:
-    method, path = text.split()
-    return HistoryEvent(time, merged_events.REQUEST, "n2", f"{method} path={path} status={status}")
-
-
-def test_a_debriefing() -> None:
-    course = Course(100.0, ["crash leader = n1 (as old)"], 190.0, [99.0, 99.5, 140.0, 140.5, *range(141, 190)])
-    found = debrief(
-        course,
-        [
-            request(98.0, "GET /v1/status/leader"),
-            request(101.0, f"GET /v1/raftsim/status?{MARK}"),
-            request(161.0, "GET /v1/raftsim/status"),
-            request(165.0, "GET /v1/status/leader"),
-            request(170.0, "DELETE /v1/operator/raft/peer?id=x%3A1", 500),
-            HistoryEvent(171.0, local_node.KILL, "n3"),
-            HistoryEvent(180.0, local_node.RESTART, "n1"),
-            HistoryEvent(181.0, merged_events.ROLE, "n2", "leader"),
-            HistoryEvent(182.0, merged_events.ROLE, "n1", "follower"),
-            HistoryEvent(999.0, local_node.KILL, "n2"),
-        ],
-        190.0,
-        MARK,
-    )
-    assert (found.detected_s, found.mended_s, found.wrong, found.lost_s) == (61.0, 90.0, 2, 40.5)
-    assert found.grade == "C"  # late, and with wrong commands
-    assert summary_lines(found) == [
-        "  00:00  crash leader = n1",
-        "  01:01  first look",
-        "  01:10  asked n2: DELETE /v1/operator/raft/peer?id=x:1 -> 500  (this did not help)",
-        "  01:11  killed n3  (this did not help)",
-        "  01:20  restarted n1",
-        "  01:21  n2 leads",
-        "  01:30  all is well",
-        "",
-        "Detected       after 01:01",
-        "Mended         after 01:30",
-        "Wrong          2 commands",
-        "Service lost   40.5 s",
-        "Grade          C",
-    ]
-
-
-def test_a_survivor_may_be_stopped_to_read_its_peers_json() -> None:
-    course = Course(100.0, ["wipe others: survivor = n1, n3"], 120.0, [99.9])
-    recovery = HistoryEvent(112.0, merged_events.RECOVERY, "n2", "/x/peers.json")
-    stops = [HistoryEvent(110.0, local_node.KILL, "n2"), HistoryEvent(111.0, local_node.START, "n2")]
-    found = debrief(course, [*stops, recovery], 120.0, MARK)
-    assert (found.wrong, found.grade) == (0, "A")
-    assert "  00:12  n2 started from its peers.json" in summary_lines(found)
-    assert debrief(course, stops, 120.0, MARK).wrong == 1
-    late = HistoryEvent(113.0, local_node.KILL, "n2")
-    assert debrief(course, [*stops, recovery, late], 120.0, MARK).wrong == 1
-
-
-def test_a_debriefing_without_any_request_of_the_trainee() -> None:
-    found = debrief(Course(100.0, ["isolate n1"], None, [99.9]), [], 160.0, MARK)
-    assert (found.detected_s, found.mended_s, found.wrong, found.lost_s, found.grade) == (None, None, 0, 60.1, "F")
-    assert "Detected       never" in summary_lines(found)
 
 
 @pytest.mark.slow

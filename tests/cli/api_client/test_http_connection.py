@@ -2,26 +2,17 @@
 
 from __future__ import annotations
 
-import base64
-import hashlib
 import os
 import re
 import socket
 import tempfile
 import threading
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, nullcontext, suppress
+from collections.abc import Sequence
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
-from raftsim.cli.api_client import client as api_client
-from raftsim.cli.api_client import http_connection
 from raftsim.cli.api_client.client import ApiError, Client
-from raftsim.cli.commands import monitor
-from raftsim.cli.main import main
-from raftsim.cli.runs import explain_status
 from tests.cli.scripted_server import scripted
 from tests.cli.terminal import TIMEOUT_S
 
@@ -162,106 +153,3 @@ def test_an_upload_that_is_refused_early_shows_the_reason() -> None:
         with pytest.raises(ApiError, match=r"Unexpected response code: 413 \(too much\)"):
             client.upload("PUT", "/v1/operator/snapshot", file)
         thread.join(TIMEOUT_S)
-
-
-@contextmanager
-def dripping(begin: bytes, drip: bytes) -> Iterator[str]:
-    """Serve `begin`, then `drip` again and again until the client closes the connection."""
-    closed = threading.Event()
-
-    def serve() -> None:
-        connected, _ = listening.accept()
-        with connected, suppress(ConnectionError):
-            connected.recv(1 << 10)
-            connected.sendall(begin)
-            for _ in range(2000):
-                if closed.wait(0.01):
-                    break
-                connected.sendall(drip)
-
-    with socket.create_server(("127.0.0.1", 0)) as listening:
-        thread = threading.Thread(target=serve)
-        thread.start()
-        yield f"http://127.0.0.1:{listening.getsockname()[1]}"
-        closed.set()
-        thread.join(TIMEOUT_S)
-
-
-LONG = OK + b"Content-Length: 2000\r\n\r\n"
-
-
-@pytest.mark.parametrize(
-    ("begin", "drip"),
-    [
-        (b"HTTP/1.1 200 O", b"K"),
-        (OK, b"A: b\r\n"),
-        (LONG, b" "),
-        (OK + b"Transfer-Encoding: chunked\r\n\r\n", b"1\r\n \r\n"),
-    ],
-    ids=["status line", "headers", "body", "chunks"],
-)
-@pytest.mark.parametrize(
-    "command",
-    ["operator raft list-peers", "var list", "why", "twin", "server members"],
-)
-def test_a_command_gives_up_although_single_bytes_come(
-    command: str,
-    begin: bytes,
-    drip: bytes,
-    monkeypatch: pytest.MonkeyPatch,
-    capsys: pytest.CaptureFixture[str],
-) -> None:
-    """Each byte gave the server another 30 seconds."""
-    for module in (api_client, explain_status):
-        monkeypatch.setattr(module, "TIMEOUT_S", 0.2)
-    with dripping(begin, drip) as address:
-        assert main([*command.split(), f"-address={address}"]) == 1
-    assert capsys.readouterr().err.endswith(f"no answer from {address} within 0.2 s\n")
-
-
-def test_a_monitored_log_without_a_whole_line_ends(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    monkeypatch.setattr(monitor, "FRAME_TIMEOUT_S", 0.2)
-    with dripping(LONG, b" ") as address:
-        assert main(["monitor", f"-address={address}"]) == 1
-    error = "Error monitoring the log: the server sent no whole line of its log within 0.2 s\n"
-    assert capsys.readouterr().err == error
-
-
-@pytest.mark.parametrize(("part", "complete"), [(api_client.TRANSFER_PART_BYTES, True), (1 << 10, False)])
-def test_a_snapshot_may_take_long_while_it_makes_progress(
-    part: int, complete: bool, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Each part takes two thirds of the time limit."""
-    now = 0.0
-    monkeypatch.setattr(http_connection, "time", SimpleNamespace(monotonic=lambda: now))
-    parts = [bytes(part)] * 5
-    digest = base64.b64encode(hashlib.sha256(b"".join(parts)).digest()).decode()
-    head = OK + f"Digest: sha-256={digest}\r\nContent-Length: {5 * part}\r\n\r\n".encode()
-    asked = threading.Semaphore(0)
-
-    def serve() -> None:
-        connected, _ = listening.accept()
-        with connected, suppress(ConnectionError):
-            connected.recv(1 << 10)
-            connected.sendall(head)
-            for each in parts:
-                connected.sendall(each)
-                asked.acquire(timeout=TIMEOUT_S)
-
-    with socket.create_server(("127.0.0.1", 0)) as listening:
-        thread = threading.Thread(target=serve)
-        thread.start()
-        received = 0
-        pieces = Client(f"http://127.0.0.1:{listening.getsockname()[1]}").download("/v1/operator/snapshot")
-        with nullcontext() if complete else pytest.raises(ApiError, match=r"no answer from \S+ within 600 s"):
-            for piece in pieces:
-                received += len(piece)
-                if received % part == 0:
-                    now += 400.0
-                    if complete or received == part:
-                        asked.release()
-        asked.release(5)
-        thread.join(TIMEOUT_S)
-    assert (received == 5 * part) == complete

@@ -1,4 +1,4 @@
-"""Arguments in Go's style, read by a small command."""
+"""Arguments in Go's style, read by a small command, and the layout of help texts."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import click
 import pytest
 from click.testing import CliRunner
 
+from raftsim.cli.arguments import go_style_options as layout
 from raftsim.cli.arguments.go_style_options import GoCommand, GoGroup, Lazy, UnknownCommand, option
 
 
@@ -175,3 +176,27 @@ def test_an_unknown_command_gets_a_suggestion(word: str, message: str) -> None:
     with pytest.raises(UnknownCommand) as caught, group.make_context("top", [word]) as ctx:
         group.invoke(ctx)
     assert caught.value.format_message() == message
+
+
+def test_prose_is_filled_and_indented_lines_are_kept() -> None:
+    text = """First line
+    and second.
+
+      kept   as
+      it is
+    """
+    assert layout.prose(text) == "  First line and second.\n\n    kept   as\n    it is"
+
+
+def test_a_summary_is_the_first_sentence_without_its_full_stop() -> None:
+    assert layout.summary("Do a\n    thing. Well.\n\nMore.") == "Do a thing"
+    assert layout.summary("Do it.\n\nMore.") == "Do it"
+
+
+def test_a_long_summary_stays_in_its_column() -> None:
+    lines = layout.commands({"All:": {"a": "word " * 20, "bc": "short"}}).split("\n")
+    assert lines[0] == "All:"
+    assert lines[1].startswith("    a     word word")
+    assert lines[2].startswith("          word")
+    assert lines[-1] == "    bc    short"
+    assert max(map(len, lines)) <= 80

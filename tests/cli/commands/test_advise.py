@@ -1,4 +1,4 @@
-"""`raftsim advise`: its output, requests and errors. tests/experiments/election_timeouts checks the advice itself."""
+"""`raftsim advise`: its output, requests and errors. test_timeout_table.py checks the advice itself."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pytest
 from raftsim.agent.config_schema import check_value
 from raftsim.cli.main import main
 from tests.cli.stub import Stub
-from tests.experiments.election_timeouts.test_latencies import NEVER, status, times
+from tests.experiments.test_latencies import NEVER, status, times
 
 PATH = "/v1/raftsim/status"
 FEW = ("-trials=50", "-j=1")

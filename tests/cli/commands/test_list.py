@@ -1,4 +1,4 @@
-"""The stored titles of `raftsim list`. `python -m tests.cli.commands.test_list` writes them anew."""
+"""`raftsim list` and its stored titles. `python -m tests.cli.commands.test_list` writes them anew."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.commands import list as command
+from raftsim.cli.main import main
 from raftsim.data_files import shipped
 from raftsim.scenario.library import FOLDER, groups, names
 
@@ -42,6 +43,29 @@ def test_only_changed_scenarios_are_read(
     command.list_.callback(as_json=True)
     rows = {row["name"]: row["title"] for row in json.loads(capsys.readouterr().out)}
     assert rows["changed"] == "read" != rows["same"]
+
+
+@pytest.mark.slow
+def test_the_list_describes_each_scenario(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    (folder / "scenarios").mkdir()
+    (folder / "scenarios" / "bridge.yaml").write_text("name: bridge\nabout: Mine. Yes.\nsteps: [{run: 1s}]\n")
+    (folder / "scenarios" / "bad.yaml").write_text("name: bad\n")
+    assert main(["list"]) == 0
+    own, rest, *_ = capsys.readouterr().out.split("\n\n")
+    assert own.splitlines() == [
+        "In ./scenarios:",
+        "  bad           (bad: scenarios/bad.yaml:1:1: error: 'steps' is missing)",
+        "  bridge  live  Mine",
+    ]
+    assert "\n  leader-crash " in rest
+    assert "\n  bridge " not in rest
+    assert main(["list", "-json"]) == 0
+    found = {row["name"]: row for row in json.loads(capsys.readouterr().out)}
+    assert found["bridge"] == {
+        "name": "bridge", "file": "scenarios/bridge.yaml", "own": True, "title": "Mine", "paper": "", "live": True
+    }  # fmt: skip
+    assert not found["figure-8"]["own"]
+    assert not found["figure-8"]["live"]
 
 
 if __name__ == "__main__":

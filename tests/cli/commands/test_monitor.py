@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import base64
-import signal
-import subprocess
-import sys
 
 import pytest
 
 from tests.cli.stub import Stub
-from tests.cli.terminal import TIMEOUT_S, environment, run
+from tests.cli.terminal import run
 
 PATH = "/v1/agent/monitor"
 ODD = "Error monitoring the log: the answer is not what Nomad's API says\n"
@@ -54,18 +51,3 @@ def test_errors(stub: Stub) -> None:
     code, out, err = run("monitor", NOMAD_ADDR=stub.address)
     assert (code, out) == (1, "")
     assert err.startswith(f"Error monitoring the log: cannot reach {stub.address}: ")
-
-
-def test_ctrl_c_ends_it_quietly(stub: Stub) -> None:
-    stub.hold = PATH
-    command = [sys.executable, "-m", "raftsim", "monitor"]
-    with subprocess.Popen(
-        command,
-        env=environment(NOMAD_ADDR=stub.address),
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-    ) as process:
-        assert stub.arrived.wait(TIMEOUT_S)
-        process.send_signal(signal.SIGINT)
-        assert process.communicate(timeout=TIMEOUT_S) == (b"", b"")
-    assert process.returncode == 130

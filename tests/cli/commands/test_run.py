@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import gzip
 import json
 import os
 import re
@@ -19,10 +20,7 @@ import pytest
 
 from raftsim.cli.main import main
 from raftsim.scenario import library
-from tests.cli.terminal import run_on_terminal
-
-ROOT = Path(__file__).parents[3]
-CRASH = str(ROOT / "scenarios" / "leader-crash.yaml")
+from tests.cli.terminal import CRASH, run_on_terminal
 
 PASSES = "name: passes\nsteps:\n  - until: {leader: one}\n"
 VIOLATED = "name: violated\nsteps:\n  - until: {term: '> 90'}\n    within: 1s\n"
@@ -43,15 +41,14 @@ def files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.mark.slow
 def test_json_output(capsys: pytest.CaptureFixture[str]) -> None:
-    path = str(ROOT / "scenarios" / "leader-crash.yaml")
-    assert main(["run", path, "-seed=42", "-json"]) == main(["run", path, "-seed=43", "-json"]) == 0
+    assert main(["run", CRASH, "-seed=42", "-json"]) == main(["run", CRASH, "-seed=43", "-json"]) == 0
     one, other = map(json.loads, capsys.readouterr().out.splitlines())
     assert one.pop("wall_s") > 0
     assert one["digest"] != other["digest"]
     assert one == {
         "schema": "raftsim.run/1",
         "name": "leader-crash",
-        "file": path,
+        "file": CRASH,
         "verdict": "pass",
         "reason": "",
         "judge": "",
@@ -295,82 +292,24 @@ def wait_for(condition: Callable[[], object]) -> None:
         time.sleep(0.002)
 
 
-# -report: an HTML page, and a JSON file with the same data.
-
-SCENARIOS = Path(__file__).parents[3] / "scenarios"
-REPORTED = """
-name: passes
-clients: [{name: app, count: 2, mix: {get: 5, put: 5, cas: 2}}]
-steps:
-  - until: {leader: one}
-  - run: 1s
-"""
-
-
-@pytest.fixture
-def work(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """The working directory."""
-    (tmp_path / "passes.yaml").write_text(REPORTED)
-    monkeypatch.chdir(tmp_path)
-    return tmp_path
-
-
-def test_a_page_and_its_data(work: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["run", "passes.yaml", "-seed=5", "-report=run.html"]) == 0
-    assert capsys.readouterr().out.splitlines()[-2:] == [
-        "Replay: raftsim run passes.yaml -seed=5",
-        "Report: run.html",
-    ]
-    assert "raftsim run passes.yaml -seed=5" in (work / "run.html").read_text()
-    data = json.loads((work / "run.json").read_text())
-    (run,) = data["runs"]
-    assert data["schema"] == "raftsim.report/1"
-    assert (run["facts"]["verdict"], run["facts"]["seed"]) == ("pass", 5)
-    assert [step["line"] for step in run["facts"]["steps"]] == [5, 6]
-    assert run["clients"]["verdict"] == "ok"
-    assert {client["name"] for client in run["clients"]["clients"]} == {"app-1", "app-2"}
-    assert len(run["trace"]["elections"]) == 1
-    assert sorted(path.name for path in work.iterdir()) == ["passes.yaml", "run.html", "run.json"]
-
-
 @pytest.mark.slow
-def test_several_runs_with_a_planted_bug(work: Path) -> None:
-    """The runs use other processes, and only these have the bug."""
-    files = [f"{SCENARIOS}/figure-8.yaml", "passes.yaml"]
-    assert main(["run", *files, "-seed=17", "-mutant=commit-prior-term", "-report=run.html", "-json"]) == 1
-    broken, passed = json.loads((work / "run.json").read_text())["runs"]
-    assert (broken["facts"]["verdict"], passed["facts"]["verdict"]) == ("violated", "pass")
-    (violated,) = [found for found in broken["trace"]["invariants"] if found["violation"]]
-    assert violated["name"] == broken["facts"]["judge"] == "commit quorum"
-    assert violated["violation"]["causes"]
-
-
-@pytest.mark.slow
-@pytest.mark.live
-def test_a_report_on_real_servers(work: Path) -> None:
-    """No trace has all events of real servers: the page shows the steps and the observations."""
-    assert main(["run", "passes.yaml", "-live", "-slack=10", "-report=run.html"]) == 0
-    (run,) = json.loads((work / "run.json").read_text())["runs"]
-    assert run["trace"] is None
-    assert run["facts"]["steps"][0]["told"]
-    assert "real processes" in (work / "run.html").read_text()
+def test_a_trace_does_not_change_the_run(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["run", CRASH, "-seed=5", "-json"]) == 0
+    report = json.loads(capsys.readouterr().out)
+    ending = json.loads(gzip.decompress(Path(crash).read_bytes()).splitlines()[-1])
+    assert (ending["digest"], ending["verdict"]) == (report["digest"], report["verdict"])
+    assert main(["run", CRASH, "-seed=5", f"-trace={tmp_path}/no/such"]) == 2
+    assert f"the trace {tmp_path}/no/such cannot be written: No such file or directory" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
-    ("wish", "message"),
+    ("args", "message"),
     [
-        ("-report=run.txt", "-report: its name must end in .html, got 'run.txt'"),
-        ("-report=nowhere/run.html", "-report: nowhere/run.html cannot be written: there is no folder nowhere"),
-        ("-report=folder.html", "-report: folder.html cannot be written: it is a folder"),
-        ("-junit=folder.html", "-junit: folder.html cannot be written: it is a folder"),
+        ([CRASH, "-live"], "-trace is of virtual time: with -live nobody sees every event"),
+        ([CRASH, "figure-8"], "-trace takes one scenario at a time"),
     ],
 )
-def test_reports_that_cannot_be_written(
-    wish: str, message: str, work: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
-    """The command fails before any run."""
-    (work / "folder.html").mkdir()
-    assert main(["run", "passes.yaml", wish]) == 2
-    out, err = capsys.readouterr()
-    assert message in err
-    assert not out
+def test_no_trace_is_begun(args: list[str], message: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["run", *args, f"-trace={tmp_path}/t"]) == 2
+    assert message in capsys.readouterr().err
+    assert not list(tmp_path.iterdir())

@@ -7,7 +7,6 @@ import os
 import signal
 import subprocess
 import time
-from collections.abc import Callable
 from typing import Any
 
 import pytest
@@ -15,6 +14,7 @@ import pytest
 from raftsim.cli.api_client.client import Client
 from raftsim.cli.arguments.go_style_options import Failure
 from raftsim.cli.commands import var_lock
+from tests.agent.processes import wait_until
 from tests.cli.stub import Stub
 from tests.cli.terminal import COMMAND, TIMEOUT_S, environment, run
 
@@ -49,13 +49,6 @@ def ended(process: subprocess.Popen[str]) -> tuple[int, str, str]:
     return process.returncode, out, err
 
 
-def wait_for(condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + TIMEOUT_S
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
-
-
 def asked(server: Stub) -> list[str]:
     return [target for _, target in server.asked]
 
@@ -82,7 +75,7 @@ def test_the_command_runs_while_the_lock_is_held(server: Stub) -> None:
 
 def test_it_is_renewed_until_the_command_has_ended(server: Stub) -> None:
     process = start(server, "-ttl=3s", "jobs/worker", FOREVER)  # a busy machine may renew it a second late
-    wait_for(lambda: asked(server).count(RENEW) >= 4)  # longer than one time to live
+    wait_until(lambda: asked(server).count(RENEW) >= 4)  # longer than one time to live
     assert sent(server, RENEW) == {"Lock": {"ID": "held"}}
     process.send_signal(signal.SIGTERM)  # is forwarded to the command
     assert ended(process) == (3, "ready\n", "")
@@ -92,7 +85,7 @@ def test_it_is_renewed_until_the_command_has_ended(server: Stub) -> None:
 def test_it_waits_while_another_client_has_the_lock(server: Stub) -> None:
     server.on("PUT", ACQUIRE, {}, status=409)
     process = start(server, "-verbose", "-shell=false", "jobs/worker", "echo", "-verbose")
-    wait_for(lambda: ACQUIRE in asked(server))
+    wait_until(lambda: ACQUIRE in asked(server))
     server.on("PUT", ACQUIRE, HELD)
     assert ended(process) == (
         0,
@@ -135,7 +128,7 @@ def test_a_lock_that_cannot_be_renewed_in_time_is_lost(server: Stub) -> None:
 
 def test_a_server_that_does_not_answer_ends_the_command(server: Stub) -> None:
     process = start(server, TTL, "jobs/worker", FOREVER)
-    wait_for(lambda: RENEW in asked(server))
+    wait_until(lambda: RENEW in asked(server))
     server.hold = PATH
     assert ended(process)[0] == 3
 

@@ -1,4 +1,4 @@
-"""The catalogue has all known Raft bugs, with a complete description of each."""
+"""The catalogue has all known Raft bugs, each with a description and a trap that fails only with the mutant."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import pytest
 
 from raftsim.experiments.mutants.catalogue import CATALOGUE, PARTS
 from raftsim.experiments.mutants.mutant import Mutant
-from raftsim.experiments.mutants.run_with_mutant import trap_file
+from raftsim.experiments.mutants.run_with_mutant import trap_fault, trap_file
 
 KNOWN = {
     "B01", "B02", "B03", "B04", "B05", "B07", "B09", "B12", "B13", "B15", "B16", "B21", "B24", "B25",
@@ -34,3 +34,15 @@ def test_an_entry_tells_its_story(id: str) -> None:
     assert mutant.title
     assert mutant.source
     assert len(mutant.story) > 40
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("id", CATALOGUE)
+def test_the_trap_calls_its_judge_and_only_when_the_mutant_is_there(id: str) -> None:
+    assert trap_fault(id, range(1)) == ""
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("id", CATALOGUE)
+def test_with_other_seeds_too(id: str) -> None:
+    assert trap_fault(id, range(1, 20)) == ""

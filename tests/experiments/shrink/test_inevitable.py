@@ -2,19 +2,14 @@
 
 from __future__ import annotations
 
-import json
-from pathlib import Path
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.cli.main import main
 from raftsim.experiments.mutants.catalogue import CATALOGUE
 from raftsim.experiments.mutants.run_with_mutant import package, trap_file
 from raftsim.experiments.shrink.inevitable import (
     CHANCES,
-    NOTHING_MORE,
     OTHER_CHANCES,
     Course,
     Moment,
@@ -24,18 +19,6 @@ from raftsim.experiments.shrink.inevitable import (
 )
 
 EVENTS = 1000
-TOO_SOON = """
-name: too-soon
-steps:
-  - until: {leader: one}
-  - put: 1
-  - isolate: follower
-  - heal: all
-  - crash: leader
-  - run: 1ms
-expect:
-  - {leader: one}
-"""
 
 
 @given(st.integers(0, EVENTS))
@@ -57,25 +40,6 @@ def test_the_last_moment_with_a_good_future_and_the_next_one(lost: int) -> None:
     assert search.runs <= 1 + 2 * CHANCES * 11
 
 
-def test_a_failure_by_a_step_is_avoidable_until_that_step(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    file = tmp_path / "too-soon.yaml"
-    file.write_text(TOO_SOON)
-    assert main(["inevitable", str(file), "-seed=3"]) == 0
-    told = [line[17:].lstrip(" 0123456789") for line in capsys.readouterr().out.splitlines()]
-    assert told[1:-1] == [
-        "all cut links work again",
-        "The run could still pass from here: without further steps.",
-        "n1 is killed",
-        "n1 is down; its disk has all writes up to write 3",
-        "From here on every run failed.",
-    ]
-    assert main(["inevitable", str(file), "-seed=3", "-json"]) == 0
-    found = json.loads(capsys.readouterr().out)
-    assert found["judge"] == "expectation"
-    assert found["way"] == NOTHING_MORE
-    assert found["without"] == found["last"] + 2
-
-
 def play_with(mutant: str) -> Otherwise:
     otherwise: Otherwise = package(mutant).module("experiments.shrink.inevitable").play
     return otherwise
@@ -91,25 +55,3 @@ def test_a_bug_that_needs_a_restart_and_one_that_needs_nothing() -> None:
     assert found[1].events == search.failed.events
     election = "match-seeded"
     assert Search(trap_file(CATALOGUE[election]).read_text(), 1, play_with(election), lambda _: None).run() is None
-
-
-@pytest.mark.parametrize(
-    ("args", "code", "message"),
-    [
-        (["leader-crash"], 2, "Missing option -seed"),
-        (["leader-crash", "-seed=1"], 3, "leader-crash: nothing is violated with seed 1"),
-        (["program.py", "-seed=1"], 2, "program.py: a program has no steps that could be left out"),
-    ],
-)
-def test_bad_input_of_the_inevitable_command(
-    args: list[str],
-    code: int,
-    message: str,
-    tmp_path: Path,
-    monkeypatch: pytest.MonkeyPatch,
-    capsys: pytest.CaptureFixture[str],
-) -> None:
-    monkeypatch.chdir(tmp_path)
-    Path("program.py").write_text("def scenario(c): ...\n")
-    assert main(["inevitable", *args]) == code
-    assert message in capsys.readouterr().err

@@ -5,20 +5,15 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import fields
-from itertools import permutations
 
 import pytest
 
-from raftsim.check.violation import InvariantViolated
 from raftsim.experiments.swarm import final_repair
 from raftsim.experiments.swarm import swarm_run as swarm
 from raftsim.experiments.swarm.coverage import FACTS
 from raftsim.experiments.swarm.swarm_run import Ending, play
 from raftsim.machine.sessions import Sessions
-from raftsim.raft.settings import Settings
-from raftsim.server.faults.link_model import NetworkModel, Uniform
 from raftsim.sim.clients import Script
-from raftsim.sim.world import World
 from tests import hashseeds
 
 SEEDS = range(20)
@@ -136,13 +131,6 @@ def test_stale_reads_are_found(monkeypatch: pytest.MonkeyPatch) -> None:
     assert first_violated().judge in {"fresh reads", "monotonic reads", "read your writes", "linearizability"}
 
 
-def test_a_cluster_that_does_not_recover_is_a_violation(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The network is never healed: this must not count as a pass."""
-    monkeypatch.setattr(World, "heal", lambda _: None)
-    monkeypatch.setattr(final_repair, "CONVERGE_S", 5.0)
-    assert first_violated().judge in {final_repair.CONVERGENCE, final_repair.SERVICE}
-
-
 def test_an_undecided_history_is_no_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     from raftsim.check import UNKNOWN, Judgement
 
@@ -151,41 +139,9 @@ def test_an_undecided_history_is_no_pass(monkeypatch: pytest.MonkeyPatch) -> Non
     assert (ending.verdict, ending.judge) == ("undecided", swarm.LINEARIZABILITY)
 
 
-def test_an_unmet_demand_names_its_judge() -> None:
-    with pytest.raises(InvariantViolated, match="it is not so"):
-        final_repair.demand(World(1), False, final_repair.SERVICE, "it is not so")  # noqa: FBT003
-
-
-def test_a_cluster_without_progress_is_given_up_early() -> None:
-    world = World(3)
-    world.run(2.0)
-    for name, other in permutations(world.names, 2):
-        world.cut(name, other)
-    world.run(5.0)  # until there is no leader
-    with pytest.raises(InvariantViolated, match="has not converged"):
-        final_repair.converge(world)
-    assert world.now < 2 * final_repair.STUCK_S
-
-
 def test_an_avalanche_of_messages_ends_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(swarm, "MOST_EVENTS", 2 * swarm.LINES)
     monkeypatch.setattr(swarm, "MOST_EVENTS_PER_S", 0)
     ending = play(0, SHORT_S)
     assert (ending.verdict, ending.judge) == ("violated", final_repair.CONVERGENCE)
     assert ending.text.endswith(f"never come to rest: {3 * swarm.LINES} events")
-
-
-def test_a_slow_cluster_with_progress_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A server has missed a hundred entries, and gets them one by one."""
-    monkeypatch.setattr(final_repair, "STUCK_S", 0.5)
-    one_by_one = Settings(max_append_entries=1, max_inflight_appends=1)
-    world = World(3, settings=one_by_one, network=NetworkModel(Uniform(0.02, 0.02)))
-    leader = final_repair.elected(world)
-    late = next(name for name in world.names if name != leader)
-    world.cut(leader, late)
-    for number in range(100):
-        assert world.ask(leader, final_repair.put(f"key/{number}", "")).kind == "ok"
-    world.heal()
-    began = world.now
-    final_repair.converge(world)
-    assert world.now > began + 5 * final_repair.STUCK_S

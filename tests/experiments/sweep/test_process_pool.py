@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import random
 import signal
 import subprocess
 import sys
@@ -16,7 +15,7 @@ import pytest
 
 from raftsim.agent.process import ProcessId
 from raftsim.experiments.sweep.process_pool import BadExecutor, Inline, executor_of, processes, spread
-from raftsim.experiments.sweep.seed_result import FAILED, MAX_GROUPS, OTHERS, PASS, Result, Tally, ranges, signature
+from raftsim.experiments.sweep.seed_result import FAILED, PASS, Result, Tally
 from raftsim.experiments.sweep.subjects import Story, Subject, Swarm
 from raftsim.experiments.sweep.sweep_output import BadState, Folder
 from tests.experiments.sweep import planted
@@ -79,50 +78,6 @@ def test_an_interruption_cancels_waiting_jobs() -> None:
     with pytest.raises(KeyboardInterrupt):
         spread(CRASH, range(1_000_000), planted.interrupted(), 2, tally.add)
     assert tally.done == set(range(4))
-
-
-@pytest.mark.parametrize(
-    ("first", "second"),
-    [
-        ("at 1.000000 s: n1 and n3 applied different", "at 7.402 s: n2 and n1 applied different"),
-        ("n1 lost b'abc' at index 12", "n3 lost b'it\\'s' at index 9"),
-        ("127.0.0.1:4647, 127.0.0.1:4657", "6fa459ea-ee8a-4ca4-894e-db77e160355e"),
-        ("the members n1, n2 and n3", "the members n2"),
-        ("it waits; there is: n1 LEADER", "it waits; there is: nobody"),
-    ],
-)
-def test_signatures_ignore_random_details(first: str, second: str) -> None:
-    assert signature("a judge", first) == signature("a judge", second)
-    assert signature("a judge", first) != signature("another", second)
-
-
-def test_a_tally_does_not_depend_on_the_order() -> None:
-    results = [
-        Result(seed, FAILED, "judge", f"at {seed}: {'ab'[seed % 2]}", {"fact": seed % 3}, {}, seed, 1.0)
-        for seed in range(50)
-    ]
-    shuffled = random.Random(1).sample(results, len(results))
-    first, second = Tally(), Tally()
-    for one, other in zip(results, [*shuffled], strict=True):
-        first.add(one)
-        second.add(other)
-        second.add(other)  # twice is once
-    assert _plain(first) == _plain(second)
-    assert [group.text for _, group in first.ordered()] == ["at 0: a", "at 1: b"]
-    assert _plain(Tally.from_plain(first.plain())) == _plain(first)
-
-
-def test_different_failures_are_told_apart_up_to_a_limit() -> None:
-    tally = Tally()
-    for seed in range(MAX_GROUPS + 5):
-        tally.add(Result(seed, FAILED, "judge", "x" * (seed % 100) + "y" * (seed // 100)))
-    assert len(tally.groups) == MAX_GROUPS + 1
-    assert len(tally.groups[OTHERS].seeds) == 5
-
-
-def test_ranges() -> None:
-    assert ranges([5, 1, 2, 9, 3]) == [(1, 3), (5, 5), (9, 9)]
-    assert ranges([]) == []
 
 
 @pytest.mark.parametrize(

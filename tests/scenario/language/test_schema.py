@@ -16,8 +16,8 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.read_scenario import schema
 from raftsim.scenario.language.yaml_fields import BadScenario
 from tests.scenario.language.test_load import BROKEN
-from tests.scenario.test_background import FAULTS, STORM, VARIED
-from tests.scenario.test_clients import CLIENTS
+from tests.scenario.steps.test_final_checks import CLIENTS
+from tests.scenario.steps.test_run_phases import FAULTS, STORM, VARIED
 
 FOLDER = Path(__file__).parents[3] / "scenarios"
 VALIDATOR = Draft202012Validator(schema())

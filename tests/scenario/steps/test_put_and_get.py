@@ -12,7 +12,7 @@ from raftsim.scenario.runner import play_traced
 from raftsim.scenario.steps.run_report import PASS, VIOLATED
 from raftsim.sim import world
 from raftsim.trace.file import TraceReader
-from tests.scenario.test_background import ends
+from tests.scenario.steps.test_run_phases import ends
 
 REPLACED = """
   - put: x=5

@@ -6,26 +6,31 @@ import json
 from collections.abc import Iterator
 from concurrent.futures import Future
 from contextlib import closing
+from http.client import HTTPConnection
 from typing import Any
 
 import pytest
 
+from raftsim.raft.messages import Message
 from raftsim.scenario.language.read_scenario import headed
-from raftsim.scenario.virtual_cluster.simulated_steps import GONE
+from raftsim.scenario.virtual_cluster.simulated_steps import GONE, MAX_WAITING
 from raftsim.scenario.virtual_cluster.time_travel import RewindableCluster
+from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.trace.events import plain
 from raftsim.web.page_actions import Refused
-from tests.scenario.virtual_cluster.serving import THREE, events
+from tests.scenario.virtual_cluster.serving import PATIENCE_S, THREE, events, served, with_leader
+from tests.scenario.virtual_cluster.test_http_ports import asked
 
 ROUNDING_S = 1e-9
 
 
 @pytest.fixture
 def history() -> Iterator[RewindableCluster]:
-    with closing(with_leader()) as history:
+    with closing(led()) as history:
         yield history
 
 
-def with_leader() -> RewindableCluster:
+def led() -> RewindableCluster:
     """Time stands still, and passes only in the steps of this test."""
     history = RewindableCluster(headed(THREE, ""), 1)
     history.pace.set(0)
@@ -105,7 +110,7 @@ def test_the_same_inputs_give_the_same_trace_in_parts_of_any_length(history: Rew
         return events(history)
 
     whole = write(history, 4.0)
-    with closing(with_leader()) as other:
+    with closing(led()) as other:
         parts = write(other, 0.125)
     count = min(len(whole), len(parts))  # the end of the last part is rounded
     assert count > len(whole) - 10
@@ -132,3 +137,80 @@ def test_a_past_with_steps_that_took_time_is_played_again(history: RewindableClu
     assert history.script == ""
     pass_time(history, 1)
     assert "  - join: 1\n" in history.script
+
+
+def test_steps_by_hand() -> None:
+    with served() as (cluster, ports):
+        gone = next(name for name in cluster.target.names if name != cluster.target.leader())
+        cluster.pace.set(0)
+        assert cluster.desk.do({"crash": gone}).result(PATIENCE_S) == f"{gone} was killed", "which takes no time"
+        written = cluster.desk.do({"put": 1})
+        with pytest.raises(TimeoutError):
+            written.result(0.1)
+        cluster.pace.set(1)
+        assert written.result(PATIENCE_S) == "put 1 via any  1 write: 1 acknowledged"
+        with pytest.raises(Refused, match="no server is called 'n9' here"):
+            cluster.desk.do({"crash": "n9"}).result(PATIENCE_S)
+        assert cluster.desk.do({"join": 1}).result(PATIENCE_S) == "n4 joined with a vote"
+        with asked(ports, "n4", "/v1/status/leader"):
+            pass
+        assert f"\n  - crash: {gone}\n  - put: 1\n" in cluster.desk.script
+
+
+def test_steps_by_hand_need_no_token() -> None:
+    with served(acl=True) as (cluster, ports):
+        heir = next(name for name in cluster.target.names if name != cluster.target.leader())
+        assert cluster.desk.do({"transfer": heir}).result(PATIENCE_S) == f"{heir} leads"
+        with closing(HTTPConnection("127.0.0.1", ports.numbers[heir], timeout=PATIENCE_S)) as client:
+            client.request("GET", "/v1/operator/raft/configuration")
+            assert client.getresponse().status == 403
+
+
+def test_the_selected_message_is_caught() -> None:
+    with with_leader() as (cluster, _):
+        target, network = cluster.target, cluster.target.world.network
+        src, dst = (target.leader() or "", next(name for name in target.names if name != target.leader()))
+        target.world.link(src, dst, NetworkModel(delay=Uniform(0.25, 0.25)))
+
+        def flying() -> list[Message]:
+            return [message for message, _ in network.on_their_way() if message.dst == target.ids[dst]]
+
+        def catch(message: Message, fate: Any, **more: float) -> str:
+            cluster.pace.set(0)
+            told = cluster.desk.do({"catch": plain(message), "fate": fate, **more})
+            cluster.turn()
+            cluster.pace.set(1)
+            return told.result(0)
+
+        assert target.wait(lambda: len(flying()) == 3, PATIENCE_S)
+        first, second, third = flying()
+        assert catch(second, "drop") == f"the heartbeat from {src} to {dst} is lost"
+        assert flying() == [first, third]
+        with pytest.raises(Refused, match="not on its way any more"):
+            catch(second, "hold")
+        with pytest.raises(Refused, match="then there is hold, drop, deliver, duplicate, delay"):
+            catch(first, ["drop"])
+        assert catch(first, "hold") == f"the heartbeat from {src} to {dst} waits as m2"
+        assert [message for _, message in network.holds[0].held] == [first]
+        assert cluster.desk.holds["m2"]["catch"] == plain(first)
+        assert catch(third, "duplicate").endswith("arrives twice")
+        before = network.delivered
+        target.wait(lambda: False, 0)
+        assert (network.delivered - before, flying()) == (2, [])
+        assert target.wait(lambda: len(flying()) == 1, PATIENCE_S)
+        (late,) = flying()
+        with pytest.raises(Refused, match="at most 60,000 ms"):
+            catch(late, "delay", by_ms=60_001)
+        due = target.now() + 0.02
+        assert catch(late, "delay", by_ms=20) == f"the heartbeat from {src} to {dst} is late, as m4"
+        assert target.wait(lambda: "m4" not in cluster.desk.holds, 0.03)
+        assert target.now() == pytest.approx(due)
+        assert "  - deliver: m4\n" in cluster.desk.script
+
+
+def test_the_number_of_waiting_steps_is_limited() -> None:
+    with with_leader() as (cluster, _):
+        for _ in range(MAX_WAITING):
+            cluster.desk.do({"put": 1})
+        with pytest.raises(Refused, match=f"{MAX_WAITING} steps wait already"):
+            cluster.desk.do({"put": 1}).result(0)

@@ -1,0 +1,102 @@
+"""Tests of the sources of a configuration: which one wins, the place of each value, and unknown keys."""
+
+from pathlib import Path
+
+import pytest
+
+from raftsim.agent import ConfigError
+from raftsim.agent.config import load
+from raftsim.agent.config_sources import read_all, read_layers, resolve
+from tests.agent.test_config import SERVER, load_one, write
+
+
+def test_keys_raftsim_does_not_use_are_warnings_that_name_file_and_key(tmp_path: Path) -> None:
+    document = SERVER | {
+        "telemetry": {"prometheus_metrics": True, "statsd_address": "x"},
+        "vault": {"enabled": False},
+        "server": {"enabled": True, "rejoin_after_leave": True},
+        "client": {"enabled": True, "options": {}},
+    }
+    warnings = load_one(tmp_path, document).warnings
+    file = tmp_path / "a.json"
+    assert warnings == (
+        f"{file}:1: server.rejoin_after_leave is not used by raftsim: there is no gossip",
+        f"{file}:1: telemetry.statsd_address is not used by raftsim",
+        f"{file}:1: vault is not used by raftsim: there is no Vault",
+        f"{file}:1: client.options is not used by raftsim: there are no clients here",
+        "client.enabled: there are no clients in raftsim; only the server is started",
+    )
+
+
+def test_later_files_win_and_flags_win_last(tmp_path: Path) -> None:
+    directory = tmp_path / "conf"
+    directory.mkdir()
+    write(directory / "2.json", {"name": "second", "region": "second", "datacenter": "second"})
+    write(directory / "1.json", SERVER | {"name": "first", "ports": {"http": 1, "rpc": 2}})
+    (directory / "notes.txt").write_text("not read")
+    last = write(tmp_path / "last.json", {"datacenter": "last", "ports": {"rpc": 3}})
+    config = load([directory, last], {"region": "flag"}, dev=False)
+    assert (config.name, config.region, config.datacenter) == ("second", "flag", "last")
+    assert (config.http_bind[1], config.rpc_bind[1]) == (1, 3)
+    assert config.sources == (str(directory / "1.json"), str(directory / "2.json"), str(last))
+
+
+def test_a_wrong_flag_is_said_to_come_from_the_command_line() -> None:
+    with pytest.raises(
+        ConfigError, match=r"^command line: server\.raft_protocol: raft_protocol must be 2 or 3, got 4$"
+    ):
+        load([], {"server.raft_protocol": 4}, dev=True)
+
+
+def test_files_that_cannot_be_read(tmp_path: Path) -> None:
+    with pytest.raises(ConfigError, match=r"absent\.json: No such file or directory$"):
+        load([tmp_path / "absent.json"], {}, dev=True)
+    with pytest.raises(ConfigError, match="larger than 1048576 bytes"):
+        load([write(tmp_path / "big.json", " " * (1 << 20) + "{}")], {}, dev=True)
+
+
+JOINED = (("1", ["a", "b"]), ("2", ["b", "c"]))
+
+
+def test_maps_are_merged_and_keep_both_places(tmp_path: Path) -> None:
+    first = write(tmp_path / "1.json", SERVER | {"http_api_response_headers": {"A": "1", "B": "1"}})
+    second = write(tmp_path / "2.json", {"http_api_response_headers": {"B": "2"}})
+    assert load([first, second], {}, dev=False).http_response_headers == {"A": "1", "B": "2"}
+    said = resolve(read_all([first, second], {})).said["http_api_response_headers"]
+    assert said.place == f"{first}:1, {second}:1"
+
+
+def test_lists_of_addresses_add_up_in_the_older_notation(tmp_path: Path) -> None:
+    """As in Nomad, where the lists in the block server_join replace each other."""
+    older = [write(tmp_path / f"{name}.json", SERVER | {"server": {"retry_join": names}}) for name, names in JOINED]
+    enabled = write(tmp_path / "enabled.json", SERVER)
+    assert load([enabled, *older], {}, dev=False).retry_join == ("a:4647", "b:4647", "c:4647")
+    newer = [
+        write(tmp_path / f"{name}.json", {"server": {"enabled": True, "server_join": {"retry_join": names}}})
+        for name, names in JOINED
+    ]
+    assert load([enabled, *newer], {}, dev=False).retry_join == ("b:4647", "c:4647")
+    many = [write(tmp_path / f"{n}.json", {"server": {"retry_join": [f"s{n}-{i}" for i in range(13)]}}) for n in "12"]
+    with pytest.raises(ConfigError, match="at most 25 addresses"):
+        load([enabled, *many], {}, dev=False)
+
+
+def test_every_value_knows_its_place(tmp_path: Path) -> None:
+    file = tmp_path / "a.yaml"
+    file.write_text("region: eu\nraftsim:\n  election_timeout_min: 2s\n")
+    said = resolve(read_all([file], {"log_level": "debug"})).said
+    assert {key: said[key].place for key in ("region", "log_level", "datacenter")} == {
+        "region": f"{file}:1",
+        "log_level": "command line",
+        "datacenter": "default",
+    }
+    assert said["raftsim.election_timeout_max"].place == "twice raftsim.election_timeout_min"
+    assert (said["log_level"].written, said["log_level"].value) == ("debug", "DEBUG")
+
+
+def test_every_mistake_of_a_file_is_found(tmp_path: Path) -> None:
+    file = tmp_path / "a.yaml"
+    file.write_text("nmae: x\nports:\n  http: y\nlog_level: INFO\n")
+    (layer,) = read_layers(file)
+    assert [problem.partition(" ")[0] for problem in layer.problems] == [f"{file}:1:", f"{file}:3:"]
+    assert {key: said.value for key, said in layer.said.items()} == {"log_level": "INFO"}

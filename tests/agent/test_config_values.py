@@ -1,0 +1,134 @@
+"""Tests of single values in a configuration: the forms that are read, and the errors of wrong ones."""
+
+import base64
+import socket
+from pathlib import Path
+
+import pytest
+
+from raftsim.agent import ConfigError
+from raftsim.network.wire.handshake import ClusterKey
+from tests.agent.test_config import SERVER, error_of, load_one
+
+
+@pytest.mark.parametrize("size", [16, 24, 32])
+def test_the_key_of_nomad_is_read(tmp_path: Path, size: int) -> None:
+    encrypt = base64.b64encode(b"k" * size).decode()
+    config = load_one(tmp_path, SERVER | {"server": {"enabled": True, "encrypt": encrypt}})
+    assert config.key == ClusterKey(b"k" * size, verify=True)
+
+
+@pytest.mark.parametrize("encrypt", ["topsecret", "dG9wc2VjcmV0"])
+def test_the_error_of_a_wrong_key_does_not_repeat_it(tmp_path: Path, encrypt: str) -> None:
+    with pytest.raises(ConfigError, match=r"server\.encrypt: must be 16, 24 or 32 bytes in base64") as caught:
+        load_one(tmp_path, SERVER | {"server": {"enabled": True, "encrypt": encrypt}})
+    assert encrypt not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("document", "expected"),
+    [
+        ({"name": True}, "name: must be a string"),
+        ({"name": "${HOSTNAME}"}, "name: an expression has no place in a configuration"),
+        ({"ports": {"http": ""}}, "ports.http: must be a whole number"),
+        ({"name": "a b"}, "name: must be one word"),
+        ({"ports": 3}, "ports: must be an object, got 3"),
+        ({"ports": {"http": "4646x"}}, 'ports.http: must be a whole number from 0 to 65535, got "4646x"'),
+        ({"ports": {"http": 65536}}, "ports.http: must be a whole number from 0 to 65535, got 65536"),
+        ({"ports": {"rpc": True}}, "ports.rpc: must be a whole number from 0 to 65535, got true"),
+        ({"server": {"enabled": "yes"}}, 'server.enabled: must be true or false, got "yes"'),
+        ({"server": {"raft_protocol": 1}}, "server.raft_protocol: raft_protocol must be 2 or 3, got 1"),
+        ({"server": {"raft_protocol": "4"}}, 'raft_protocol must be 2 or 3, got "4"'),
+        ({"server": [{"enabled": True}, 3]}, 'server: must be an object, got [{"enabled": true}, 3]'),
+        ({"server": {"raft_multiplier": 11}}, "raft_multiplier cannot be 11. Must be between 1 and 10"),
+        ({"server": {"raft_multiplier": -1}}, "raft_multiplier cannot be -1. Must be between 1 and 10"),
+        ({"server": {"bootstrap_expect": -1}}, "server.bootstrap_expect: must be a whole number from 0"),
+        ({"server": {"server_join": {"retry_join": "a"}}}, "server.server_join.retry_join: must be a list"),
+        ({"server": {"retry_join": ["a:b"]}}, "server.server_join.retry_join: 'a:b' is not an address"),
+        ({"server": {"retry_join": ["http://a:1"]}}, "retry_join: 'http://a:1' is not an address"),
+        ({"server": {"retry_join": ["a:1,b:1"]}}, "retry_join: 'a:1,b:1' is not an address"),
+        ({"server": {"retry_join": ["provider=aws tag_key=a"]}}, "retry_join: there is no cloud auto-join here"),
+        ({"bind_addr": "127.0.0.1:4647"}, "bind_addr: '127.0.0.1:4647' is not a host"),
+        ({"addresses": {"http": "127.0.0.1,127.0.0.2"}}, "addresses.http: '127.0.0.1,127.0.0.2' is not a host"),
+        ({"advertise": {"rpc": "a:0"}}, "advertise.rpc: 'a:0' is not an address"),
+        ({"log_level": "loud"}, 'log_level: Invalid log level: "loud". Valid log levels are: TRACE'),
+        ({"raftsim": {"servers": []}}, "raftsim.servers: must be a list of 1 to 25 objects"),
+        ({"raftsim": {"servers": [{"id": "a"}]}}, "raftsim.servers: a server is an object with address"),
+        ({"raftsim": {"servers": [{"address": "x", "suffrage": "y"}]}}, "raftsim.servers: a server is an object"),
+        ({"raftsim": {"servers": [{"address": "here"}]}}, "raftsim.servers: 'here' is not an address"),
+        ({"nmae": "x"}, 'nmae: no such key; did you mean "name"?'),
+        (
+            {"server": {"bootstrap_expct": 3}},
+            'server.bootstrap_expct: no such key; did you mean "server.bootstrap_expect"',
+        ),
+        ({"bootstrap_expect": 3}, 'bootstrap_expect: no such key; did you mean "server.bootstrap_expect"?'),
+        ({"server_join": {"retry_max": 3}}, 'server_join: no such key; did you mean "server.server_join"?'),
+        ({"server": None}, "server: must be an object, got null; in YAML, its keys are indented below it"),
+        ({"serverr": {"enabled": True}}, 'serverr: no such key; did you mean "server"?'),
+        ({"xyzzy": 1}, "xyzzy: no such key"),
+        ({"limits": {"http_max_conns_per_client": -1}}, "limits.http_max_conns_per_client: must be >= 0"),
+        ({"raftsim": {"http_head_timeout": "0.5s"}}, "raftsim.http_head_timeout: must be from 1s to 86400s"),
+        ({"http_api_response_headers": {"X: y": "z"}}, '"X: y" cannot be the name of a header'),
+        ({"http_api_response_headers": {"X": "a\nb"}}, "X: must be one line of ASCII text"),
+        ({"http_api_response_headers": {"content-length": "3"}}, "content-length is set by the server itself"),
+        ({"addresses": {"http": " "}}, "addresses.http: must be 1 to 16 addresses"),
+        ({"raftsim": {"election_timeout_min": 5}}, "raftsim.election_timeout_min: not a duration"),
+        ({"raftsim": {"heartbeat_interval": "5"}}, "raftsim.heartbeat_interval: not a duration"),
+        ({"raftsim": {"max_clock_drift": 0}}, "raftsim.max_clock_drift: must be a number more than 0 and at most 10"),
+        ({"raftsim": {"max_clock_drift": 10.5}}, "raftsim.max_clock_drift: must be a number more than 0"),
+        ({"raftsim": {"max_clock_drift": True}}, "raftsim.max_clock_drift: must be a number more than 0"),
+        ({"raftsim": {"max_clock_drift": "1%"}}, "raftsim.max_clock_drift: must be a number more than 0 and at most"),
+        ([], "not JSON: expected a key, got ["),
+        ("{", "not JSON: "),
+        ("[" * 100_000, "not JSON: "),
+        ('{"a":' * 100_000, "not JSON: more than 20 blocks within each other"),
+        ('"\udc80"'.encode("utf-8", "surrogatepass").decode("latin-1"), "not HCL: "),
+    ],
+)
+def test_wrong_values_are_errors_that_name_file_and_key(tmp_path: Path, document: object, expected: str) -> None:
+    message = error_of(tmp_path, document)
+    assert message.startswith(f"{tmp_path / 'a.json'}:")
+    assert expected in message
+
+
+def test_values_are_read_as_nomad_reads_them(tmp_path: Path) -> None:
+    """Numbers and booleans in quotes, a block as a list, letter case of keys, and a handshake without a limit."""
+    document = {
+        "Data_Dir": "/data",
+        "region": 1,
+        "ports": [{"http": "37000"}],
+        "server": [{"enabled": "true", "Bootstrap_Expect": "3"}, {"raft_multiplier": "2", "raft_protocol": "3"}],
+        "raftsim": {"max_clock_drift": "0.5"},
+        "http_api_response_headers": [{"A": "1"}, {"B": "${2}"}],
+        "limits": {"https_handshake_timeout": "0s", "rpc_handshake_timeout": 0},
+        **dict.fromkeys(("name", "datacenter", "log_file", "log_level"), ""),  # not given
+        "leave_on_terminate": 1,
+    }
+    config = load_one(tmp_path, document)
+    assert (config.region, config.http_bind[1], config.bootstrap_expect) == ("1", 37000, 3)
+    assert (config.raft_multiplier, config.raft_protocol, config.leave_on_terminate) == (2, 3, True)
+    assert config.settings.max_clock_drift == 0.5
+    assert config.http_response_headers == {"A": "1", "B": "${2}"}
+    assert (config.tls.https_handshake_s, config.rpc_limits.handshake_timeout_s) == (86_400, 86_400)
+    assert (config.name, config.datacenter, config.log_file) == (socket.gethostname(), "dc1", None)
+    assert not config.warnings
+
+
+def test_ipv6_with_and_without_brackets(tmp_path: Path) -> None:
+    rpc = {"addresses": {"http": "::1 [::1]", "rpc": "[::1]"}, "advertise": {"http": "[::1]:80", "rpc": "::1"}}
+    config = load_one(tmp_path, SERVER | rpc | {"bind_addr": "::", "server": {"enabled": True, "retry_join": ["::2"]}})
+    assert (config.http_hosts, config.rpc_bind) == (("::1",), ("::1", 4647))
+    assert (config.http_address, config.rpc_address) == ("[::1]:80", "[::1]:4647")
+    assert config.retry_join == ("[::2]:4647",)
+
+
+def test_a_retry_interval_of_zero_is_the_default(tmp_path: Path) -> None:
+    assert load_one(tmp_path, SERVER, **{"server.server_join.retry_interval": "0s"}).retry_interval_s == 30
+
+
+def test_a_tilde_is_the_home_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("HOME", str(tmp_path))
+    config = load_one(tmp_path, SERVER | {"data_dir": "~/data", "log_file": "~/logs/"})
+    assert config.data_dir == tmp_path / "data"
+    assert config.log_file is not None
+    assert config.log_file.path == tmp_path / "logs" / "raftsim.log"

@@ -1,0 +1,29 @@
+"""The server that does not know its cluster yet."""
+
+from collections.abc import Callable
+
+from raftsim.agent.config import load
+from raftsim.agent.joining import WaitingServer
+from raftsim.machine.standard import standard_machine
+from raftsim.server.discovery import Regions, RegionServer
+from raftsim.server.ports import PeerInfo
+from raftsim.server.requests import OK, Outcome, ReadStatus, Request
+
+
+async def test_requests_that_wait_for_a_leader_go_to_the_member_that_it_becomes() -> None:
+    config = load([], {}, dev=True)
+    regions = Regions(RegionServer("global", "a", "http://a"))
+    waiting = WaitingServer(config, PeerInfo("a", "a.global", "a", 3), standard_machine(), regions, None)
+    await waiting.start()
+    outcomes: list[Outcome] = []
+    taken: list[Request] = []
+
+    def take(request: Request, done: Callable[[Outcome], None]) -> None:
+        taken.append(request)
+        done(Outcome(OK))
+
+    waiting.client_request(ReadStatus(leader=True), outcomes.append)
+    waiting.hand_over(take)
+    await waiting.stop()
+    assert taken == [ReadStatus(leader=True)]
+    assert outcomes == [Outcome(OK)]

@@ -1,0 +1,164 @@
+"""Tests of the messages to a service manager, and of the signals that an agent handles."""
+
+import json
+import os
+import resource
+import signal
+import socket
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+from raftsim.agent.main import READY, notify
+from tests.agent.processes import PATIENCE_S, get, raftsim, running, wait_until
+
+pytestmark = pytest.mark.live
+
+
+@pytest.fixture
+def manager(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[socket.socket]:
+    """The socket in NOTIFY_SOCKET."""
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as found:
+        found.bind(str(tmp_path / "notify"))
+        found.settimeout(30)
+        monkeypatch.setenv("NOTIFY_SOCKET", str(tmp_path / "notify"))
+        yield found
+
+
+def config_file(tmp_path: Path, text: str = "") -> Path:
+    path = tmp_path / "agent.yaml"
+    path.write_text(f"name: n1\nports: {{http: 0, rpc: 0}}\n{text}")
+    return path
+
+
+@pytest.mark.linux  # on macOS tmp_path is too long for the path of a socket
+def test_a_service_manager_is_told_of_start_reload_and_end(manager: socket.socket, tmp_path: Path) -> None:
+    path = config_file(tmp_path)
+    with running("agent", "-dev", f"-data-dir={tmp_path}/data", f"-config={path}") as agent:
+        assert manager.recv(200) == b"READY=1"
+        assert "raftsim agent started!" in agent.wait_for("raftsim agent started!")
+        agent.process.send_signal(signal.SIGHUP)
+        state, _, time = manager.recv(200).decode().partition("\n")
+        assert state == "RELOADING=1"
+        assert time.removeprefix("MONOTONIC_USEC=").isdigit()
+        assert manager.recv(200) == b"READY=1"
+        path.write_text("nmae: x\n")
+        agent.process.send_signal(signal.SIGHUP)
+        assert manager.recv(200).startswith(b"RELOADING=1")
+        assert manager.recv(200) == b"READY=1"
+        agent.wait_for("nmae: no such key")
+        assert agent.end(signal.SIGTERM) == 1
+        assert manager.recv(200) == b"STOPPING=1"
+
+
+@pytest.mark.linux
+def test_a_service_manager_may_listen_in_the_abstract_namespace(monkeypatch: pytest.MonkeyPatch) -> None:
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        manager.bind("\0raftsim-test-notify")
+        monkeypatch.setenv("NOTIFY_SOCKET", "@raftsim-test-notify")
+        notify(READY)
+        assert manager.recv(100) == b"READY=1"
+
+
+def test_a_service_manager_that_is_gone_is_no_reason_to_stop(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setenv("NOTIFY_SOCKET", str(tmp_path / "nobody"))
+    notify(READY)
+    assert "cannot tell the service manager READY: No such file or directory" in caplog.text
+    monkeypatch.delenv("NOTIFY_SOCKET")
+    notify(READY)
+    assert len(caplog.records) == 1
+
+
+def test_sighup_takes_over_what_it_can_and_names_the_rest(tmp_path: Path) -> None:
+    path = config_file(tmp_path, "log_level: ERROR\n")
+    with running("agent", "-dev", f"-config={path}") as agent:
+        http = agent.wait_for("Bind Addrs: ").partition("[")[2].partition("]")[0]
+        agent.wait_for("agent started!")
+        assert json.loads(get(http, "/v1/agent/self")[1])["config"]["HTTPAPIResponseHeaders"] == {}
+        config_file(tmp_path, "log_level: DEBUG\nregion: eu\nhttp_api_response_headers: {X-A: b}\n")
+        agent.process.send_signal(signal.SIGHUP)
+        assert agent.wait_for("region") == ("==> WARNING: region has changed: not before this agent is restarted")
+        found: dict[str, object] = {}
+
+        def taken_over() -> bool:
+            found.update(json.loads(get(http, "/v1/agent/self")[1])["config"])
+            return found["LogLevel"] == "DEBUG"
+
+        wait_until(taken_over)
+        assert (found["HTTPAPIResponseHeaders"], found["Region"]) == ({"X-A": "b"}, "global")
+
+
+def test_sigusr1_tells_the_state(tmp_path: Path) -> None:
+    with running("agent", "-dev", f"-config={config_file(tmp_path)}") as agent:
+        agent.wait_for("entering leader state")
+        agent.process.send_signal(signal.SIGUSR1)
+        assert json.loads(agent.wait_for('"cluster_id"'))["role"] == "leader"
+
+
+def test_the_log_goes_to_a_file_too(tmp_path: Path) -> None:
+    path = config_file(tmp_path, f"log_file: {tmp_path}/logs/\nlog_rotate_bytes: 400\nlog_rotate_max_files: 2\n")
+    with running("agent", "-dev", f"-config={path}", "-log-level=DEBUG") as agent:
+        agent.wait_for("entering leader state")
+        assert agent.end(signal.SIGTERM) == 1
+    files = sorted((tmp_path / "logs").iterdir())
+    assert 1 <= len(files) <= 3
+    assert files[0].name == "raftsim.log"
+    lines = [line for file in reversed(files) for line in file.read_text().splitlines()]
+    assert lines == [line for line in agent.lines if "raftsim." in line and "[" in line][-len(lines) :]
+    assert all(file.stat().st_size <= 400 for file in files)
+
+
+@pytest.mark.linux
+def test_a_log_file_that_cannot_be_written_is_one_clear_line(tmp_path: Path) -> None:
+    path = config_file(tmp_path, "log_file: /proc/nowhere/a.log\n")
+    result = raftsim("agent", "-dev", f"-config={path}")
+    assert result.returncode == 1
+    assert result.stderr == "==> Error starting agent: /proc/nowhere: No such file or directory\n"
+
+
+@pytest.mark.slow
+def test_clients_cannot_take_the_files_that_the_log_needs(tmp_path: Path) -> None:
+    """With a limit of 64 open files, 32 of 60 clients are accepted, and writes still succeed."""
+
+    def few_files() -> None:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (64, 64))
+
+    with running("agent", "-dev", f"-config={config_file(tmp_path)}", preexec_fn=few_files) as agent:
+        agent.wait_for("entering leader state")
+        host, _, port = agent.wait_for("Bind Addrs: ").partition("[")[2].partition("]")[0].partition(":")
+        with ExitStack() as stack:
+            for _ in range(60):
+                client = stack.enter_context(socket.create_connection((host, int(port)), timeout=30))
+                client.sendall(b"GET /v1/reg")  # an incomplete request, so that no connection is idle
+                last = client
+            assert last.recv(100).startswith(b"HTTP/1.1 503 ")
+        wait_until(lambda: get(f"{host}:{port}", "/v1/status/leader")[0] == 200)
+
+
+def test_an_agent_whose_output_nobody_reads_goes_on_quietly(tmp_path: Path) -> None:
+    ready, told = os.pipe()
+    command = [sys.executable, "-m", "raftsim", "agent", "-dev", f"-config={config_file(tmp_path)}"]
+    with (
+        (tmp_path / "stderr").open("wb") as stderr,
+        subprocess.Popen(
+            [*command, f"-ready-fd={told}"], stdout=subprocess.PIPE, stderr=stderr, pass_fds=(told,)
+        ) as agent,
+        os.fdopen(ready) as reader,
+    ):
+        os.close(told)
+        assert agent.stdout is not None
+        agent.stdout.close()
+        http = json.loads(reader.readline())["http"]
+        wait_until(lambda: get(http, "/v1/status/leader")[0] == 200)
+        agent.send_signal(signal.SIGUSR1)
+        agent.send_signal(signal.SIGHUP)
+        assert get(http, "/v1/raftsim/status")[0] == 200
+        agent.send_signal(signal.SIGTERM)
+        agent.wait(PATIENCE_S)
+    assert (tmp_path / "stderr").read_text() == ""

@@ -1,0 +1,344 @@
+"""Tests of `raftsim cluster`, and of other commands that change a cluster, with real servers."""
+
+import json
+import os
+import shutil
+import signal
+import subprocess
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from raftsim.agent.cluster.credentials import NO_CREDENTIALS
+from raftsim.agent.cluster.local_cluster import LocalCluster
+from raftsim.agent.cluster.state_folder import existing_cluster
+from tests.agent.cluster import conftest
+from tests.agent.processes import alive, free_base_ports, get, raftsim, wait_until
+
+pytestmark = pytest.mark.live
+home = conftest.home  # every test gets its own state folder
+
+
+def ok(*args: str) -> str:
+    result = raftsim("cluster", *args)
+    assert result.returncode == 0, result.stderr
+    return result.stdout
+
+
+def refused(*args: str) -> str:
+    result = raftsim("cluster", *args)
+    assert result.returncode == 1
+    assert result.stderr.count("\n") == 1
+    return result.stderr
+
+
+def nodes() -> list[dict[str, Any]]:
+    found: list[dict[str, Any]] = json.loads(ok("status", "-json"))
+    return found
+
+
+def leader() -> str | None:
+    return next((node["name"] for node in nodes() if node["role"] == "leader"), None)
+
+
+@pytest.mark.slow
+def test_the_life_of_a_cluster(home: Path) -> None:
+    http, rpc = free_base_ports(3)
+    started = ok("start", f"-http-port={http}", f"-rpc-port={rpc}").splitlines()
+    assert started[0].startswith("==> Cluster default: 3 of 3 servers started, state in ")
+    assert started[2] == f"    n2  http 127.0.0.1:{http + 10}  rpc 127.0.0.1:{rpc + 10}"
+    first = started[4].removeprefix("==> Leader elected: ").partition(",")[0]
+    assert started[5].startswith("export NOMAD_ADDR=http://127.0.0.1:")
+
+    before = nodes()
+    assert [node["name"] for node in before] == ["n1", "n2", "n3"]
+    assert [node["http_address"] for node in before] == [f"127.0.0.1:{http + 10 * i}" for i in range(3)]
+    assert [node["rpc_address"] for node in before] == [f"127.0.0.1:{rpc + 10 * i}" for i in range(3)]
+    for node in before:
+        assert alive(node["pid"])
+        assert node["role"] in {"leader", "follower"}
+        assert node["term"] >= 1
+        assert node["commit_index"] >= node["applied_index"] >= 1
+    table = ok("status").splitlines()
+    assert table[0].split() == ["Name", "Pid", "Process", "HTTP", "RPC", "Role", "Term", "Commit", "Applied"]
+    assert len(table) == 4
+
+    assert ok("node", "kill", "leader") == f"Killed {first}\n"
+    dead = next(node for node in nodes() if node["name"] == first)
+    assert (dead["pid"], dead["process"], dead["role"], dead["term"]) == (None, "dead", None, None)
+    wait_until(lambda: leader() not in {None, first})
+    assert "-" in ok("status")
+    assert refused("node", "kill", first) == f"{first} is not running\n"
+    running = next(node for node in nodes() if node["pid"])
+    assert ok("env") == f"export NOMAD_ADDR=http://{running['http_address']}\n"
+    assert ok("node", "restart", first) == f"Restarted {first}\n"
+    assert ok("node", "pause", "n2") == "Paused n2\n"
+    assert nodes()[1]["process"] == "paused"
+    assert ok("node", "resume", "n2") == "Resumed n2\n"
+    assert "entering leader state" in ok("logs", first)
+    assert refused("logs", "n7") == "no node 'n7' (there are n1, n2, n3, leader, follower)\n"
+
+    ok("node", "kill", "n3")
+    assert ok("start").startswith("==> Cluster default: 1 of 3 servers started")
+    assert "was made otherwise (-nodes)" in refused("start", "-nodes=5")
+
+    pids = [node["pid"] for node in nodes()]
+    assert ok("stop") == "Stopped cluster default\n"
+    assert not any(alive(pid) for pid in pids)
+    assert ok("stop") == "Stopped cluster default\n"
+    assert refused("node", "pause", "leader") == "there is no leader now\n"
+    assert ok("start").startswith("==> Cluster default: 3 of 3 servers started")
+    assert get(f"127.0.0.1:{http}", "/v1/raftsim/status")[0] == 200
+    assert ok("destroy") == "Destroyed cluster default\n"
+    assert not list((home / "clusters").iterdir())
+    assert refused("status").startswith("there is no cluster called default (start one: ")
+
+
+@pytest.mark.slow
+def test_a_first_start_that_fails_leaves_no_cluster(home: Path) -> None:
+    http, rpc = free_base_ports(1)
+    ok("start", "-name=one", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}", "-raft-protocol=3")
+    assert get(f"127.0.0.1:{http}", "/v1/operator/raft/configuration")[0] == 200
+    assert ok("start").startswith("==> Cluster one: 0 of 1 servers started")  # the only one
+    message = refused("start", "-name=two", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}")
+    assert message.startswith(f"cluster one has port {min(http, rpc)}: run 'raftsim cluster stop -name=one', or ")
+    assert [path.name for path in (home / "clusters").iterdir()] == ["one"]
+
+
+@pytest.mark.slow
+def test_data_of_the_users_own_stays(tmp_path: Path) -> None:
+    data = tmp_path / "data"
+    ok("start", "-nodes=1", "-http-port=0", "-rpc-port=0", f"-data-dir={data}")
+    assert ok("destroy") == f"Destroyed cluster default (the data in {data} is kept)\n"
+    assert (data / "n1" / "server" / "raft" / "identity.json").exists()
+
+
+def test_a_name_that_is_none() -> None:
+    assert refused("start", "-name=../x").startswith("not a cluster name: '../x'")
+
+
+# `raftsim advise`
+
+
+@pytest.mark.slow
+def test_a_running_cluster_is_measured(home: Path) -> None:
+    """Any server can be asked. The leader's measurements are plausible for one machine, and the advice is valid."""
+    del home
+    ok("start", "-http-port=0", "-rpc-port=0")
+    follower = next(node["http_address"] for node in nodes() if node["name"] != leader())
+    done = raftsim("advise", f"-address=http://{follower}", "-trials=50", "-json")
+    assert done.returncode == 0, done.stderr
+    found = json.loads(done.stdout)
+    assert (found["Servers"], found["MeasuredBy"]) == (3, f"{leader()}.global")
+    assert 0 < found["Latency"]["Fast"] <= found["Latency"]["Mean"] < 1
+    assert 0 < found["Write"]["Min"] <= found["Write"]["Max"] < 1
+    assert found["Pause"] >= 0.1
+    (best,) = (row for row in found["Rows"] if row["Recommended"])
+    assert best["ToleratedPause"] >= found["Pause"]
+    assert best["Heartbeat"] < best["TimeoutMin"] < best["TimeoutMax"]
+
+
+# servers that are added to a cluster, and one that lost its disk
+
+
+def start(raft_protocol: int) -> str:
+    ok("start", "-http-port=0", "-rpc-port=0", f"-raft-protocol={raft_protocol}")
+    return str(nodes()[0]["http_address"])
+
+
+def peers(address: str, *words: str) -> subprocess.CompletedProcess[str]:
+    return raftsim("operator", "raft", *words, env={"NOMAD_ADDR": f"http://{address}"})
+
+
+def status(address: str) -> dict[str, Any]:
+    found: dict[str, Any] = json.loads(get(address, "/v1/raftsim/status")[1])
+    return found
+
+
+def members(address: str) -> dict[str, bool]:
+    """The members by name, and whether they vote."""
+    code, body = get(address, "/v1/raftsim/members")
+    return {server["name"]: server["voter"] for server in json.loads(body)["servers"]} if code == 200 else {}
+
+
+def why(address: str, *words: str) -> str:
+    return raftsim("why", *words, env={"NOMAD_ADDR": f"http://{address}"}).stdout
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("raft_protocol", [2, 3])
+def test_a_fourth_server_is_added_promoted_demoted_and_takes_a_place(home: Path, raft_protocol: int) -> None:
+    del home
+    address = start(raft_protocol)
+    started = ok("node", "add").splitlines()
+    assert started[0].startswith("Started n4 ")
+    waiting = nodes()[3]
+    new = waiting["rpc_address"]
+    told = why(waiting["http_address"])
+    assert "belongs to no cluster yet" in told
+    assert "n4.global" not in members(address)
+    assert "is not a non-voter yet" in peers(address, "promote-peer", f"-peer-id={waiting['id']}").stderr
+
+    advice = started[1] if raft_protocol == 2 else told.splitlines()[0]  # both must work
+    add = advice.partition(": raftsim ")[2].split()
+    assert raftsim(*add, env={"NOMAD_ADDR": f"http://{address}"}).returncode == 0
+    wait_until(lambda: members(address).get("n4.global") is False)
+    wait_until(lambda: peers(address, "promote-peer", f"-peer-address={new}").returncode == 0)
+    assert members(address)["n4.global"]
+    assert peers(address, "demote-peer", f"-peer-address={new}").returncode == 0
+    assert not members(address)["n4.global"]
+    wait_until(lambda: peers(address, "replace-peers", "-old=n3", "-new=n4").returncode == 0)
+    assert members(address) == {"n1.global": True, "n2.global": True, "n4.global": True}
+
+    ok("stop")
+    ok("start")  # it is still a member after a restart
+    assert members(address) == {"n1.global": True, "n2.global": True, "n4.global": True}
+    gone = peers(address, "remove-peer", f"-peer-address={new}")
+    assert gone.returncode == 0, gone.stderr
+    assert set(members(address)) == {"n1.global", "n2.global"}
+
+
+@pytest.mark.slow
+def test_a_server_that_lost_its_disk_is_told_apart_and_comes_back(home: Path) -> None:
+    address = start(2)
+    variable = raftsim("var", "put", "app/db", "user=alice", env={"NOMAD_ADDR": f"http://{address}"})
+    assert variable.returncode == 0
+    victim = next(node for node in nodes() if node["role"] == "follower")
+    name, http = victim["name"], victim["http_address"]
+    others = [node for node in nodes() if node["name"] != name]
+
+    ok("node", "kill", name)
+    shutil.rmtree(home / "clusters" / "default" / name / "data")
+    ok("node", "restart", name)
+    back = f"{victim['rpc_address']} came back without its data: it has no vote until it has caught up"
+    wait_until(lambda: any(back in ok("logs", other["name"]) for other in others))
+    wait_until(lambda: "this server has lost its data" in ok("logs", name))
+    wait_until(lambda: members(http).get(f"{name}.global") and status(http)["why"]["memory"] is None)
+
+    ok("node", "kill", others[0]["name"])  # now there is a majority only with its vote
+    wait_until(lambda: any(node["role"] == "leader" for node in nodes()))
+    found = raftsim("var", "get", "-item=user", "app/db", env={"NOMAD_ADDR": f"http://{http}"})
+    assert found.stdout == "alice"
+
+
+@pytest.mark.slow
+def test_with_two_of_three_disks_lost_nobody_leads_and_the_operator_is_told_why(home: Path) -> None:
+    del home
+    start(2)
+    for name in ("n2", "n3"):
+        assert ok("node", "wipe", name) == f"Wiped {name}\n"
+    for name in ("n2", "n3"):
+        ok("node", "restart", name)
+    kept, lost = nodes()[0]["http_address"], nodes()[1]["http_address"]
+    wait_until(lambda: "came back without data" in why(lost))
+    wait_until(lambda: "came back without data" in why(kept))
+    assert all(node["role"] != "leader" for node in nodes())
+
+
+@pytest.mark.slow
+def test_what_cannot_be_wiped(home: Path) -> None:
+    del home
+    start(2)
+    ok("node", "wipe", "n3")
+    assert "No such file" in refused("node", "wipe", "n3")
+    assert refused("node", "wipe", "n9").startswith("no node 'n9'")
+
+
+@pytest.mark.slow
+def test_why_names_the_full_disk_and_commands_that_work() -> None:
+    address = start(2)
+    full = next(node for node in nodes() if node["http_address"] != address)
+    LocalCluster.open(existing_cluster(None)).nodes[full["name"]].change_faults({"disk": {"room": 0}}, NO_CREDENTIALS)
+    raftsim("var", "put", "a", "b=c", env={"NOMAD_ADDR": f"http://{address}"})  # fails if the leader's disk is full
+    wait_until(lambda: next(node for node in nodes() if node["name"] == full["name"])["process"] == "dead")
+    told = why(address)
+    assert f"{full['name']} stopped: " in told
+    assert "No space left on device" in told
+    for node in nodes():
+        if node["process"] != "dead":
+            ok("node", "kill", node["name"])
+    ok("node", "restart", "n1")  # it has met none of the others since
+    command = why(nodes()[0]["http_address"]).partition("raftsim cluster ")[2].partition(";")[0]
+    assert command.startswith("node restart n")
+    ok(*command.split())
+
+
+# servers that leave, are removed by force, and move to another address
+
+
+def leader_of_new_cluster(raft_protocol: int) -> str:
+    ok("start", "-http-port=0", "-rpc-port=0", f"-raft-protocol={raft_protocol}")
+    leader = next(node for node in nodes() if node["role"] == "leader")
+    return str(leader["http_address"])
+
+
+def asked(address: str, path: str) -> Any:
+    code, body = get(address, path)
+    return json.loads(body) if code in (200, 429) else None
+
+
+def statuses(address: str) -> dict[str, str]:
+    return {member["Name"]: member["Status"] for member in asked(address, "/v1/agent/members")["Members"]}
+
+
+def configured(address: str) -> dict[str, str]:
+    """The addresses in the configuration, by name."""
+    found = asked(address, "/v1/operator/raft/configuration")
+    return {server["Node"]: server["Address"] for server in found["Servers"]} if found else {}
+
+
+def a_follower() -> dict[str, Any]:
+    return next(node for node in nodes() if node["role"] == "follower")
+
+
+@pytest.mark.slow
+def test_a_dead_server_is_forced_to_leave_and_a_leader_leaves(home: Path) -> None:
+    address = leader_of_new_cluster(2)
+    victim = a_follower()
+    name = f"{victim['name']}.global"
+    ok("node", "kill", victim["name"])
+    wait_until(lambda: statuses(address)[name] == "failed")
+    forced = raftsim("server", "force-leave", name, env={"NOMAD_ADDR": f"http://{address}"})
+    assert (forced.returncode, forced.stdout, forced.stderr) == (0, "", "")
+    wait_until(lambda: name not in configured(address))
+    others = [node["http_address"] for node in nodes() if node["process"] == "running"]
+    wait_until(lambda: all(statuses(other).get(name) == "left" for other in others))
+
+    staying = next(node for node in nodes() if node["role"] == "leader")
+    leaving = a_follower()
+    config = next(home.rglob(f"{leaving['name']}/agent.json"))
+    config.write_text(json.dumps(json.loads(config.read_text()) | {"leave_on_terminate": True}))
+    ok("node", "restart", leaving["name"])
+    other = staying["http_address"]
+    wait_until(lambda: set(configured(other)) == {f"{node['name']}.global" for node in (staying, leaving)})
+    target = f"-peer-address={leaving['rpc_address']}"
+    to_leave = raftsim("operator", "raft", "transfer-leadership", target, env={"NOMAD_ADDR": f"http://{other}"})
+    assert to_leave.returncode == 0, to_leave.stderr
+    wait_until(lambda: asked(other, "/v1/status/leader") == leaving["rpc_address"])
+    os.kill(next(node["pid"] for node in nodes() if node["name"] == leaving["name"]), signal.SIGTERM)
+    wait_until(lambda: set(configured(other)) == {f"{staying['name']}.global"})
+    wait_until(lambda: statuses(other)[f"{leaving['name']}.global"] == "left")
+    assert asked(other, "/v1/status/leader") == staying["rpc_address"]
+    assert "this server has left the cluster" in (config.parent / "agent.log").read_text()
+
+
+@pytest.mark.slow
+def test_a_server_that_moves_keeps_its_identity(home: Path) -> None:
+    del home
+    address = leader_of_new_cluster(3)
+    follower = a_follower()
+    name, before = f"{follower['name']}.global", configured(address)
+    moved = ok("node", "readdress", follower["name"]).split()[-1]
+    assert moved != follower["rpc_address"]
+    wait_until(lambda: configured(address) == before | {name: moved})
+    members = asked(address, "/v1/agent/members")["Members"]
+    assert {f"{member['Addr']}:{member['Port']}" for member in members} == set(configured(address).values())
+    found = asked(address, "/v1/operator/autopilot/health")["Servers"]
+    assert {server["Name"]: server["Address"] for server in found} == configured(address)
+    assert follower["id"] in {server["ID"] for server in found}
+    put = raftsim("var", "put", "a", "b=c", env={"NOMAD_ADDR": f"http://{follower['http_address']}"})
+    assert put.returncode == 0, put.stderr
+    ok("stop")
+    ok("start")
+    wait_until(lambda: configured(address) == before | {name: moved})

@@ -1,0 +1,113 @@
+"""`raftsim explain` tells a trace, the causes of one event, and the logs of real servers."""
+
+import gzip
+import json
+import re
+import signal
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from raftsim.cli.main import main
+from raftsim.trace.events import OUTCOME, REQUEST
+from tests.cli.terminal import COMMAND, CRASH
+from tests.experiments.server_logs.logs import RECORDED, at, written
+from tests.web.asking import TIMEOUT_S, ask
+
+
+def test_the_story(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["explain", crash]) == 0
+    first, *lines, last = capsys.readouterr().out.splitlines()
+    assert first == f"{CRASH} (seed 5)"
+    assert re.fullmatch(r"[\d,]+ events; pass", last)
+    told = [line[19:] for line in lines]
+    for text in ("is the leader in term 1", "is the leader in term 2", "is killed"):
+        assert sum(text in line for line in told) == 1
+    assert [line for line in told if re.fullmatch(r"n\d has committed up to entry 100, as leader of term 2", line)]
+
+
+def test_the_causes_of_an_event(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
+    records = [json.loads(line) for line in gzip.decompress(Path(crash).read_bytes()).splitlines()[1:-1]]
+    first = next(record for record in records if record["kind"] == REQUEST)["fields"][0]
+    answer = next(record for record in records if record["kind"] == OUTCOME and record["fields"][0] == first)
+    assert main(["explain", crash, str(answer["seq"])]) == 0
+    lines = capsys.readouterr().out.splitlines()
+    words = [
+        "answers ok",
+        "applies entry 3",
+        "has committed up to entry 3",
+        "its answer",
+        "its answer",
+        "on its disk",
+        "writes to its disk",
+        "receives from",
+        "sends",
+        "receives a request: put default scenario/",
+    ]
+    assert [word for word, line in zip(words, lines, strict=False) if word not in line] == []
+    assert lines[-1].strip() == "a client or an operator sent this request"
+    seqs = [int(line.split()[1]) for line in lines[:-1]]
+    assert seqs == sorted(seqs, reverse=True)
+
+
+def test_an_unknown_event(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["explain", crash, "9999999"]) == 2
+    assert "there is no event 9999999" in capsys.readouterr().err
+    assert main(["explain", crash, "0"]) == 2
+    assert "0 is not in the range" in capsys.readouterr().err
+
+
+FROZEN = str(RECORDED / "nomad-leader-frozen.log")
+
+
+def test_json(capsys):
+    assert main(["explain", "-json", FROZEN]) == 0
+    [incident] = json.loads(capsys.readouterr().out)["Incidents"]
+    assert (incident["Cause"], incident["Level"], incident["Unfinished"]) == ("leader-frozen", "fault", False)
+    assert 2 <= len(incident["Proof"]) <= 4
+
+
+@pytest.mark.slow
+def test_standard_input():
+    log = (RECORDED / "etcd-two-killed.log").read_text()
+    done = subprocess.run([*COMMAND, "explain", "-"], input=log, capture_output=True, text=True, check=True)
+    assert "n2 cannot reach n1 and n3" in done.stdout
+    assert "`etcdutl snapshot restore FILE " in done.stdout
+
+
+def test_a_quiet_log_is_an_answer_and_another_file_is_an_error(tmp_path, capsys):
+    quiet, other = written(tmp_path, {"quiet": [at(0, "snapshot complete")], "other": ["Dear reader"]})
+    assert main(["explain", quiet]) == 0
+    assert capsys.readouterr().out == "No election and no fault that raftsim knows, in 1 line.\n"
+    assert main(["explain", other]) == 2
+    assert "neither a trace of raftsim nor a log" in capsys.readouterr().err
+    for files in ([quiet, "missing.log"], ["missing.log", quiet], ["missing.log", "missing-too.log"]):
+        assert main(["explain", *files]) == 2
+        assert "missing.log: cannot be read: No such file" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("command", ["why", "run"])
+def test_other_commands_name_the_right_one(command, capsys):
+    assert main([command, FROZEN]) == 2
+    assert f"raftsim explain {FROZEN}" in capsys.readouterr().err
+
+
+def test_a_bad_scenario_that_quotes_a_log_is_no_log(tmp_path, capsys):
+    (tmp_path / "bad.yaml").write_text(f"# {at(0, 'No cluster leader')}\nname: bad\n")
+    assert main(["run", str(tmp_path / "bad.yaml")]) == 2
+    assert "raftsim explain" not in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_ui_serves_the_page():
+    with subprocess.Popen([*COMMAND, "ui", FROZEN], stdout=subprocess.PIPE, text=True) as server:
+        try:
+            address = server.stdout.readline().split()[-1]
+            answer = ask(address, "/ui/")
+            assert b"The leader n3 stood still" in answer.body
+            assert answer.headers["Content-Security-Policy"] == "frame-ancestors 'none'"  # the page has the rest
+            assert ask(address, "/ui/", Host="evil.example").status == 421
+        finally:
+            server.send_signal(signal.SIGINT)
+            server.wait(TIMEOUT_S)

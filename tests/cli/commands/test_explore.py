@@ -1,0 +1,58 @@
+"""`raftsim explore` writes the path to a violation as a scenario, or says why it cannot."""
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from raftsim.cli.main import main
+from raftsim.raft.raft import Raft
+from raftsim.scenario.language.load import load
+from tests.experiments.explore.planted import PLANTED, Plant, vote_forgotten
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED[:1])
+def test_the_command_writes_plays_and_says_where_it_leads(
+    plant: Plant,
+    bounds: dict[str, Any],
+    invariant: str,
+    monkeypatch: pytest.MonkeyPatch,
+    tmp_path: Path,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    plant(monkeypatch)
+    file = tmp_path / "found.yaml"
+    options = [f"-{name}={value}" for name, value in bounds.items()]
+    assert main(["explore", *options, f"-scenario={file}"]) == 1
+    printed, err = capsys.readouterr()
+    assert f"VIOLATED  {invariant}: " in printed
+    assert err.startswith(f"{file} was written. Played: invariant commit quorum, ")
+    assert load(str(file)).violates == invariant
+    assert main(["run", str(file), "-seed=3"]) == 1
+    assert "FAIL" in capsys.readouterr().out
+
+
+def test_without_a_violation_nothing_is_written(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    file = tmp_path / "found.yaml"
+    assert main(["explore", "-terms=1", "-entries=0", "-reachable", f"-scenario={file}"]) == 0
+    assert "always          a leader can still be elected" in capsys.readouterr().out
+    assert not file.exists()
+
+
+def test_a_file_that_cannot_be_written_is_one_sentence(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    vote_forgotten(monkeypatch)
+    assert main(["explore", "-terms=1", "-entries=0", f"-scenario={tmp_path}"]) == 1
+    assert capsys.readouterr().err == f"{tmp_path}: error: cannot be written: Is a directory\n"
+
+
+def test_what_cannot_be_told_is_one_sentence(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr(Raft, "lead", lambda *_: 1 // 0)
+    assert main(["explore", "-nodes=1", "-terms=1", "-entries=0", f"-scenario={tmp_path}/x.yaml"]) == 1
+    message = "a cluster of one server elects itself at once: its timers cannot be told in a scenario"
+    assert capsys.readouterr().err == f"No scenario was written: {message}.\n"
+    assert not list(tmp_path.iterdir())

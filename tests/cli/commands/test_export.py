@@ -1,0 +1,60 @@
+"""`raftsim export`: its formats, and where it writes them."""
+
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+from raftsim.cli.main import main
+from raftsim.trace.export import viewers
+from raftsim.trace.file import TraceReader
+from raftsim.trace.sentences import Names
+
+FORMATS = ("shiviz", "perfetto", "edn", "elle", "porcupine", "etcd-tla")
+
+
+def test_one_variable_is_a_register_of_knossos(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["export", "edn", crash, "-key=default/scenario/put-1/key-0"]) == 0
+    lines = [re.sub(r", :time \d+", "", line) for line in capsys.readouterr().out.splitlines()]
+    assert lines[:2] == [
+        '{:index 0, :type :invoke, :process 0, :f :write, :value {"value" "1-0"}}',
+        '{:index 1, :type :ok, :process 0, :f :write, :value {"value" "1-0"}}',
+    ]
+    assert lines[-1].endswith(', :f :read, :value {"value" "1-0"}}')
+    assert main(["export", "edn", crash, "-key=default/scenario/put-1/ky-0"]) == 1
+    assert "(did you mean 'default/scenario/put-1/key-0'?)" in capsys.readouterr().err
+    assert main(["export", "perfetto", crash, "-key=x"]) == 2
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("form", FORMATS)
+def test_an_export_goes_to_the_terminal_or_to_a_file(
+    form: str, crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert main(["export", form, crash]) == 0
+    printed = capsys.readouterr().out
+    assert printed.count("\n") > 100
+    assert main(["export", form, crash, f"-out={tmp_path}/out"]) == 0
+    assert (tmp_path / "out").read_text() == printed
+    assert not capsys.readouterr().out
+
+
+def test_an_unknown_format(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["export", "pdf", crash]) == 2
+    assert f'There is no format "pdf". There are: {", ".join(FORMATS)}' in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_a_server_that_is_added_has_its_name_from_the_beginning(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    trace = str(tmp_path / "trace.jsonl")
+    steps = [{"until": {"leader": "one"}}, {"join": {"ids": ["n4"]}}, {"until": {"converged": True}}]
+    (tmp_path / "grow.yaml").write_text(json.dumps({"name": "grow", "steps": steps}))
+    assert main(["run", str(tmp_path / "grow.yaml"), "-seed=1", f"-trace={trace}"]) == 0
+    assert main(["explain", trace]) == 0
+    assert "127.0.0.1" not in capsys.readouterr().out
+    assert main(["export", "shiviz", trace]) == 0
+    with TraceReader(trace) as records:
+        assert capsys.readouterr().out.splitlines() == list(viewers.shiviz(records, Names.of(trace)))

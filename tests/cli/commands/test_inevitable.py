@@ -1,0 +1,57 @@
+"""`raftsim inevitable`: its answer, and bad input."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from raftsim.cli.main import main
+from raftsim.experiments.shrink.inevitable import NOTHING_MORE
+
+TOO_SOON = """
+name: too-soon
+steps:
+  - until: {leader: one}
+  - put: 1
+  - isolate: follower
+  - heal: all
+  - crash: leader
+  - run: 1ms
+expect:
+  - {leader: one}
+"""
+
+
+def test_a_failure_by_a_step_is_avoidable_until_that_step(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    file = tmp_path / "too-soon.yaml"
+    file.write_text(TOO_SOON)
+    assert main(["inevitable", str(file), "-seed=3"]) == 0
+    told = [line[17:].lstrip(" 0123456789") for line in capsys.readouterr().out.splitlines()]
+    assert told[1:-1] == [
+        "all cut links work again",
+        "The run could still pass from here: without further steps.",
+        "n1 is killed",
+        "n1 is down; its disk has all writes up to write 3",
+        "From here on every run failed.",
+    ]
+    assert main(["inevitable", str(file), "-seed=3", "-json"]) == 0
+    found = json.loads(capsys.readouterr().out)
+    assert found["judge"] == "expectation"
+    assert found["way"] == NOTHING_MORE
+    assert found["without"] == found["last"] + 2
+
+
+@pytest.mark.parametrize(
+    ("args", "code", "message"),
+    [
+        (["leader-crash"], 2, "Missing option -seed"),
+        (["leader-crash", "-seed=1"], 3, "leader-crash: nothing is violated with seed 1"),
+        (["program.py", "-seed=1"], 2, "program.py: a program has no steps that could be left out"),
+    ],
+)
+def test_bad_input_of_the_inevitable_command(
+    args: list[str], code: int, message: str, folder: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (folder / "program.py").write_text("def scenario(c): ...\n")
+    assert main(["inevitable", *args]) == code
+    assert message in capsys.readouterr().err

@@ -1,0 +1,73 @@
+"""`raftsim replay` runs a trace again, and shows the first event that differs."""
+
+import gzip
+import json
+import re
+from pathlib import Path
+
+import pytest
+
+from raftsim.cli.main import main
+from raftsim.experiments.mutants import run_with_mutant
+from raftsim.scenario import sim_target
+from raftsim.scenario.runner import play_simulated
+from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.sim.world import World
+
+
+@pytest.mark.slow
+def test_replay_needs_no_scenario_file(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["replay", crash]) == 0
+    assert re.fullmatch(r"SAME    leader-crash \(seed 5\): pass, digest [0-9a-f]{32}\n", capsys.readouterr().out)
+
+
+def test_replay_shows_the_first_different_event(
+    crash: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    slower = NetworkModel(Uniform(0.001, 0.003))
+    monkeypatch.setattr(sim_target, "World", lambda *args, **given: World(*args, **(given | {"network": slower})))
+    assert main(["replay", crash]) == 1
+    lines = capsys.readouterr().out.splitlines()
+    assert lines[0] == "DIFFERS leader-crash (seed 5): the first event that is not the same"
+    assert re.match(r"recorded +0\.5\d\ds +\d+  n\d ", lines[1])
+    assert re.match(r"now +0\.5\d\ds +\d+  n\d ", lines[2])
+    assert lines[3].startswith("The trace was made by raftsim ")
+
+
+@pytest.mark.slow
+def test_replay_of_a_run_of_another_length(
+    crash: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    *lines, end = gzip.decompress(Path(crash).read_bytes()).splitlines(keepends=True)
+    shorter = tmp_path / "shorter.jsonl"
+    ending = json.loads(end) | {"events": len(lines) - 2}
+    shorter.write_bytes(b"".join(lines[:-1]) + json.dumps(ending).encode() + b"\n")
+    assert main(["replay", str(shorter)]) == 1
+    assert "recorded the run has ended" in capsys.readouterr().out
+    monkeypatch.setattr(run_with_mutant, "player", lambda _: lambda *args: play_simulated(*args[:3]))
+    assert main(["replay", crash]) == 1
+    assert "now      the run has ended" in capsys.readouterr().out
+
+
+def test_replay_of_an_incomplete_trace(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    part = tmp_path / "part.jsonl"
+    part.write_bytes(b"".join(gzip.decompress(Path(crash).read_bytes()).splitlines(keepends=True)[:100]))
+    assert main(["replay", str(part)]) == 2
+    assert capsys.readouterr().err.startswith(str(part))
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        ({"scenario": "name: x\nsteps: 3\n"}, "error: "),
+        ({"servers": {"n1": "somewhere"}}, "error: these are not the servers of its scenario"),
+    ],
+)
+def test_a_header_that_was_changed(
+    change: dict[str, object], message: str, crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    first, *rest = gzip.decompress(Path(crash).read_bytes()).splitlines(keepends=True)
+    changed = tmp_path / "changed.jsonl"
+    changed.write_bytes(json.dumps(json.loads(first) | change).encode() + b"\n" + b"".join(rest))
+    assert main(["replay", str(changed)]) == 2
+    assert message in capsys.readouterr().err

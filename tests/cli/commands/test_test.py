@@ -1,0 +1,94 @@
+"""`raftsim test`: its answer about a wrong implementation, and the files of `-new`, which run as they are."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from raftsim.cli.main import main
+from raftsim.experiments.user_raft.judgement import judge_text
+from raftsim.trace.file import TraceReader
+from tests.experiments.user_raft import boss
+from tests.forked import command
+
+SOURCE = Path(boss.__file__).read_text()
+
+
+@pytest.mark.parametrize(
+    ("name", "program", "arguments"),
+    [
+        ("mine.py", "python", ["mine.py"]),
+        ("mine.js", "node", ["-exec=node mine.js"]),
+        pytest.param("mine.go", "go", ["-exec=go run mine.go"], marks=pytest.mark.slow),
+    ],
+)
+def test_a_template_can_be_judged(name, program, arguments, tmp_path, monkeypatch, capsys) -> None:
+    if shutil.which(program) is None:
+        pytest.skip(f"{program} is not installed")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
+    assert main(["test", "-new", name]) == 0
+    assert f"Wrote {name}\nJudge it: " in capsys.readouterr().out
+    assert main(["test", *arguments, "-only=elections", "-seed=0"]) == 1
+    assert "no server has set a timer at its start" in capsys.readouterr().out
+
+
+def test_a_template_replaces_no_file(tmp_path, capsys) -> None:
+    mine = tmp_path / "mine.py"
+    mine.write_text("# done")
+    assert main(["test", "-new", str(mine)]) == 2
+    assert main(["test", "-new", str(tmp_path / "mine.rs")]) == 2
+    assert "must end in .go, .js, .py" in capsys.readouterr().err
+    assert mine.read_text() == "# done"
+
+
+def test_the_command_explains_the_shortest_run(tmp_path) -> None:
+    (tmp_path / "boss.py").write_text(SOURCE)
+    arguments = ("test", "boss.py:Boss", "-j=1", "-trace=run.jsonl", "-json")
+    home = {**os.environ, "RAFTSIM_HOME": str(tmp_path / "home")}
+    words = [*command(), *arguments]
+    result = subprocess.run(words, cwd=tmp_path, env=home, capture_output=True, text=True, check=False)
+    answer = json.loads(result.stdout)
+    failure = answer["failure"]
+    assert (result.returncode, answer["verdict"], result.stderr) == (1, "fail", "")
+    line = int(re.match(r"boss.py:(\d+) in ", failure["place"])[1])
+    assert "self.node.apply" in SOURCE.splitlines()[line - 1]
+    assert "election safety" in {rule for group in answer["not_checked"] for rule in group["rules"]}
+    with TraceReader(str(tmp_path / "run.jsonl")) as trace:
+        assert len(list(trace)) >= int(failure["page"].rpartition("=")[2])
+
+
+def test_a_run_is_the_same_in_every_process_although_sets_are_not(tmp_path) -> None:
+    (tmp_path / "sets.py").write_text(SOURCE.replace("in self.node.peers", "in set(self.node.peers)"))
+    words = [sys.executable, "-m", "raftsim", "test", "sets.py:Boss", "-seed=1", "-servers=7", "-trace=run.jsonl"]
+    home = {**os.environ, "RAFTSIM_HOME": str(tmp_path / "home")}
+    home.pop("PYTHONHASHSEED", None)
+    digests = set()
+    for _ in range(2):
+        assert subprocess.run(words, cwd=tmp_path, env=home, capture_output=True, check=False).returncode == 1
+        with TraceReader(str(tmp_path / "run.jsonl")) as trace:
+            list(trace)
+            digests.add(trace.ending.digest)
+    assert len(digests) == 1
+
+
+def test_a_text_is_judged_as_the_command_judges_a_file(tmp_path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    progress = []
+    text = SOURCE.replace("class Boss", "class Raft")
+    answer = judge_text(text, "", progress.append)
+    words = [*command(), "test", "my_raft.py", "-j=1", "-trace=command.jsonl", "-json"]
+    home = {**os.environ, "RAFTSIM_HOME": str(tmp_path / "home")}
+    result = json.loads(subprocess.run(words, env=home, capture_output=True, text=True, check=False).stdout)
+    assert result["verdict"] == "fail"
+    assert result["failure"].pop("page")
+    assert answer["failure"].pop("page") == ""
+    assert answer.pop("trace") == Path("command.jsonl").read_text()
+    assert answer.pop("printed") == ""
+    assert answer == result
+    assert "seed 0 breaks the rule 'state machine safety'; looking for the shortest run: 1" in progress

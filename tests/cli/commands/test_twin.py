@@ -1,0 +1,143 @@
+"""`raftsim twin` on the command line, with saved files and with servers."""
+
+import io
+import json
+from pathlib import Path
+from typing import Any
+from urllib.request import Request, urlopen
+
+import pytest
+
+from raftsim.agent.cluster.local_cluster import LocalCluster
+from raftsim.agent.cluster.plan import ClusterSpec
+from raftsim.cli.main import main
+from raftsim.scenario.language.load import load, parse
+from raftsim.scenario.language.yaml_output import flow
+from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.steps.run_report import PASS
+from tests.cli.stub import Stub
+from tests.experiments.twin import samples
+
+Capture = pytest.CaptureFixture[str]
+SECRET = "5ec2e700-0000-4000-8000-000000000000"
+CONFIGURATION = "/v1/operator/raft/configuration"
+
+
+@pytest.fixture
+def stub(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> Stub:
+    monkeypatch.setattr("raftsim.cli.runs.ask_cluster.port_answers", lambda _: None)  # the samples name other hosts
+    monkeypatch.setattr("raftsim.cli.runs.ask_cluster.NEXT_REPORT_S", 0)
+    stub.raftsim = False
+    return stub
+
+
+def test_a_server_gets_only_get_requests_and_the_file_no_token(stub: Stub, tmp_path: Path, capsys: Capture) -> None:
+    file = tmp_path / "My Cluster.yaml"
+    stub.on("GET", CONFIGURATION, samples.NOMAD_CONFIGURATION)
+    stub.on("GET", "/v1/operator/autopilot/health", samples.NOMAD_HEALTH, status=429)
+    assert main(["twin", f"-address={stub.address}", f"-token={SECRET}", f"-out={file}"]) == 0
+    assert {request.method for request in stub.requests} == {"GET"}
+    assert {request.headers["X-Nomad-Token"] for request in stub.requests if "operator" in request.target} == {SECRET}
+    output = capsys.readouterr()
+    assert SECRET not in file.read_text() + output.out + output.err
+    assert "3 servers, 2 with a vote" in output.out
+    scenario = load(str(file))
+    assert (scenario.name, scenario.cluster.down) == ("my-cluster", ("oslo-1",))
+    assert main(["twin", f"-address={stub.address}", f"-out={file}"]) == 2
+    assert "already exists" in capsys.readouterr().err
+
+
+def test_a_cluster_without_a_leader_is_asked_again(stub: Stub, capsys: Capture) -> None:
+    stub.on("GET", CONFIGURATION, "No cluster leader", status=500)
+    stub.on("GET", f"{CONFIGURATION}?stale=true", samples.CONSUL_CONFIGURATION)
+    assert main(["twin", f"-address={stub.address}"]) == 0
+    assert "a Consul cluster" in capsys.readouterr().out
+
+
+def test_a_server_of_vault(stub: Stub, capsys: Capture) -> None:
+    stub.on("GET", "/v1/raftsim/status", {"errors": []}, status=404)
+    stub.on("GET", "/v1/sys/storage/raft/configuration", samples.VAULT_PEERS)
+    stub.on("GET", "/v1/sys/storage/raft/autopilot/state", samples.VAULT_STATE)
+    assert main(["twin", f"-address={stub.address}", f"-token={SECRET}"]) == 0
+    assert "version 1.18.1" in capsys.readouterr().out
+    seal, product, *others = stub.requests
+    assert SECRET not in (*seal.headers.values(), *product.headers.values())
+    assert {(request.method, request.headers["X-Vault-Token"]) for request in others} == {("GET", SECRET)}
+    assert not any("X-Nomad-Token" in request.headers for request in stub.requests)
+
+
+def test_errors_of_a_server(stub: Stub, capsys: Capture) -> None:
+    stub.on("GET", CONFIGURATION, "Permission denied", status=403)
+    stub.on("GET", "/v1/operator/autopilot/health", "Permission denied", status=403)
+    assert main(["twin", f"-address={stub.address}", f"-token={SECRET}"]) == 1
+    assert capsys.readouterr().err == (
+        "Error reading the cluster: Unexpected response code: 403 (Permission denied)."
+        " Nomad needs a token with operator:read: set NOMAD_TOKEN, or -token\n"
+    )
+    stub.on("GET", CONFIGURATION, ["a"])
+    assert main(["twin", f"-address={stub.address}"]) == 1
+    assert f"The answer of {stub.address} is no output that raftsim knows" in capsys.readouterr().err
+
+
+def test_saved_files_are_read_without_any_request(stub: Stub, tmp_path: Path, capsys: Capture) -> None:
+    members, status = tmp_path / "members.json", tmp_path / "status.json"
+    members.write_text(samples.ETCD_MEMBERS)
+    status.write_text(samples.ETCD_STATUS)
+    assert main(["twin", f"-address={stub.address}", str(members), str(status)]) == 0
+    cluster = parse(capsys.readouterr().out, "").cluster
+    assert (cluster.names, cluster.leader, cluster.non_voters) == (("lima1", "lima2", "lima3"), "lima1", ("lima3",))
+    assert not stub.requests
+
+
+def test_standard_input(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(samples.CONSUL_TABLE.encode())))
+    assert main(["twin", "-"]) == 0
+    assert "a Consul cluster" in capsys.readouterr().out
+
+
+def test_an_unreadable_file_is_named_with_the_cause(tmp_path: Path, capsys: Capture) -> None:
+    image, gone = tmp_path / "image.png", tmp_path / "gone"
+    image.write_bytes(b"\x89PNG\xff")
+    for file, cause in ((image, "is not UTF-8 text"), (gone, "cannot be read: No such file or directory")):
+        assert main(["twin", str(file)]) == 2
+        assert capsys.readouterr().err == f"{file} {cause}\n"
+
+
+def test_a_text_that_is_no_scenario_is_not_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    peers, file = tmp_path / "peers.txt", tmp_path / "mine.yaml"
+    peers.write_text(samples.NOMAD_TABLE)
+    monkeypatch.setattr("raftsim.cli.commands.twin.twin_of", lambda *_: "name: mine\n")
+    assert main(["twin", str(peers), f"-out={file}"]) == 70
+    assert not file.exists()
+
+
+@pytest.mark.slow
+@pytest.mark.live
+@pytest.mark.parametrize("raft_protocol", [2, 3])
+def test_the_twin_of_a_live_cluster_has_its_configuration(raft_protocol: int, tmp_path: Path) -> None:
+    file = tmp_path / "mine.yaml"
+    cluster = LocalCluster.create(
+        tmp_path / "cluster", ClusterSpec(http_port=0, rpc_port=0, raft_protocol=raft_protocol)
+    )
+    try:
+        cluster.start()
+        leader = cluster.await_leader(30)
+        assert leader is not None
+        address = f"http://{leader.http_address}"
+        assert main(["operator", "raft", "demote-peer", f"-address={address}", f"-peer-id={_follower(address)}"]) == 0
+        original = _get(address)
+        assert main(["twin", f"-address={address}", f"-out={file}"]) == 0
+    finally:
+        cluster.stop()
+    assert sorted(server["Voter"] for server in original) == [False, True, True]
+    expected = f"  - operator: {{get: {CONFIGURATION}}}\n    body: {flow({'Servers': original})}\n"
+    assert play_simulated(parse(file.read_text() + expected, ""), 5, lambda _: None).verdict == PASS
+
+
+def _follower(address: str) -> str:
+    return next(str(server["ID"]) for server in _get(address) if not server["Leader"])
+
+
+def _get(address: str) -> list[dict[str, Any]]:
+    with urlopen(Request(address + CONFIGURATION), timeout=30) as answer:
+        return list(json.load(answer)["Servers"])

@@ -1,0 +1,96 @@
+"""The option `-do`: steps on one line."""
+
+import pytest
+
+from raftsim.cli.runs.inline_steps import scenario_of
+from raftsim.scenario.language.read_scenario import VERBS
+from raftsim.scenario.language.yaml_fields import BadScenario
+
+# text on the command line -> the same in a file
+STEPS = {
+    "crash leader": "{crash: leader}",
+    "crash leader as old": "{crash: leader, as: old}",
+    "until leader one, committed >= 20 within 5s": '{until: {leader: one, committed: ">= 20"}, within: 5s}',
+    "until converged true": "{until: {converged: true}}",
+    "until converged within 5s": "{until: {converged: true}, within: 5s}",
+    "until leader one, converged": "{until: {leader: one, converged: true}}",
+    "add n4": "{join: {ids: [n4], voter: false}}",
+    "add n4 n5 zone eu": "{join: {ids: [n4, n5], zones: [eu, eu], voter: false}}",
+    "add n4 n5 zone eu us": "{join: {ids: [n4, n5], zones: [eu, us], voter: false}}",
+    "stop n1 n2 as old": "{stop: [n1, n2], as: old}",
+    "stop n1, n2": "{stop: [n1, n2]}",
+    "stop others leader": "{stop: {others: leader}}",
+    "heal": "{heal: all}",
+    "calm": "{calm: true}",
+    "run 2s throughout leader one, term unchanged": "{run: 2s, throughout: {leader: one, term: unchanged}}",
+    "put 20 acked >= 3 wait true": '{put: 20, acked: ">= 3", wait: true}',
+    "isolate others leader": "{isolate: {others: leader}}",
+    "put {count: 6, clients: 2} wait false": "{put: {count: 6, clients: 2}, wait: false}",
+    "until leader one, not [n1, n2]": "{until: {leader: one, not: [n1, n2]}}",
+    "operator {put: /v1/var/a, send: {a: null}}": '{operator: {put: "/v1/var/a", send: {a: null}}}',
+    "operator {put: /v1/var/a, send: {a: 'x  y; status }'}}  status  200": (
+        '{operator: {put: "/v1/var/a", send: {a: "x  y; status }"}}, status: 200}'
+    ),
+    "operator {put: /v1/var/a, send: {a: it's, b: don't}}": (
+        """{operator: {put: "/v1/var/a", send: {a: "it's", b: "don't"}}}"""
+    ),
+}
+
+
+@pytest.mark.parametrize("typed", STEPS)
+def test_steps_in_one_line(typed: str) -> None:
+    assert scenario_of(typed).text.splitlines()[-1] == f"  - {STEPS[typed]}"
+
+
+@pytest.mark.parametrize("verb", [name for name, verb in VERBS.items() if verb.takes_list])
+def test_a_step_on_servers_takes_several(verb: str) -> None:
+    beside = {"pick": " as pair"}.get(verb, "")
+    head = "name: x\ncluster: {raft_protocol: 3}\nsteps:\n"
+    assert f"{{{verb}: [n1, n2]" in scenario_of(f"{verb} n1 n2{beside}", head).text
+
+
+def test_several_steps_begin_with_a_leader() -> None:
+    scenario = scenario_of("crash leader; ; run 2s;")
+    assert scenario.text.splitlines()[2:] == ["  - until: {leader: one}", "  - {crash: leader}", "  - {run: 2s}"]
+    assert scenario.file == "-do='crash leader; ; run 2s;'"
+
+
+def test_line_breaks_separate_steps() -> None:
+    assert scenario_of("\nstop n1\r\n  start n1\n").text == scenario_of("stop n1; start n1").text
+
+
+@pytest.mark.parametrize(
+    ("typed", "same"),
+    [
+        ("until leader one\n  within 5s; put 3", "until leader one within 5s; put 3"),
+        ("put 5\n\n  via leader\nheal", "put 5 via leader; heal"),
+        ("until leader one,\nconverged", "until leader one, converged"),
+    ],
+)
+def test_a_line_without_a_verb_continues_its_step(typed: str, same: str) -> None:
+    assert scenario_of(typed).text == scenario_of(same).text
+
+
+@pytest.mark.parametrize(
+    ("typed", "problem"),
+    [
+        ("crash leader; crsh n1", "-do:1:15: error: unknown step 'crsh' (did you mean 'crash'?)"),
+        ("run 2", "-do:1:1: error: a duration needs a unit, such as 150ms or 5s, got 2"),
+        ("run {2s", '-do:1:1: error: expected a duration such as 150ms, got "{2s"'),
+        ("run 1s; operator {put: /v1/var/a, send: .nan}", "-do:1:9: error: JSON has no such number: .nan"),
+        ("crash", "-do:1:1: error: expected a server (known: all, "),
+        ("transfer n1 n2", "-do:1:1: error: "),
+        ("add", "-do:1:1: error: 'add' needs the name of a server"),
+        ("add n6 zone", "-do:1:1: error: 'zone' needs the name of one zone"),
+        ("heal; add n6 n7 zone eu us uk", "-do:1:7: error: 'zone' needs the name of one zone"),
+        (" ; ", "-do:1:1: error: there is no step"),
+        ("heal\n  crash n9", "-do:2:3: error: no server is called 'n9' here"),
+        ("heal; stop n1, start n1", "-do:1:7: error: ';' separates steps, as in 'stop n2; start n2'"),
+        ("stop n1 start n1", "-do:1:1: error: ';' separates steps"),
+        ("add n6, promote n6", "-do:1:1: error: ';' separates steps"),
+    ],
+)
+def test_mistakes_have_the_column_of_their_step(typed: str, problem: str) -> None:
+    with pytest.raises(BadScenario) as bad:
+        scenario_of(typed)
+    assert bad.value.lines()[0].startswith(problem)

@@ -1,0 +1,98 @@
+"""The tree of commands: wrong usage, and help with 80 columns, one layout and examples everywhere."""
+
+import re
+
+import pytest
+
+from raftsim.cli import command_tree
+from raftsim.cli.main import main
+from tests.cli.golden import helps
+from tests.cli.terminal import run
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("args", [["operator"], ["operator", "raft"], ["var"]])
+def test_a_group_alone_shows_its_help_as_an_error(args: list[str]) -> None:
+    code, out, err = run(*args)
+    assert (code, out) == (1, "")
+    assert err == run(*args, "-help").out
+    assert err.startswith(" ".join(["Usage: raftsim", *args]))
+
+
+def test_the_first_screen_has_a_dozen_commands_and_the_way_to_all() -> None:
+    code, out, err = run()
+    assert (code, out) == (1, "")
+    assert len(err.splitlines()) < 40
+    first = [name for name, entry in command_tree.raftsim.lazy.items() if entry.first]
+    assert re.findall(r"^ {4}([a-z]+) ", err, re.MULTILINE) == first
+    assert len(first) == 12
+    assert err.endswith("raftsim help\nSee how to use one:     raftsim help <command>\n")
+
+
+@pytest.mark.parametrize("path", [[], ["sweep"], ["operator", "raft"]])
+def test_help_with_a_command(path: list[str]) -> None:
+    assert run("help", *path) == run(*path, "-help")
+    assert run("help", *path).code == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("flag", ["-h", "-help", "--help"])
+def test_help_is_a_success(flag: str) -> None:
+    code, out, err = run("operator", "raft", "list-peers", flag)
+    assert (code, err) == (0, "")
+    assert out.startswith("Usage: raftsim operator raft list-peers [options]\n")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("args", "code", "first", "path"),
+    [
+        (["versoin"], 127, 'Unknown command "versoin". Did you mean "version"?', "raftsim"),
+        (["operator", "rift"], 127, 'Unknown command "rift". Did you mean "raft"?', "raftsim operator"),
+        (["agent-info", "x"], 1, "This command takes no arguments", "raftsim agent-info"),
+        (["version", "-x"], 1, "flag provided but not defined: -x", "raftsim version"),
+        (["-x"], 1, "flag provided but not defined: -x", "raftsim"),
+        (["var", "get"], 1, "This command takes one argument: <path>", "raftsim var get"),
+    ],
+)
+def test_wrong_usage_points_to_the_help(args: list[str], code: int, first: str, path: str) -> None:
+    assert run(*args) == (code, "", f"{first}\nFor additional help try '{path} -help'\n")
+
+
+def test_wrong_usage_has_the_code_of_its_command(monkeypatch: pytest.MonkeyPatch) -> None:
+    probe = command_tree.raftsim.get_command(None, "version")  # type: ignore[arg-type]
+    monkeypatch.setattr(probe, "usage_code", 2)
+    assert main(["version", "-x"]) == 2
+
+
+HELPS = helps()
+
+
+@pytest.mark.parametrize("path", HELPS)
+def test_every_command_prints_its_help(path: str, capsys: pytest.CaptureFixture[str]) -> None:
+    """tests/docs/test_commands.py has the approved texts: those of the page."""
+    assert main([*path.split()[1:], "-help"]) == 0
+    assert capsys.readouterr().out == HELPS[path]
+
+
+@pytest.mark.parametrize("path", HELPS)
+def test_layout(path: str) -> None:
+    text = HELPS[path]
+    assert text.startswith(f"Usage: {path}")
+    assert [line for line in text.split("\n") if len(line) > 80 or line != line.rstrip()] == []
+    assert "\n\n\n" not in text
+
+
+@pytest.mark.parametrize("path", [path for path in HELPS if not path.startswith("raftsim cluster")])
+def test_every_command_has_examples(path: str) -> None:
+    assert "\n\nExamples:\n\n" in HELPS[path]
+
+
+def test_examples_name_commands_that_exist() -> None:
+    lines = [line for text in HELPS.values() for line in text.split("\n") if line.startswith("      $ ")]
+    assert len(lines) > len(HELPS) / 2
+    for line in lines:
+        found = re.search(r"raftsim( [a-z-]+)+", line)
+        assert found, line
+        words = found[0].split()
+        assert any(" ".join(words[:count]) in HELPS for count in range(2, len(words) + 1)), line

@@ -1,0 +1,56 @@
+"""The written `__init__` of a dataclass does the same as the one that Python makes."""
+
+import sys
+from types import ModuleType
+from typing import Any
+
+import pytest
+
+from raftsim.compiled.extensions import with_written_inits
+
+HEAD = "from __future__ import annotations\nfrom dataclasses import dataclass, field\nfrom typing import ClassVar\n"
+PLAIN = '''
+@dataclass(slots=True)
+class Vote:
+    """A request."""
+
+    term: int
+    src: str = "n1"
+    votes: list[int] = field(default_factory=list)
+    names: set[str] = field(default_factory=lambda: {"a"})
+    known: ClassVar[int] = 3  # no field
+
+    def later(self) -> int:
+        return self.term + 1
+'''
+LEFT = {
+    "frozen": "@dataclass(frozen=True)\nclass A:\n    x: int\n",
+    "a base class": "@dataclass\nclass A(dict):\n    x: int = 1\n",
+    "a check after the fields are set": "@dataclass\nclass A:\n    x: int\n    def __post_init__(self): ...\n",
+    "its own method": "@dataclass(init=False)\nclass A:\n    x: int\n",
+    "options of a field": "@dataclass\nclass A:\n    x: int = field(default=1, repr=False)\n",
+    "no dataclass": "class A:\n    x: int = 1\n",
+}
+
+
+def loaded(source: str, monkeypatch: pytest.MonkeyPatch) -> Any:
+    module = ModuleType("loaded")
+    monkeypatch.setitem(sys.modules, "loaded", module)  # where `dataclass` looks for the meaning of ClassVar
+    exec(compile(source, "loaded.py", "exec"), module.__dict__)
+    return module
+
+
+def test_both_make_equal_objects(monkeypatch: pytest.MonkeyPatch) -> None:
+    pure, written = (loaded(source, monkeypatch).Vote for source in (HEAD + PLAIN, with_written_inits(HEAD + PLAIN)))
+    assert "__init__" in with_written_inits(HEAD + PLAIN)
+    for arguments in ({"term": 1}, {"term": 2, "src": "n2", "votes": [1], "names": set()}):
+        assert repr(written(**arguments)) == repr(pure(**arguments))
+    assert written(1).votes is not written(1).votes
+    assert written(1).later() == 2
+    with pytest.raises(TypeError):
+        written()
+
+
+@pytest.mark.parametrize("why", LEFT)
+def test_other_classes_stay_as_they_are(why: str) -> None:
+    assert with_written_inits(HEAD + LEFT[why]) == HEAD + LEFT[why]

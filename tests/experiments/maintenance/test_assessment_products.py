@@ -1,0 +1,114 @@
+"""Plans follow the rules of their product. tests/acceptance/products compares the same with real servers."""
+
+import json
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from raftsim.cli.main import main
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.yaml_fields import BadScenario
+
+pytestmark = pytest.mark.slow
+
+Planned = Callable[..., str]
+NOMAD = "product: nomad, election: [1s, 2s]"
+SLOWER = "heartbeat: 500ms, election: [5s, 10s]"
+CONSUL, VAULT = f"product: consul, version: 1.7.3, {SLOWER}", f"product: vault, {SLOWER}"
+OLD_TWIN = """# A twin of a etcd cluster, from members.txt.
+name: old
+cluster:
+  raft_protocol: 3
+  nodes:
+    - {id: a}  # id 1, version 3.5.2
+    - {id: b}  # id 2, version 3.4.23
+    - {id: c}
+steps:
+  - until: {leader: one}
+"""
+
+
+@pytest.fixture
+def planned(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Planned:
+    def play(cluster: str, do: str, *options: str) -> str:
+        file = tmp_path / "twin.yaml"
+        head = f"name: x\ncluster: {{leader: n1, {cluster}}}\nsettings: {{fast_failover: false}}\nsteps: [{{run: 1s}}]"
+        file.write_text(cluster if "\n" in cluster else head)
+        main(
+            [
+                "plan",
+                str(file),
+                *[f"-do={do}"] * bool(do),
+                "-seeds=1",
+                "-j=1",
+                f"-out={tmp_path / 'out.yaml'}",
+                *options,
+            ]
+        )
+        return capsys.readouterr().out
+
+    return play
+
+
+@pytest.mark.parametrize(
+    ("cluster", "do", "measured_s", "most_s"),
+    [
+        (NOMAD, "stop n1; wait 5s; start n1", (3.2, 3.8), 5),
+        (NOMAD, "leave n1", (2.4,), 5),
+        (NOMAD, "transfer n2", (0.3, 0.4), 1.5),
+        (NOMAD, "stop n2", (), 0.1),
+        (CONSUL, "stop n1", (6.7, 14, 24.4), 27),
+        (VAULT, "stop n1", (0.7, 1.6), 5.5),
+    ],
+)
+def test_measured_pauses_are_in_the_range(
+    cluster: str, do: str, measured_s: tuple[float, ...], most_s: float, planned: Planned
+) -> None:
+    least, most = json.loads(planned(cluster, do, "-json"))["pause_s"]
+    assert all(least <= one <= most for one in measured_s)
+    assert most <= most_s
+
+
+def test_pauses_are_shown_as_ranges(planned: Planned) -> None:
+    shown = planned(NOMAD, "stop n1").splitlines()
+    assert shown[0] == "The plan itself works: writes pause for 0.8 to 5 s."
+    assert [" ".join(line.split()) for line in shown[4:6]] == [
+        "0 (now) 3 3 1 none 0.8 to 5 s",
+        "1 stop n1 3 2 0 0.8 to 5 s no end",
+    ]
+
+
+def test_the_autopilot_removes_dead_servers_except_in_vault(planned: Planned) -> None:
+    do = "stop n4; stop n5; wait 60s; stop n3"
+    shown = planned(f"nodes: 5, {CONSUL}", do)
+    assert shown.startswith("The plan itself works: writes do not pause.\nRight after step 2 (stop n5) nothing else")
+    assert "Step 3 needs the autopilot to have removed n4 and n5" in shown
+    assert json.loads(planned(f"nodes: 5, {VAULT}", do, "-json"))["steps"][3]["pause_s"] is None
+
+
+@pytest.mark.parametrize(("wait", "works"), [("1s", False), ("20s", True)])
+def test_a_removed_server_that_returns_has_no_vote_at_first(wait: str, works: bool, planned: Planned) -> None:
+    answer = json.loads(planned(CONSUL, f"stop n2; wait 30s; start n2; wait {wait}; stop n3", "-json"))
+    assert (answer["pause_s"] is not None) == works
+
+
+def test_a_step_that_the_release_has_no_command_for(planned: Planned) -> None:
+    assert "step 1 (transfer n2): Consul 1.7.3 has no command that transfers" in planned(CONSUL, "transfer n2")
+    assert "transfer-leader -id=" in planned(CONSUL.replace("1.7.3", "1.20.1"), "transfer n2", "-runbook")
+    for version in ("new", "1.20"):  # a plan writes the number 1.20 as 1.2
+        with pytest.raises(BadScenario, match=r"expected a version such as 1\.7\.3"):
+            parse(f"name: x\ncluster: {{version: {version}}}\nsteps: [{{run: 1s}}]", "")
+
+
+def test_a_twin_of_an_earlier_release_is_played_as_its_product(planned: Planned) -> None:
+    assert parse(OLD_TWIN, "").cluster.product.name == "etcd 3.4.23"
+    assert planned(OLD_TWIN, "readdress a b c").startswith("Not safe at step 1")
+    assert planned(f"{OLD_TWIN}  - readdress: [a, b, c]\n", "").startswith("Not safe at step 1")
+
+
+@pytest.mark.parametrize(("cluster", "step"), [(NOMAD, "leave"), (VAULT, "remove")])
+def test_a_plan_promises_no_refusal_that_only_raftsim_gives(planned: Planned, cluster: str, step: str) -> None:
+    told = planned(cluster, f"stop n3; wait 3s; {step} n2")
+    assert "the leader would try it, and writes would stop" in told
+    assert "nothing was done" not in told

@@ -1,0 +1,65 @@
+"""The results of clients: the periods in which their history is judged, and the time without a response."""
+
+from math import inf
+
+import pytest
+
+from raftsim.check import Map, Operation, linearizable
+from raftsim.scenario.model.observed_state import ClientGroupResults, Restore, judged_since, periods
+
+WRITE = Operation("c", "put", "k", 1, None, 1.0, 2.0, 5)
+STALE = Operation("c", "get", "k", None, None, 3.0, 4.0)
+
+
+@pytest.mark.parametrize(
+    ("found", "known_index", "verdict"),
+    [(1, inf, "ok"), (None, inf, "violated"), (None, 5, "violated"), (None, 4, "ok")],
+)
+def test_since_forgives_earlier_answers_and_no_lost_writes(found: int | None, known_index: float, verdict: str) -> None:
+    """Only a recovery by peers.json may lose writes, after the last index that its servers knew to be committed."""
+    history = [WRITE, STALE, Operation("c", "get", "k", None, found, 6.0, 7.0)]
+    assert linearizable(history, Map()).verdict == "violated"
+    assert linearizable(judged_since(5.0, history, known_index), Map()).verdict == verdict
+
+
+@pytest.mark.parametrize(
+    ("saved", "last", "verdict"),
+    [
+        (3.0, Operation("c", "get", "k", None, 1, 8.0, 9.0, 7), "ok"),
+        (3.0, Operation("c", "get", "k", None, None, 8.0, 9.0), "violated"),  # though no client had seen the loss
+        (3.0, Operation("c", "get", "k", None, 2, 8.0, 9.0), "violated"),
+        (4.5, Operation("c", "get", "k", None, 2, 8.0, 9.0), "ok"),
+        # The restored variable has another index.
+        (3.0, Operation("c", "cas", "k", (1, 3), output=False, called=8.0, returned=9.0), "ok"),
+    ],
+)
+def test_a_restore_brings_back_what_was_saved(saved: float, last: Operation, verdict: str) -> None:
+    later = Operation("c", "put", "k", 2, None, 4.0, 5.0, 6)
+    before, after = periods([WRITE, later, last], [Restore(saved, saved, 6.0, 7.0)])
+    assert before == [WRITE, later]
+    assert linearizable(after, Map()).verdict == verdict
+
+
+class FakeShift:
+    """A shift with responses at these times."""
+
+    idle = True
+
+    def __init__(self, *answers: float) -> None:
+        self.operations = [Operation("c", "put", "k", time, None, time - 0.1, time) for time in answers]
+
+    def stop(self) -> None: ...
+
+    def history(self) -> list[Operation]:
+        return self.operations
+
+
+def test_the_longest_time_without_a_response() -> None:
+    times = iter([0.0, 5.0, 6.0, *[20.0] * 20])
+    shifts = iter([FakeShift(1.0, 2.0, 4.5), FakeShift(7.0, 15.0)])
+    crowd = ClientGroupResults("c", lambda _: next(shifts), lambda: next(times))
+    crowd.stop()
+    crowd.start()
+    assert crowd.longest_gap(0.0) == 8.0  # between 7 and 15; no client was working from 5 to 6
+    assert crowd.longest_gap(15.5) == 4.5
+    assert crowd.acked(1.5) == 4

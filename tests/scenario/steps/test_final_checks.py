@@ -1,0 +1,174 @@
+"""Groups of clients, and the conditions and final checks on their results."""
+
+from pathlib import Path
+
+import pytest
+
+from raftsim.check import UNKNOWN, Judgement
+from raftsim.cli.main import main
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.steps import final_checks
+from raftsim.scenario.steps.run_report import INVALID, PASS, VACUOUS, VIOLATED, Report
+
+CLIENTS = """\
+name: x
+cluster: {nodes: 5, heartbeat: 50ms, election: [150ms, 300ms]}
+clients:
+  - {name: near, count: 2, sticky: leader, mix: {put: 5, get: 5}, keys: 3, rate: 40/s}
+  - {name: far, count: 3, keys: 3, rate: 60/s, retry: same_id}
+steps:
+  - until: {leader: one}
+  - until: {client: far, acked: ">= 20"}
+"""
+CUT = "  - isolate: leader\n    as: old\n  - until: {leader: one, not: [old]}\n  - run: 3s\n"
+HEALED = "  - heal: all\n  - until: {converged: true}\n"
+
+
+def ends(steps: str, head: str = CLIENTS) -> Report:
+    return play_simulated(parse(head + steps, "x.yaml"), 7, lambda _: None)
+
+
+@pytest.mark.slow
+def test_a_sticky_client_of_an_isolated_leader_gets_no_response() -> None:
+    check = (
+        "  - check:\n    - {client: near, acked: 0, since: isolate}\n    - {client: far, acked: '> 50', since: old}\n"
+    )
+    report = ends(CUT + check + HEALED)
+    assert report.verdict == PASS, report.reason
+    assert report.judgement is not None
+    assert report.judgement.operations > 100
+    assert set(report.histories) == {"near", "far"}
+
+
+@pytest.mark.slow
+def test_final_checks_that_hold() -> None:
+    wishes = """\
+expect:
+  - {unavailable: {client: far, max: 2s}}
+  - {unavailable: {client: near, max: 2s, since: heal}}
+  - {elections: {max: 2}}
+  - {elections: 0, since: heal}
+  - {latency: {client: far, p50: 20ms}}
+  - {exactly_once: true, linearizable: {since: heal}}
+  - {acked: present}
+  - {fresh_write: ok, fresh_read: ok, config_overlap: true}
+  - {node: old, disturbs: none}
+  - {operator: {get: /v1/status/leader}, body: '127.0.0.1'}
+"""
+    report = ends(f"{CUT}{HEALED}{wishes}")
+    assert report.verdict == PASS, report.reason
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("wish", "reason"),
+    [
+        ("{unavailable: {client: near, max: 2s}}", "does not hold"),
+        ("{elections: {max: 1}}", "does not hold"),
+        ("{latency: {client: far, max: 1ms}}", "does not hold"),
+        ("{operator: {get: /v1/status/leader}, body: banana}", "'banana' is not in the answer"),
+        ("{peers_json: consumed}", "there was none"),
+    ],
+)
+def test_final_checks_that_fail(wish: str, reason: str) -> None:
+    report = ends(f"{CUT}{HEALED}expect: {wish}\n")
+    assert report.verdict != PASS
+    assert reason in report.reason
+
+
+def test_clients_stop_and_start_again() -> None:
+    steps = "  - stop: {client: [near, far]}\n  - run: 2s\n  - check: {client: far, acked: 0, since: run}\n"
+    again = "  - start: {client: far}\n  - until: {client: far, acked: '> 5', since: start}\n"
+    report = ends(f"{steps}{again}expect: {{unavailable: {{client: far, max: 1s}}, acked: present}}\n")
+    assert report.verdict == PASS, report.reason
+
+
+def test_always_is_checked_during_the_whole_run() -> None:
+    report = ends(CUT + "always: {elections: {max: 1}}\n")
+    assert (report.verdict, report.line) == (VIOLATED, 13)
+    assert report.reason.startswith("always {elections: {max: 1}} does not hold any more")
+
+
+def test_clients_without_any_response_make_a_run_vacuous() -> None:
+    head = "name: x\nclients: [{name: app}]\nsteps:\n"
+    report = ends("  - crash: [n2, n3]\n  - run: 1s\n", head)
+    assert (report.verdict, report.reason) == (VACUOUS, "clients app: none of them ever had an answer")
+
+
+def test_peers_json_restores_a_survivor_with_its_data() -> None:
+    head = CLIENTS.replace("nodes: 5", "nodes: 3, snapshot: {threshold: 20, trailing: 5}")
+    lost = (
+        "  - pick: follower\n    as: one\n  - until: {node: one, applied: leader.committed}\n"
+        "  - stop: {client: [near, far]}\n"
+        "  - crash: {others: one}\n    wipe: true\n  - stop: one\n"
+    )
+    back = "  - peers_json: {node: one, voters: [one]}\n  - start: one\n  - until: {leader: one}\n  - join: 2\n"
+    end = "expect: {committed_survives: {on: one}, linearizable: {since: start}, peers_json: consumed, voters: 3}\n"
+    report = ends(lost + back + end, head)
+    assert report.verdict == PASS, report.reason
+    too_early = ends("  - crash: n2\n  - peers_json: {node: n2, voters: [n2]}\n")
+    assert too_early.verdict == INVALID
+    assert "must be stopped first, or there would be two clusters" in too_early.reason
+
+
+LOSS = """\
+name: x
+clients: [{name: app, count: 3, keys: 3, rate: 100/s}]
+steps:
+  - until: {leader: one}
+  - run: 500ms
+  - save: early
+  - isolate: follower
+    as: behind
+  - run: 500ms
+  - crash: {others: behind}
+    wipe: true
+  - stop: behind
+  - heal: all
+  - peers_json: {node: behind, voters: [behind]}
+  - start: behind
+  - until: {leader: one}
+  - run: 500ms
+  - save: late
+"""
+
+
+@pytest.mark.parametrize("restore", ["", "  - restore: early\n  - run: 500ms\n", "  - restore: late\n  - run: 500ms\n"])
+def test_a_restore_hides_no_lost_write(restore: str) -> None:
+    """Writes that `behind` did not receive are lost, and clients have seen that."""
+    report = ends(restore, LOSS)
+    assert (report.verdict, report.judge) == (VIOLATED, "linearizability")
+
+
+@pytest.mark.parametrize("wish", ["", "expect: {acked: present, exactly_once: true}\n"])
+def test_writes_of_clients_may_be_lost_by_a_restore(wish: str) -> None:
+    twice = "  - save: a\n  - run: 1s\n  - restore: a\n  - run: 1s\n  - save: b\n  - run: 1s\n"
+    report = ends(f"  - run: 1s\n{twice}  - restore: a\n  - run: 1s\n  - restore: b\n  - run: 1s\n{wish}")
+    assert report.verdict == PASS, report.reason
+
+
+def test_operations_without_an_answer_count_in_the_latency() -> None:
+    """For most of the time there is no majority. Reads are refused then."""
+    steps = "  - run: 2s\n  - crash: [n1, n2, n3]\n  - run: 20s\n  - check: {latency: {client: app, p90: 50ms}}\n"
+    report = ends(steps, "name: x\ncluster: {nodes: 5}\nclients: [{name: app, mix: {get: 1}}]\nsteps:\n")
+    assert report.verdict == VIOLATED
+    assert "does not hold: p90 is " in report.reason
+
+
+def test_an_operation_without_an_answer_lasts_until_the_next_answer() -> None:
+    steps = "  - run: 2s\n  - crash: leader\n    as: old\n  - run: 30s\n  - check: {latency: {client: app, max: 10s}}\n"
+    stopped = "  - crash: {others: old}\n  - run: 3s\n  - stop: {client: app}\n  - run: 30s\n"
+    wishes = "".join(f"  - check: {{latency: {{client: app, max: {wish}}}}}\n" for wish in ("{min: 2s}", "15s"))
+    head = "name: x\nclients: [{name: app, mix: {put: 1}}]\nsteps:\n  - until: {leader: one}\n"
+    report = ends(steps + stopped + wishes, head)
+    assert report.verdict == PASS, report.reason
+
+
+def test_an_undecided_history_does_not_pass(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(final_checks, "linearizable", lambda *_: Judgement(UNKNOWN, 9, undecided=(("k",),)))
+    file = tmp_path / "x.yaml"
+    file.write_text(CLIENTS)
+    report = ends("  - run: 1s\n")
+    assert (report.verdict, report.judge) == ("unknown", "linearizability")
+    assert main(["run", str(file), "-seed=1"]) == 3
