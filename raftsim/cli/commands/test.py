@@ -18,7 +18,7 @@ from raftsim.cli.commands.demo import interruptible
 from raftsim.cli.printing.tables import Progress
 from raftsim.cli.runs.scenario_arguments import MAX_SEED
 
-PASS, BROKEN = 0, 1
+PASS, BROKEN, UNDECIDED = 0, 1, 3
 MAX_SEEDS: Final = 1_000_000
 MAX_SERVERS: Final = 9
 SEEDS: Final = 200
@@ -96,7 +96,7 @@ def test(
     When a rule is broken, the command looks for the shortest run that breaks it. It prints the faults of that run, the
     line of your code that did it, and the address of a page that shows the run.
 
-    The exit code is 0 when all seeds pass, 1 when a rule was broken, 2 when the file cannot be used.
+    The exit code is 0 when all seeds pass, 1 for a broken rule, 2 for an unusable file, 3 for an undecided check.
     """
     from raftsim.cli.runs import test_output
     from raftsim.experiments.user_raft.implementation import BadImplementation
@@ -134,7 +134,7 @@ def test(
     if junit:
         Path(junit).write_text(test_output.junit(judgement), encoding="utf-8")
     test_output.show(judgement, recorded, as_json=as_json)
-    return PASS if judgement.failure is None else BROKEN
+    return BROKEN if judgement.failure else UNDECIDED if judgement.undecided else PASS
 
 
 def _show_passed(progress: Progress, seeds: int) -> None:

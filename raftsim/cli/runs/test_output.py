@@ -10,7 +10,8 @@ from typing import Final, NamedTuple, TextIO
 from raftsim.agent.cluster.state_folder import state_folder, unwritable
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, failing
 from raftsim.cli.runs import play_scenarios
-from raftsim.experiments.sweep.sweep_output import FAILURE, Case, document
+from raftsim.experiments.sweep.seed_result import FAILED, PASS, VACUOUS
+from raftsim.experiments.sweep.sweep_output import ERROR, FAILURE, Case, document
 from raftsim.experiments.user_raft.implementation import SAYS, BadImplementation
 from raftsim.experiments.user_raft.judgement import Judgement
 from raftsim.experiments.user_raft.shortest_run import Recorded
@@ -54,11 +55,8 @@ def show(judgement: Judgement, shown: Shown | None, *, as_json: bool) -> None:
 
 def junit(judgement: Judgement) -> str:
     """One test case for each seed."""
-    name, results = judgement.subject.name, judgement.results
-    cases = [
-        Case(name, f"seed {result.seed}", *((FAILURE, result.judge, result.text) if result.judge else ()))
-        for result in results
-    ]
+    name, results, kinds = judgement.subject.name, judgement.results, {PASS: "", FAILED: FAILURE, VACUOUS: ERROR}
+    cases = [Case(name, f"seed {result.seed}", kinds[result.verdict], result.judge, result.text) for result in results]
     return document(f"raftsim test {name}", cases, sum(result.wall_s for result in results))
 
 
@@ -79,6 +77,9 @@ def _lines(judgement: Judgement, shown: Shown | None) -> list[str]:
     if shown is None or violation is None:
         count = f"{len(judgement.results):,} seed{'s' * (len(judgement.results) != 1)}"
         lines = [f"PASS  {subject.name}: {count}, {len(judgement.judged)} rules"]
+        if undecided := judgement.undecided:
+            first = f"{len(undecided):,} of {count} undecided; seed {undecided[0].seed}: {undecided[0].text}"
+            lines = [f"UNKNOWN  {subject.name}: no rule was found broken, but {first}"]
     else:
         run = shown.run
         traceback = run.ending.tracebacks[-1].expandtabs(4).splitlines() if run.ending.tracebacks else []

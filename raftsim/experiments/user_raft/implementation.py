@@ -211,11 +211,10 @@ def load(source: str) -> Implementation:
     module = _module(file)
     made = getattr(module, name, None)
     if not isinstance(made, type):
-        classes = [key for key, value in vars(module).items() if isinstance(value, type) and _fits(value)]
+        classes = [key for key, value in vars(module).items() if isinstance(value, type) and not _missing(value)]
         hint = f"it has {', '.join(classes)}: raftsim test {path}:{classes[0]}" if classes else GUIDE
         raise BadImplementation(f"{path}: there is no class {name}; {hint}")
-    missing = [method for method in METHODS if not callable(getattr(made, method, None))]
-    if missing:
+    if missing := _missing(made):
         raise BadImplementation(f"{path}: the class {name} has no method {', '.join(missing)}; {GUIDE}")
     return implementation(made, vars(module), file)
 
@@ -288,8 +287,8 @@ def in_words(error: BaseException, call: str) -> str:
     return str(error) if isinstance(error, ProgramFailed) else f"{type(error).__name__}: {error}"
 
 
-def _fits(value: type) -> bool:
-    return all(callable(getattr(value, method, None)) for method in METHODS)
+def _missing(made: type) -> list[str]:
+    return [method for method in METHODS if not callable(getattr(made, method, None))]
 
 
 def _module(path: str) -> ModuleType:

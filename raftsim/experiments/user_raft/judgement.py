@@ -16,7 +16,7 @@ from typing import Any, ClassVar, Final, TextIO
 
 from raftsim.check.messages import NoException
 from raftsim.experiments.sweep.process_pool import Inline, processes, spread
-from raftsim.experiments.sweep.seed_result import FAILED, PASS, Result
+from raftsim.experiments.sweep.seed_result import FAILED, PASS, VACUOUS, Result
 from raftsim.experiments.user_raft.cluster import UnreadableLog
 from raftsim.experiments.user_raft.implementation import (
     ENABLED_BY,
@@ -85,10 +85,10 @@ class UserRaft:
 
     def run(self, seed: int) -> Result:
         ending = Run(self.load(), seed, self.options).play()
-        rules = dict.fromkeys(sorted(ending.judged), 1)
-        if (broken := ending.violation) is None:
-            return Result(seed, PASS, facts=rules, events=ending.events, virtual_s=ending.virtual_s)
-        return Result(seed, FAILED, broken.invariant, broken.sentence, rules, {}, ending.events, ending.virtual_s)
+        rules, broken = dict.fromkeys(sorted(ending.judged), 1), ending.violation
+        verdict = FAILED if broken else VACUOUS if ending.undecided else PASS
+        judge, text = (broken.invariant, broken.sentence) if broken else ("", ending.undecided)
+        return Result(seed, verdict, judge, text, rules, {}, ending.events, ending.virtual_s)
 
     def check(self) -> None:
         """Raises BadImplementation if the source cannot be used."""
@@ -152,20 +152,18 @@ class _Trial:
     """A run without faults: its events, each with the class of its subject, and the facts that cannot be read."""
 
     def __init__(self, user: Implementation, only: str = "") -> None:
-        self.events: list[tuple[float, str, str, str]] = []
+        seen: list[Event] = []
         only = only or (REPLICATION if user.is_lab else "")  # until 3C a solution saves nothing
-        run = Run(user, 0, Options(only=only), Plan(()), [self._note])
+        run = Run(user, 0, Options(only=only), Plan(()), [seen.append])
         try:
             violation, self.unreadable = run.play().violation, set[str]()
         except UnreadableLog:
             violation, self.unreadable = None, {LOG}
+        self.events = [(event.time, event.node, event.kind, type(event.subject).__name__) for event in seen]
         self.violation, self.hosts = violation, run.world.hosts.values()
         if any(user.reader.votes_by_number(host.node) for host in self.hosts):
             self.unreadable.add(VOTE)
         self.breaks_rule = violation is not None and violation.invariant not in (SERVICE, NoException.name)
-
-    def _note(self, event: Event) -> None:
-        self.events.append((event.time, event.node, event.kind, type(event.subject).__name__))
 
 
 class _RealClock(BaseException):
@@ -216,6 +214,10 @@ class Judgement:
         return sorted({rule for result in self.results for rule in result.facts})
 
     @property
+    def undecided(self) -> list[Result]:
+        return [result for result in self.results if result.verdict == VACUOUS]
+
+    @property
     def unchecked(self) -> list[Unchecked]:
         return unchecked(self.subject.load().facts, self.judged)
 
@@ -253,7 +255,8 @@ class Judgement:
         return {
             "schema": SCHEMA,
             "file": self.subject.source,
-            "verdict": "pass" if failure is None else "fail",
+            "verdict": "fail" if failure else "unknown" if self.undecided else "pass",
+            "undecided": [result.seed for result in self.undecided],
             "seeds": len(self.results),
             "failure": failure,
             "checked": self.judged,

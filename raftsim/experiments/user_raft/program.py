@@ -167,13 +167,7 @@ MAX_PRINTED: Final = 64 << 10  # bytes of standard error that are kept of one ca
 _POLL_S: Final = 0.5
 _CHUNK: Final = 64 << 10  # bytes
 _QUOTED: Final = 100  # characters of a wrong answer in an error
-
-
-def _no_json(constant: str) -> None:
-    raise ValueError(constant)
-
-
-_DECODE: Final = json.JSONDecoder(parse_constant=_no_json).decode
+_DECODE: Final = json.JSONDecoder(parse_constant=int).decode  # `int` raises ValueError for NaN and Infinity
 _ENCODE: Final = json.JSONEncoder(separators=(",", ":")).encode
 
 
@@ -404,7 +398,7 @@ class ProgramRaft:
             saved_log=self._saved_log.padded() if self._saved_log else [],
         )
         if answer.get("snapshots"):
-            self.snapshot = self._snapshot
+            self.snapshot = lambda index, state: self._call("snapshot", index=index, state=state)
 
     def receive(self, sender: str, message: Any) -> None:
         self._call("receive", sender=sender, message=message)
@@ -414,9 +408,6 @@ class ProgramRaft:
 
     def request(self, command: Any) -> bool:
         return bool(self._call("request", command=command)["accepted"])
-
-    def _snapshot(self, index: int, state: Any) -> None:
-        self._call("snapshot", index=index, state=state)
 
     def _call(self, name: str, **arguments: Any) -> Mapping[str, Any]:
         """Raises ProgramFailed with the name of the call."""

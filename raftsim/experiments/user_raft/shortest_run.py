@@ -115,9 +115,9 @@ def record(
         run = witness.run = Run(places.user, seed, options, plan, [writer, witness.observe], places)
         printed = _Prefixed(output, run)
         ending = run.play(printed)
-        violation = ending.violation
-        reason = "" if violation is None else f"invariant {violation}"
-        writer.end("pass" if violation is None else "violated", reason, run.judges.judged)
+        verdict = "violated" if ending.violation else "unknown" if ending.undecided else "pass"
+        reason = f"invariant {ending.violation}" if ending.violation else ending.undecided
+        writer.end(verdict, reason, run.judges.judged)
     line = re.match(r"(.*?):(\d+)", witness.place)
     steps = [(record.time, sentence(record, Names(ids))) for record in highlights(witness.faults)]
     steps[:0] = [(0.0, condition) for condition in plan.conditions(run.cluster.timeout_s)]

@@ -281,7 +281,7 @@ class Options:
 class Ending:
     """`violation` is None after a run in which every rule held. `judged`: the rules that had something to check.
 
-    `plan` has only the faults that had begun before the violation.
+    `plan` has only the faults that had begun before the violation. `undecided`: why linearizability is unknown, or "".
     """
 
     violation: Violation | None
@@ -291,6 +291,7 @@ class Ending:
     calls: int
     events: int
     virtual_s: float
+    undecided: str
 
 
 class Run:
@@ -329,6 +330,7 @@ class Run:
         self._options = options
         self._of_clients: frozenset[str] = frozenset()  # the rules that were checked in the end
         self._begun: list[Fault] = []
+        self._undecided = ""
 
     def play(self, output: TextIO | None = None) -> Ending:
         """Play it. The user's code prints to `output`; without it, that is thrown away."""
@@ -342,9 +344,9 @@ class Run:
             why = "by a timer of 0 seconds, or by ever more messages"
             violation = self._unserved(f"{self.cluster.calling} is called again and again, {why}").violation
         judged = frozenset(self.judges.judged) | self._of_clients
-        cluster, world = self.cluster, self.world
         plan = replace(self.plan, faults=(*self._begun,))
-        return Ending(violation, plan, judged, cluster.tracebacks, cluster.calls, world.events, world.now)
+        counts = self.cluster.calls, self.world.events, self.world.now
+        return Ending(violation, plan, judged, self.cluster.tracebacks, *counts, self._undecided)
 
     def _play(self) -> None:
         world = self.world
@@ -380,11 +382,9 @@ class Run:
 
     def _election_timeout(self, timer_s: float) -> float:
         """The first timer, or the time until the first election if a server looks at its clock more often."""
-        elected = self.world.run_until(self._has_election, FIRST_ELECTION * timer_s)
+        sent = self.cluster.texts  # a single server leads without sending anything
+        elected = self.world.run_until(lambda: bool(sent or self._leader()), FIRST_ELECTION * timer_s)
         return max(timer_s, self.world.now * elected, LAB_TIMEOUT_S * self.cluster.user.is_lab)
-
-    def _has_election(self) -> bool:
-        return bool(self.cluster.texts) or self._leader() is not None  # a single server sends nothing
 
     def _leader(self) -> str | None:
         """The leader with the highest term."""
@@ -398,12 +398,9 @@ class Run:
         while world.now < end:
             world.run_until(lambda: self._leader() is not None, end - world.now)
             leader = self._leader()
-            if leader and not world.run_until(partial(self._lost, leader), OFFICE * unit_s):
+            if leader and not world.run_until(lambda: self._leader() != leader, OFFICE * unit_s):  # noqa: B023
                 return
         raise self._late("no server leads for long,")
-
-    def _lost(self, leader: str) -> bool:
-        return self._leader() != leader
 
     def _read(self, unit_s: float, mix: Mix) -> dict[str, Any]:
         """The last value of every key of the clients."""
@@ -433,7 +430,8 @@ class Run:
         judgement = linearizable(history, model)
         if judgement.verdict == VIOLATED:
             raise InvariantViolated(Violation(LINEARIZABILITY, now, "", str(judgement)))
-        self._of_clients = frozenset([implementation.SERVICE] + [LINEARIZABILITY] * (judgement.verdict != UNKNOWN))
+        self._undecided = f"{LINEARIZABILITY} is {judgement}" if judgement.verdict == UNKNOWN else ""
+        self._of_clients = frozenset([implementation.SERVICE] + [LINEARIZABILITY] * (not self._undecided))
 
     def _late(self, missing: str) -> InvariantViolated:
         silent = "" if self.cluster.texts else "; no server has sent a message"

@@ -11,7 +11,7 @@ import { count } from "../page/number_format.js";
  */
 /**
  * The output of `raftsim test -json`, with the trace of a run and what the code printed in it; or an `error`.
- * @typedef {{seeds: number, failure: Failure | null, checked: string[],
+ * @typedef {{seeds: number, undecided: number[], failure: Failure | null, checked: string[],
  *   not_checked: {rules: string[], needs: string[]}[], trace: string, printed: string, error?: string}} Judgement
  */
 
@@ -28,7 +28,7 @@ export function judgementText(judgement, go) {
   const line = brokenLine(judgement);
   const way = line > 0 && h("button", { type: "button", click: () => go(line) }, `Go to line ${line}`);
   if (error) return h("div", {}, h("h3", { class: "bad" }, "✖ Not tested"), h("pre", {}, error), way);
-  const result = failure ? broken(failure, way) : held(judgement);
+  const result = failure ? broken(failure, way) : judgement.undecided.length ? unknown(judgement) : held(judgement);
   return h("div", {}, ...result, printed(judgement), unchecked(judgement));
 }
 
@@ -53,6 +53,12 @@ function broken({ rule, says, text, time_s, faults, place, traceback, replay }, 
 const held = ({ seeds, checked }) => [
   h("h3", { class: "good" }, `✓ ${count(seeds, "run")} passed`),
   h("p", {}, `${count(checked.length, "rule")} held: ${checked.join(", ")}. Below is the first run.`),
+];
+
+/** @param {Judgement} judgement */
+const unknown = ({ seeds, undecided }) => [
+  h("h3", {}, `? ${undecided.length} of ${count(seeds, "run")} undecided`),
+  h("p", {}, "No rule was found broken, but the check of linearizability gave up. Below is the first run."),
 ];
 
 /** @param {Judgement} judgement */
