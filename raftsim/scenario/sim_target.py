@@ -296,8 +296,7 @@ class SimTarget:
             clients.redraw(f"{seed}/{name}")
 
     def leader(self) -> str | None:
-        leader = self._world.leader()
-        return leader if leader in self._world.alive else None
+        return self._world.leader()
 
     def zone_of(self, name: str) -> str | None:
         return self.faults.zone_of.get(name)

@@ -12,8 +12,6 @@ from pathlib import Path
 import pytest
 
 from raftsim import system
-from raftsim.experiments.maintenance.plan import plan_of
-from raftsim.experiments.maintenance.rehearsal import rehearse
 from tests.agent.processes import REAL, get, running
 from tests.systems import imitating
 from tests.web.test_page_actions import ENDLESS, SHORT, search
@@ -78,15 +76,6 @@ def test_scenarios_traces_and_reports() -> None:
     subprocess.run([*REAL, "replay", "run.jsonl"], check=True)  # without the imitation
     assert Path("public/index.html").exists()
     raftsim("sweep leader-crash -seeds=8 -j=2 -keep=all -dir=sweep")
-
-
-def test_a_plan_has_the_same_futures_without_forks(monkeypatch: pytest.MonkeyPatch) -> None:
-    plan = plan_of({"name": "plan", "cluster": {"nodes": 3}, "steps": [{"stop": "n2"}, {"start": "n2"}]})
-    forked = rehearse(plan.scenario(plan.steps), 0, 0, 4)
-    assert {outcome.pause_s is None for moment in forked for outcome in moment.outcomes} == {True, False}
-    monkeypatch.setattr(system, "IS_WINDOWS", True)
-    monkeypatch.delattr(system, "fork")
-    assert rehearse(plan.scenario(plan.steps), 0, 0, 4) == forked
 
 
 @pytest.mark.slow

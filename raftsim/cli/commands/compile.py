@@ -31,9 +31,9 @@ COMPARED: Final = ("leader-crash", "power-cut", "delayed-append", "snapshot-inte
 def compile_(*, remove: bool) -> int:
     """Compile the simulator, which makes it several times as fast.
 
-    'run', 'sweep', 'shrink', 'explore', 'plan' and 'mutants -search' use the compiled form from then on, with the same
-    results. It belongs to the installed version: after an update, compile again. Servers never use it, nor do runs with
-    a planted bug, nor scenarios that are Python programs.
+    'run', 'sweep', 'shrink', 'explore' and 'mutants -search' use the compiled form from then on, with the same results.
+    It belongs to the installed version: after an update, compile again. Servers never use it, nor do runs with a
+    planted bug, nor scenarios that are Python programs.
 
     This needs mypyc and a C compiler, and takes a few minutes.
 

@@ -14,7 +14,6 @@ from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, refuse_input_as_output
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, jobs_option, number_option, option
 from raftsim.cli.printing.tables import Progress, show_json
-from raftsim.cli.runs.compiled_form import use_compiled_form
 from raftsim.cli.runs.scenario_arguments import bad_input
 
 if TYPE_CHECKING:
@@ -82,7 +81,6 @@ def plan(
 
     The exit code is 0 for a safe plan, 1 for one that is not safe or not possible, 2 for bad input.
     """
-    use_compiled_form([scenario])
     from raftsim.cli.runs import plan_output
     from raftsim.experiments.maintenance.assessment import assess
     from raftsim.experiments.maintenance.assessment import suggest as suggest_order

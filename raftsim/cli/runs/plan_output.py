@@ -7,12 +7,13 @@ from dataclasses import asdict, dataclass, replace
 from itertools import groupby, pairwise
 from math import ceil, floor
 from operator import itemgetter
+from statistics import median
 from typing import Any, Final
 
 from raftsim.cli.printing.tables import columnize
 from raftsim.cli.runs import play_scenarios
 from raftsim.cli.runs.scenario_arguments import RunOptions
-from raftsim.experiments.maintenance.assessment import Assessment, Pause, Problem, Row, Suggestion, shortest_scenario
+from raftsim.experiments.maintenance.assessment import Assessment, Pause, Row, Suggestion, shortest_scenario
 from raftsim.experiments.maintenance.plan import ELECTIONS, WAITING, Entry, NoRunbook, runbook, words
 from raftsim.experiments.maintenance.rehearsal import DISK, LINK, Failure
 from raftsim.scenario.language.load import parse
@@ -235,23 +236,17 @@ def plain(assessment: Assessment, suggestion: Suggestion | None) -> dict[str, An
                 "working": row.members.working,
                 "may_fail": row.spare,
                 "runs": len(row.pauses_s),
-                "median_s": round(row.median_s, 6) if row.pauses_s else None,
+                "median_s": round(median(row.pauses_s), 6) if row.pauses_s else None,
                 "worst_s": round(row.worst_s, 6) if row.pauses_s else None,
                 "pause_s": _rounded(row.pause),
                 "pause_with_failure_s": _rounded(row.with_failure),
                 "safe": row.problem is None,
-                "failure": _plain_failure(row.problem),
+                "failure": row.problem and (one := row.problem.failure) and {"kind": one.kind, "servers": one.servers},
                 "lost_zone": row.lost_zone and row.lost_zone.failure and row.lost_zone.failure.zone,
             }
             for row in assessment.rows
         ],
     }
-
-
-def _plain_failure(problem: Problem | None) -> dict[str, Any] | None:
-    """The further failure that stops the writes, if there is one."""
-    failure = problem and problem.failure
-    return {"kind": failure.kind, "servers": failure.servers} if failure else None
 
 
 # The scenarios that show a planned maintenance: the plan itself, and the shortest one that is not safe.

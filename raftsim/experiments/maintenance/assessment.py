@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import as_completed
 from dataclasses import dataclass
 from itertools import count, islice
-from statistics import median
 from typing import Final, NamedTuple
 
 from raftsim.check.ddmin import ddmin
@@ -81,10 +80,6 @@ class Row:
         if self.problem is None or self.problem.unmet:
             return self.members.spare
         return min(0, self.members.spare)
-
-    @property
-    def median_s(self) -> float:
-        return median(self.pauses_s)
 
     @property
     def worst_s(self) -> float:
@@ -221,13 +216,16 @@ def safe_order(plan: Plan, added: int = 0) -> Plan:
     first = first_forecast(plan.cluster)
     if first.spare < 1:
         raise NoOrder("No order is safe, because the cluster does not survive a failure now.")
-    begin = _with_votes(_free_names(plan, added))
+    names = _free_names(plan, added)
+    begin: list[Step] = [step for id in names for step in ({"join": {"ids": [id], "voter": False}}, {"promote": id})]
     acts = [step for step in plan.steps if verb_of(step) not in WAITING]
     steps = [*begin, *(_with_leaves(acts) if first.product.adds_again else acts)]
     try:
         order = _Search(steps, len(begin)).order(first)
     except Unforeseen as step:
         raise NoOrder(f"An order is suggested only for steps that name their servers, unlike '{step}'.") from None
+    if order is None:
+        raise NoOrder("No order of these steps is safe.")
     return plan_of({**plan.head, "steps": [steps[number] for number in order]})
 
 
@@ -246,10 +244,6 @@ def _free_names(plan: Plan, added: int) -> Iterable[str]:
     return islice((name for number in count(first) if (name := f"{prefix}{number}") not in used), added)
 
 
-def _with_votes(names: Iterable[str]) -> list[Step]:
-    return [step for name in names for step in ({"join": {"ids": [name], "voter": False}}, {"promote": name})]
-
-
 class _Search:
     """A search through the sets of steps that are done. The first `fixed` steps stay the first ones."""
 
@@ -261,14 +255,8 @@ class _Search:
         ]
         self._useless: set[frozenset[int]] = set()  # sets of steps after which there is no safe order of the others
 
-    def order(self, first: Forecast) -> tuple[int, ...]:
-        """The numbers of the steps. Raises NoOrder, and Unforeseen."""
-        safe = self._go_on(first, ())
-        if safe is None:
-            raise NoOrder("No order of these steps is safe.")
-        return safe
-
-    def _go_on(self, now: Forecast, done: tuple[int, ...]) -> tuple[int, ...] | None:
+    def order(self, now: Forecast, done: tuple[int, ...] = ()) -> tuple[int, ...] | None:
+        """The numbers of the steps in a safe order that begins with `done`, if any. Raises NoOrder, and Unforeseen."""
         if len(done) == len(self._steps):
             return done
         key = frozenset(done)
@@ -279,7 +267,7 @@ class _Search:
         for number, step in enumerate(self._steps):
             if number not in key and self._before[number] <= key:
                 after = now.after(step)
-                if after is not None and after.spare > 0 and (safe := self._go_on(after, (*done, number))):
+                if after is not None and after.spare > 0 and (safe := self.order(after, (*done, number))):
                     return safe
         self._useless.add(key)
         return None

@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import gc
-import os
-import pickle
-import traceback
+import types
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from functools import partial
+from functools import cache, partial
 from itertools import combinations
-from typing import Final, TypeVar
+from random import Random
+from threading import Lock
+from typing import Any, Final, TypeVar, cast
 
-from raftsim import system
+from msgpack import Packer
+
 from raftsim.experiments.maintenance.plan import ELECTIONS, WAITING
+from raftsim.machine.variable_records import Variable
+from raftsim.raft.log import Entry
 from raftsim.scenario.language.load import drawn, parse
 from raftsim.scenario.language.yaml_output import Step
 from raftsim.scenario.model import scenario_model
@@ -29,44 +33,62 @@ from raftsim.scenario.steps.run_context import Ended, RunContext, run_until_comp
 from raftsim.scenario.steps.run_report import Report
 from raftsim.server.requests import OK
 
-# Runs a function in a copy of this process, so that a simulated cluster can have several futures.
+# Puts the objects of a simulated cluster back as they were, so that the cluster can have several futures.
 #
-# A fork copies a simulated cluster in about a millisecond. Windows has none and plays the same past again, which takes
-# much longer.
+# Each object is restored in its place, so closures and bound methods stay valid. That is much faster than a copy of the
+# objects, or a fork of the process.
 
 T = TypeVar("T")
+Undo = list[tuple[Callable[..., object], tuple[object, ...]]]  # calls, each with its arguments
+
+# Entries and variables never change, and may be many. Between two events a Packer is empty, and a lock is free.
+_UNCHANGED: Final = (Entry, Variable, Packer, type(Lock()))
+_CONSTANT: Final = (int, str, float, bytes, types.NoneType, type, range, types.ModuleType, *_UNCHANGED)
+_HOLDERS: Final = (object, tuple, frozenset, partial, types.MethodType, types.BuiltinMethodType, types.FunctionType)
 
 
-def in_copy(job: Callable[[], T]) -> T:
-    """The result of `job`, which must be picklable. `job` changes nothing in this process.
+def checkpoint(root: object) -> Undo | None:
+    """The calls that restore `root` and all objects that it refers to, except modules and classes.
 
-    Other threads of this process may only wait: a lock that they held would stay locked in the copy.
+    None: one of them has a state that cannot be set, as a generator or an object of a compiled class has.
     """
-    reading, writing = os.pipe()
-    pid = system.fork()
-    if pid == 0:
-        _run(job, writing)
-    os.close(writing)
-    with os.fdopen(reading, "rb") as pipe:
-        data = pipe.read()
-    os.waitpid(pid, 0)
-    if not data:
-        raise RuntimeError("the copy of the process ended without a result")
-    result: T = pickle.loads(data)
-    return result
+    undo: Undo = []
+    seen, todo = dict[int, object](), [root]
+    while todo:
+        if id(one := todo.pop()) in seen or isinstance(one, _CONSTANT):
+            continue
+        seen[id(one)] = one
+        base, slots = _layout(cast("type", type(one)))
+        if base in (list, deque, bytearray, dict, defaultdict, set):
+            undo.append((base.clear, (one,)))
+            if one:
+                undo.append((getattr(base, "extend", None) or base.update, (one, base.copy(one))))
+        elif isinstance(one, Random):
+            undo.append((one.setstate, (one.getstate(),)))
+        elif base not in _HOLDERS and base is not types.CellType:
+            return None
+        try:
+            undo += [(slot.__set__, (one, slot.__get__(one))) for slot in slots]
+        except (AttributeError, ValueError):  # the slot or the cell is empty
+            return None
+        if isinstance(one, types.FunctionType):  # its globals belong to its module
+            todo += one.__closure__, one.__defaults__, one.__kwdefaults__
+        elif isinstance(one, types.MethodType):  # its function belongs to its class
+            todo.append(one.__self__)
+        else:
+            todo += getattr(one, "__dict__", None), *gc.get_referents(one)
+    return undo
 
 
-def _run(job: Callable[[], object], writing: int) -> None:
-    """Send the result of `job`, and end this process without the handlers and buffers of the first one."""
-    try:
-        system.die_with_parent()
-        gc.disable()  # a collection would copy the memory that the two processes share
-        with os.fdopen(writing, "wb") as pipe:
-            pipe.write(pickle.dumps(job()))
-    except BaseException:  # noqa: BLE001 - it must not reach the callers, which belong to the first process
-        traceback.print_exc()
-    finally:
-        os._exit(0)
+@cache
+def _layout(kind: type) -> tuple[Any, list[Any]]:
+    """The first base of a class that is not written in Python, and the slots that the classes before it add."""
+    slots = [vars(kind)["cell_contents"]] if kind is types.CellType else []
+    for base in kind.__mro__:
+        if any(isinstance(one, types.WrapperDescriptorType | types.BuiltinMethodType) for one in vars(base).values()):
+            break
+        slots += [one for one in vars(base).values() if isinstance(one, types.MemberDescriptorType)]
+    return base, slots
 
 
 # Everything that may fail at one moment beside the plan: a server, its disk, a link, or all servers of a zone.
@@ -182,52 +204,51 @@ def rehearse(text: str, seed: int, part: int, parts: int) -> list[Moment]:
     number `part`.
     """
     scenario = drawn(parse(text, ""), seed)
-    copies = _Copies(scenario, seed, part, parts)
+    futures = _Futures(scenario, seed, part, parts)
     moments: list[Moment] = []
     try:
-        copies.begin()
+        futures.begin()
     except Ended as end:
-        return [copies.unmet(end)]
+        return [futures.unmet(end)]
     with suppress(Ended):  # without a majority there is no leader, which the first moment shows
-        copies.take(scenario.steps[0])
-    last, waited = copies.moment(), False
+        futures.take(scenario.steps[0])
+    last, waited = futures.moment(), False
     for step, leader in zip(scenario.steps[1::2], scenario.steps[2::2], strict=True):
         waits = step.verb in WAITING
         if not waits:
-            moments.append(last.then(copies.moment()) if waited else last)
+            moments.append(last.then(futures.moment()) if waited else last)
             if moments[-1].stops:
                 return moments
         try:
-            copies.take(leader)
-            term = copies.term()
-            copies.take(step)
+            futures.take(leader)
+            term = futures.term()
+            futures.take(step)
         except Ended as end:
-            return [*moments, last.then(copies.unmet(end)) if waits else Moment(refused=_reason(end))]
+            return [*moments, last.then(futures.unmet(end)) if waits else Moment(refused=_reason(end))]
         if not waits:
-            last = copies.moment()
+            last = futures.moment()
             last = replace(last, new_leader=last.members.term != term)
         waited = waits
-    return [*moments, last.then(copies.moment()) if waited else last]
+    return [*moments, last.then(futures.moment()) if waited else last]
 
 
 def _reason(end: Ended) -> str:
     return str(end).partition(_STATE)[0]
 
 
-class _Copies:
+class _Futures:
     """Plays the futures of a simulated cluster. Each begins now, and leaves the cluster as it is."""
 
     def __init__(self, scenario: Scenario, seed: int, part: int, parts: int) -> None:
         self._target = SimTarget(scenario, seed, digested=False)
         self._context = RunContext(self._target, Report(scenario.name, "", seed), lambda _: None)
         self._past: list[scenario_model.Step] = []
-        self._seed = seed
+        self._undo: Undo | None = None  # back to the present
         self._scenario = scenario
         self._part = part
         self._parts = parts
-        settings = scenario.cluster.settings
-        self._limit_s = ELECTIONS * settings.election_timeout_min_s
-        self._rest_s = 2 * settings.heartbeat_interval_s
+        self._limit_s = ELECTIONS * scenario.cluster.settings.election_timeout_min_s
+        self._rest_s = 2 * scenario.cluster.settings.heartbeat_interval_s
 
     def begin(self) -> None:
         run_until_complete(run_phases.begin(self._context, self._scenario))
@@ -235,12 +256,18 @@ class _Copies:
     def take(self, step: scenario_model.Step) -> None:
         """Move the cluster itself on. Raises Ended."""
         self._past.append(step)
+        self._undo = None
         run_until_complete(run_phases.take(self._context, step))
 
-    def _in_copy(self, future: Callable[[_Copies], T]) -> T:
-        if not system.IS_WINDOWS:
-            return in_copy(partial(future, self))
-        copy = _Copies(self._scenario, self._seed, self._part, self._parts)
+    def _play(self, future: Callable[[_Futures], T]) -> T:
+        """The result of `future`. Without a checkpoint a new cluster plays the same past, which takes much longer."""
+        self._undo = self._undo or checkpoint(self._context)
+        if self._undo:
+            result = future(self)
+            for restore, arguments in self._undo:
+                restore(*arguments)
+            return result
+        copy = _Futures(self._scenario, self._context.report.seed, self._part, self._parts)
         with suppress(Ended):
             copy.begin()
         for step in self._past:
@@ -256,7 +283,7 @@ class _Copies:
 
     def moment(self) -> Moment:
         """The present moment. No further failure is played if writes stop without one."""
-        planned, members = self._in_copy(_Copies._as_planned)
+        planned, members = self._play(_Futures._as_planned)
         if planned.pause_s is None:
             return Moment(members, (planned,))
         view = self._context.view()
@@ -268,14 +295,14 @@ class _Copies:
         """Play the failures of this part, up to the first that stops the writes."""
         for failure in failures:
             if failure.number % self._parts == self._part:
-                outcome = self._in_copy(partial(_Copies._with_failure, failure=failure))
+                outcome = self._play(partial(_Futures._with_failure, failure=failure))
                 yield outcome
                 if outcome.pause_s is None:
                     return
 
     def unmet(self, end: Ended) -> Moment:
         """The present moment, if a check or a wait of the plan has failed now."""
-        planned, members = self._in_copy(_Copies._as_planned)
+        planned, members = self._play(_Futures._as_planned)
         return Moment(members, (planned,), unmet="" if planned.pause_s is None else _reason(end))
 
     def _as_planned(self) -> tuple[Outcome, Members]:

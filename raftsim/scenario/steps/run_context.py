@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from bisect import insort
 from collections import Counter
 from collections.abc import Callable, Coroutine, Generator, Iterable
 from dataclasses import dataclass
 from functools import partial
-from heapq import heappop, heappush
-from itertools import count
 from math import inf
 from random import Random
 from types import coroutine
@@ -116,20 +115,19 @@ class TimedActions:
     """Functions that a run calls at certain times, beside its steps."""
 
     def __init__(self) -> None:
-        self._due: list[tuple[float, int, Callable[[], None]]] = []
-        self._numbers = count()
+        self._due: list[tuple[float, Callable[[], None]]] = []
 
     @property
     def next_at(self) -> float:
         return self._due[0][0] if self._due else inf
 
     def at(self, time: float, act: Callable[[], None]) -> None:
-        heappush(self._due, (time, next(self._numbers), act))
+        insort(self._due, (time, act), key=lambda due: due[0])  # behind those of the same time
 
     def pump(self, now: float) -> None:
         """Call the functions that are due."""
         while self._due and self._due[0][0] <= now + ROUNDING_S:
-            heappop(self._due)[2]()
+            self._due.pop(0)[1]()
 
     def clear(self) -> None:
         """Cancel all functions."""
