@@ -14,7 +14,7 @@ from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, refuse_input_as_output
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, jobs_option, number_option, option
 from raftsim.cli.printing.tables import Progress, show_json
-from raftsim.cli.runs.scenario_arguments import bad_input
+from raftsim.cli.runs.scenario_arguments import bad_input, do_option
 
 if TYPE_CHECKING:
     from raftsim.cli.runs.plan_output import Example
@@ -35,7 +35,7 @@ MAX_SEEDS: Final = 1000
     usage_code=BAD_INPUT,
 )
 @click.argument("scenario", metavar="FILE", shell_complete=shell_completion.scenarios)
-@option("do", value="STEPS", default="", help="The plan, such as 'stop n2; remove n2'. Default: the steps of FILE.")
+@do_option(help="The plan, such as 'stop n2; remove n2'. Default: the steps of FILE.")
 @number_option("seeds", 1, MAX_SEEDS, default=SEEDS, help="Play a plan that seems safe with this number of seeds.")
 @jobs_option
 @option("suggest", help="Look for a safe order of the steps, also with additional servers, and show its table.")

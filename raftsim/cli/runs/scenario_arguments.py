@@ -7,6 +7,7 @@ import re
 import shlex
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from math import inf
 from secrets import randbelow
 from typing import TYPE_CHECKING, Any, Final
@@ -32,8 +33,7 @@ mutant_option = option(
     shell_complete=shell_completion.mutants,
     help="Plant this bug first; 'raftsim mutants' lists them.",
 )
-
-
+do_option = partial(option, "do", value="STEPS", multiple=True, callback=lambda _context, _option, do: "; ".join(do))
 machine_option = option(
     "machine",
     value="NAME",

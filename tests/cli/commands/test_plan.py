@@ -237,3 +237,9 @@ def test_the_cause_is_named_only_if_too_few_voters_are_left(kind: str, working: 
 def test_bad_input(mine: str, capsys: Capture, arguments: list[str], message: str) -> None:
     assert main(["plan", mine, *arguments]) == 2
     assert message in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_every_do_counts(mine: str, capsys: Capture) -> None:
+    assert main(["plan", mine, "-do=stop n2", "-do=stop n3", "-seeds=1", "-j=1"]) == 1
+    assert "Right after step 1 (stop n2) nothing else may fail" in capsys.readouterr().out
