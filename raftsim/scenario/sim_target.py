@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, ItemsView, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from operator import attrgetter
 from typing import Any, Final
@@ -29,6 +30,7 @@ from raftsim.scenario.model.target import (
 from raftsim.scenario.steps.fault_actions import Disk, Readdress
 from raftsim.server.faults.link_model import Link, Match, NetworkModel, zoned
 from raftsim.server.node import Node
+from raftsim.server.storage.files import StorageError
 from raftsim.sim.clients import Clients
 from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.host import Host
@@ -97,8 +99,10 @@ class SimFaults:
 
     def wipe(self, name: str) -> EffectCount:
         """An effect if the disk had more than the initial state of every server."""
-        held = self._world.hosts[name].disk.restored()
-        lost = held.hard.term > 0 or held.snapshot is not None or len(held.entries) > 1
+        lost = True  # a damaged disk
+        with suppress(StorageError):
+            held = self._world.hosts[name].disk.restored()
+            lost = held.hard.term > 0 or held.snapshot is not None or len(held.entries) > 1
         self._world.wipe(name)
         return lambda: lost
 

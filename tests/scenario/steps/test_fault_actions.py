@@ -246,6 +246,11 @@ def test_a_restart_must_fail_with_starts_false_and_succeed_otherwise() -> None:
     assert "damaged at offset 40" in damaged.reason
 
 
+def test_a_damaged_disk_can_be_replaced() -> None:
+    report = ends(FELT["rot"] + "  - wipe: bad\n  - restart: bad\n  - until: {converged: true}\n")
+    assert report.verdict == PASS, report.reason
+
+
 def test_reads_are_sent_at_fixed_times_and_counted() -> None:
     lines: list[Line] = []
     report = ends("  - put: 1\n  - get: {count: 100, every: 10ms}\n    via: first\n", lines)
