@@ -200,6 +200,8 @@ def test_a_server_returns_that_was_removed_while_it_was_down_or_cut_off(
     start(2)
     third = start(3)
     wait_for_voters(3)
+    for number in (1, 2):  # a first server has no vote until n3 has confirmed its disk
+        wait_until(lambda number=number: machines.asked(number, "/v1/raftsim/status")["why"]["memory"] is None)
     third.end(signal.SIGTERM)
     wait_for_voters(2)
     third = start(3)
