@@ -140,8 +140,8 @@ def test(
 def _show_passed(progress: Progress, seeds: int) -> None:
     if seeds == FIRST_VERDICT:
         # It is longer than the line of the progress, which it covers.
-        print(f"\rThe first {seeds} seeds pass. Rare bugs need hundreds: more follow until Ctrl-C.", file=sys.stderr)
-    progress.show(f"{seeds:,} seeds pass")
+        print(f"\rNo bug found in {seeds} seeds. Rare ones need hundreds: more follow until Ctrl-C.", file=sys.stderr)
+    progress.show(f"no bug found in {seeds:,} seeds")
 
 
 def _fix_order_of_sets() -> None:
