@@ -35,8 +35,9 @@ class HttpServer:
 
     `extra_headers` are added to every response below /v1. `names`: the names of this server, if it refuses requests
     from pages of other sites; None if it answers them. `Access-Control-Allow-Origin` in `extra_headers` can allow a
-    site. `bursts`: responses that are ready together are first all made and then all sent, in the next iteration of the
-    event loop. So the kernel wakes their readers less often. Simulated servers gain nothing by it.
+    site. `bursts`: requests that come together go through each stage together: reading, handler, node, sending. A stage
+    takes an iteration of the event loop. Code that runs many times in a row is faster, and the kernel wakes the clients
+    less often. Simulated servers do without, since it changes the order of their events.
     """
 
     def __init__(

@@ -1,4 +1,4 @@
-"""Streamed responses: framing, ends, and slow or vanished clients. Whole responses, which are sent in bursts."""
+"""Streamed responses: framing, ends, and slow or vanished clients. Requests in bursts."""
 
 from __future__ import annotations
 
@@ -10,8 +10,9 @@ import pytest
 from aiohttp import web
 
 from raftsim.http import routes
+from raftsim.http.endpoints import status
 from raftsim.http.http_server import HttpServer
-from raftsim.http.request_response import HttpRequest, Streamed
+from raftsim.http.request_response import Answer, HttpRequest, Streamed
 from raftsim.http.server_interface import ServerInfo
 from raftsim.network.settings import HttpLimits
 from tests.http.fakes import Client, FakeAgent, membership, ok
@@ -243,3 +244,28 @@ async def test_responses_that_are_ready_together_are_all_made_before_one_is_sent
         await client.close()
     await server.stop()
     assert made_when_sent == expected
+
+
+@pytest.mark.parametrize(("bursts", "expected"), [(True, [0, 0, 0]), (False, [0, 1, 2])])
+async def test_requests_that_come_together_all_pass_their_handler_before_the_node_gets_one(
+    agent: FakeAgent, monkeypatch: pytest.MonkeyPatch, bursts: bool, expected: list[int]
+) -> None:
+    asked_before = []
+
+    def counting(request: HttpRequest, facts: ServerInfo) -> Answer:
+        asked_before.append(len(agent.asked))
+        return status.leader(request, facts)
+
+    monkeypatch.setitem(routes._GUARDED_EXACT, "/made", counting)
+    agent.outcome = ok(membership())
+    server = HttpServer(agent, "127.0.0.1", 0, bursts=bursts)
+    await server.start()
+    clients = [await Client.connect(server.port) for _ in expected]
+    await eventually(lambda: server.connections == len(clients))
+    for connection in server._open.values():
+        connection.data_received(GET)  # sockets do not promise that all arrive in one iteration
+    for client in clients:
+        assert (await client.reply()).status == "HTTP/1.1 200 OK"
+        await client.close()
+    await server.stop()
+    assert asked_before == expected
