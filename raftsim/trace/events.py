@@ -111,7 +111,7 @@ def plain(value: object) -> Any:
     raise TypeError(f"cannot record a {type(value).__name__}")
 
 
-_encode: Final = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
+_encode: Final = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
 
 
 def compact(value: object) -> str:

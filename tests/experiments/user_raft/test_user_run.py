@@ -60,11 +60,19 @@ class Quitting(Boss):
         sys.exit("bye")
 
 
+class Circular(Boss):
+    def timeout(self):
+        message = {}
+        message["itself"] = message
+        self.node.send(self.node.peers[0], message)
+
+
 @pytest.mark.parametrize(
     ("kind", "rule", "sentence"),
     [
         (Busy, "service", "n1 is called again and again"),
         (Quitting, "no exception", "n1 failed: SystemExit: bye"),
+        (Circular, "no exception", "n1 failed: ValueError: Circular reference"),
     ],
 )
 def test_code_that_cannot_go_on_is_a_failure(kind, rule, sentence) -> None:
