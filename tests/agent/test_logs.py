@@ -193,7 +193,6 @@ def test_no_free_ports_on_an_address_of_another_machine() -> None:
         free_ports("192.0.2.1", 1)
 
 
-@pytest.fixture(autouse=True)
 def test_lines_wait_for_the_banner_and_have_nomads_layout() -> None:
     stream = io.StringIO()
     logs = Logs("INFO", as_json=False, stream=stream)
