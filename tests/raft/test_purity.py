@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import ast
+import re
 from pathlib import Path
 
 import pytest
 
 import raftsim.raft
+from raftsim.raft.raft import HANDLERS
 
 ROOM = Path(raftsim.raft.__file__).parent
 FILES = sorted(ROOM.rglob("*.py"))
@@ -57,6 +59,19 @@ def test_randomness_is_handed_in(name: str) -> None:
 def test_nothing_reaches_out_of_the_package(name: str) -> None:
     called = {node.id for node in ast.walk(TREES[name]) if isinstance(node, ast.Name)}
     assert not called & {"open", "print", "input", "exec", "eval", "__import__", "id_", "hash", "globals"}
+
+
+@each_file
+def test_only_the_table_of_handlers_tells_messages_apart(name: str) -> None:
+    asked = []
+    for node in ast.walk(TREES[name]):
+        match node:
+            case ast.MatchClass(cls=types) | ast.Call(func=ast.Name("isinstance"), args=[_, types]):
+                asked.append(types)
+            case ast.Compare(left=ast.Call(func=ast.Name("type")), comparators=[types]):
+                asked.append(types)
+    names = {word for types in asked for word in re.findall(r"\w+", ast.unparse(types))}
+    assert not names & {message.__name__ for message in HANDLERS}
 
 
 @each_file
