@@ -9,11 +9,25 @@ from contextlib import closing, suppress
 import pytest
 
 from raftsim.client import Client, ClientError, Put, Refused, Unknown
-from raftsim.client.client import WINDOW, ClientSession
+from raftsim.client.session import WINDOW, ClientSession
 from raftsim.machine.sessions import FORGOTTEN, UNKNOWN_SESSION, Limits
 from raftsim.network.wire.client_protocol import ClientRequest, Dismissal, Welcome, encode_hello
 from raftsim.network.wire.frames import frame
-from raftsim.server.requests import BUSY, LEADERSHIP_LOST, NO_LEADER, OK, REFUSED, UNKNOWN, Command, Outcome, Query
+from raftsim.server.requests import (
+    BUSY,
+    LEADERSHIP_LOST,
+    NO_LEADER,
+    NOT_READY,
+    OK,
+    REFUSED,
+    STOPPED,
+    TIMED_OUT,
+    UNKNOWN,
+    UNREACHABLE,
+    Command,
+    Outcome,
+    Query,
+)
 from tests.client.helpers import IMPATIENT, QUICK, scripted
 
 OPENED = Outcome(OK, {"outcome": "ok", "value": 7})
@@ -132,7 +146,7 @@ async def test_a_watch_loses_no_change_that_the_next_server_does_not_have_yet() 
     behind = Outcome(OK, {"variable": {**plain, "ModifyIndex": 5, "Items": {}}, "index": 5})
     found = Outcome(OK, {"variable": {**plain, "Items": {}}, "index": 9})
     async with (
-        scripted(script(listed, behind, listed, found)) as server,
+        scripted(script(listed, behind, found)) as server,
         Client([server.address], settings=QUICK, session=False) as client,
     ):
         change = await asyncio.wait_for(anext(client.watch()), 5)
@@ -163,7 +177,57 @@ async def test_a_watch_deletes_nothing_that_the_next_server_does_not_have_yet(mo
         async for change in Client(["127.0.0.1:1"], session=False).watch():
             assert isinstance(change, Put), change
             yielded.append(change.variable.path)
-    assert yielded == ["y", "x"]
+    assert yielded == ["x", "y"]
+
+
+async def test_a_watch_ignores_a_listing_that_is_older_than_a_yielded_change() -> None:
+    """The variable is written at index 9, deleted at 10 and recreated at 12. The second listing is from index 10."""
+
+    def stored(index: int) -> dict[str, object]:
+        times = {"CreateIndex": index, "CreateTime": 1, "ModifyIndex": index, "ModifyTime": 1}
+        return {**times, "Namespace": "default", "Path": "key"}
+
+    replies = script(
+        Outcome(OK, {"variables": [stored(9)], "index": 9}),
+        Outcome(OK, {"variable": stored(12), "index": 12}),
+        Outcome(OK, {"variables": [], "index": 10}),
+        Outcome(OK, {"variables": [stored(13)], "index": 13}),
+        Outcome(OK, {"variable": stored(13), "index": 13}),
+    )
+    async with scripted(replies) as server, Client([server.address], settings=QUICK, session=False) as client:
+        changes = client.watch()
+        first, second = await anext(changes), await anext(changes)
+    assert [isinstance(change, Put) and change.variable.modify_index for change in (first, second)] == [12, 13]
+
+
+async def test_a_command_is_refused_if_only_the_session_registration_is_in_doubt() -> None:
+    async with scripted(script(IN_DOUBT)) as server, Client([server.address], settings=IMPATIENT) as client:
+        with pytest.raises(Refused, match="no session could be opened"):
+            await client.delete("key")
+
+
+@pytest.mark.parametrize("reason", [NO_LEADER, UNREACHABLE, NOT_READY, TIMED_OUT, STOPPED])
+async def test_the_client_leaves_a_server_that_cannot_serve_requests(reason: str) -> None:
+    """The first server may be partitioned from the others, which have a leader."""
+    reply = script(Outcome(REFUSED, reason=reason), DONE)
+    async with (
+        scripted(reply) as one,
+        scripted(reply) as other,
+        Client([one.address, other.address], settings=QUICK, session=False) as client,
+    ):
+        await client.command(b"x")
+        assert one.asked == other.asked == [Command(b"x")]
+
+
+async def test_the_client_tries_another_server_after_a_lost_connection() -> None:
+    reply = script(None, Outcome(OK, 1))
+    async with (
+        scripted(reply) as one,
+        scripted(reply) as other,
+        Client([one.address, other.address], settings=QUICK) as client,
+    ):
+        await client.query(("anything",))
+        assert one.asked == other.asked == [Query(("anything",))]
 
 
 async def test_a_machine_without_sessions_is_an_error() -> None:
@@ -178,18 +242,6 @@ async def test_an_unreachable_leader_is_asked_through_another_server() -> None:
         await client.command(b"x")
         await client.command(b"x")
         assert server.asked == [Command(b"x")] * 2
-
-
-async def test_after_a_server_without_a_leader_another_one_is_asked() -> None:
-    """The first one may be cut off from the others, which have a leader."""
-    reply = script(Outcome(REFUSED, reason=NO_LEADER), DONE)
-    async with (
-        scripted(reply) as one,
-        scripted(reply) as other,
-        Client([one.address, other.address], settings=QUICK, session=False) as client,
-    ):
-        await client.command(b"x")
-        assert one.asked == other.asked == [Command(b"x")]
 
 
 async def test_a_cancelled_call_releases_its_sequence_number() -> None:

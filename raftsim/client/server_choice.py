@@ -1,0 +1,181 @@
+"""Chooses the server that a client talks to, and moves on when that server fails or loses contact with the leader."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable
+from random import Random
+from typing import Final
+
+from raftsim.client.server_connection import ClientSettings, Link, LinkLost, is_blocking
+from raftsim.network.tls.connections import ClientTls
+from raftsim.network.wire.client_protocol import ClientRequest
+from raftsim.network.wire.frames import endpoint, is_address
+from raftsim.raft.errors import ProtocolViolation
+from raftsim.server import requests
+from raftsim.server.requests import REFUSED, UNKNOWN, Command, Outcome, Query
+
+# These reasons mean that the server can't serve requests right now, although another server might.
+_SERVER_FAILURES: Final = frozenset(
+    {requests.NO_LEADER, requests.UNREACHABLE, requests.NOT_READY, requests.TIMED_OUT, requests.STOPPED}
+)
+
+# A cheap linearizable read. A state machine without sessions rejects it as invalid. That's just as good, because the
+# server runs a query only after it has caught up with the leader.
+PROBE: Final = Query(("session", 0))
+
+
+class NoServer(Exception):
+    """No server accepted the client. The message has the reason for each address."""
+
+
+class Connections:
+    """Sends requests to the first server that accepts the client, then to the leader once a server reports it.
+
+    `addresses` are host:port of the servers' RPC ports. Raises ValueError for an invalid one.
+    """
+
+    def __init__(
+        self, addresses: Iterable[str], cluster_id: str, settings: ClientSettings, rng: Random, tls: ClientTls | None
+    ) -> None:
+        self._addresses = list(dict.fromkeys(addresses))
+        if not 0 < len(self._addresses) <= settings.max_addresses:
+            raise ValueError(f"a client needs 1 to {settings.max_addresses} addresses, got {len(self._addresses)}")
+        for address in self._addresses:
+            endpoint(address)
+        rng.shuffle(self._addresses)  # else all clients would connect to the first server
+        self._cluster_id = cluster_id
+        self._settings = settings
+        self._tls = tls
+        self._link: Link | None = None
+        self._links: set[Link] = set()  # open ones: `_link`, and earlier ones that still wait for answers
+        self._dialing: asyncio.Task[Link | str] | None = None
+        self._following: asyncio.Task[None] | None = None
+        self._probing: asyncio.Task[None] | None = None
+
+    @property
+    def current(self) -> Link | None:
+        """The link in use, if it is up."""
+        return self._link if self._link is not None and self._link.up else None
+
+    async def send(self, request: ClientRequest) -> Outcome:
+        """Send a request once, connecting first if necessary, and return its outcome."""
+        try:
+            link = self.current or await self._connect()
+        except NoServer as error:
+            return Outcome(REFUSED, reason=requests.UNREACHABLE, detail=str(error))
+        if not link.up:
+            return Outcome(REFUSED, reason=requests.UNREACHABLE, detail=link.address)
+        if is_blocking(request) and not _is_running(self._probing):
+            self._probing = asyncio.create_task(self._probe_while_blocked())
+        return await self._call(link, request)
+
+    async def close(self) -> None:
+        """Stop all background tasks and close all connections."""
+        tasks = [task for task in (self._dialing, self._following, self._probing) if task is not None]
+        links = list(self._links)
+        for task in tasks:
+            task.cancel()
+        for link in links:
+            link.abort()
+        if tasks:
+            await asyncio.wait(tasks)
+        for link in links:
+            await link.wait_closed()
+
+    async def _call(self, link: Link, request: ClientRequest) -> Outcome:
+        """Send a request on `link`, and choose the server for later requests from its outcome."""
+        wait_s = request.wait_s if isinstance(request, Query) else 0.0
+        try:
+            answer = await link.call(request, self._settings.answer_timeout_s + wait_s)
+        except LinkLost:
+            self._leave(
+                link
+            )  # a server with a stalled disk accepts the next connection, but won't respond there either
+            return Outcome(UNKNOWN if isinstance(request, Command) else REFUSED, reason=requests.LINK_LOST)
+        if answer.leader_address:
+            self._follow(answer.leader_address)
+        elif answer.outcome.reason in _SERVER_FAILURES:
+            self._leave(link)
+        return answer.outcome
+
+    async def _probe_while_blocked(self) -> None:
+        """Probe the current server for as long as it holds blocking queries.
+
+        A paused or isolated server is as silent as one that has no change to report. It fails the probe, so `_call`
+        leaves it, and the callers of the blocking queries resend them to the next server.
+        """
+        while True:
+            await asyncio.sleep(self._settings.probe_interval_s)
+            link = self.current
+            if link is None or not link.has_blocking_queries:
+                return
+            await self._call(link, PROBE)
+
+    async def _connect(self) -> Link:
+        """Return a link to the first server that accepts this client. Raises NoServer.
+
+        Concurrent callers share one pass over the addresses, so no caller waits for the timeouts of all the others.
+        """
+        if self._dialing is None or self._dialing.done():
+            self._dialing = asyncio.create_task(self._dial())
+        dialing = self._dialing
+        await asyncio.wait([dialing])  # unlike a plain await, this doesn't cancel the task along with one caller
+        result = "the client was closed" if dialing.cancelled() else dialing.result()
+        if isinstance(result, str):
+            raise NoServer(result)
+        return result
+
+    async def _dial(self) -> Link | str:
+        """Try each address once. Return the new link, or the reasons why there is none."""
+        reasons = []
+        for address in list(self._addresses):
+            try:
+                return self.current or await self._open(address)
+            except (OSError, ProtocolViolation) as error:  # a TimeoutError is an OSError, and has no message
+                reasons.append(f"{address}: {str(error) or 'no answer'}")
+                self._put_last(address)
+        return "; ".join(reasons)
+
+    def _leave(self, link: Link) -> None:
+        """Use another server for the next requests, if there is one."""
+        if link is self._link:
+            self._link = None
+            link.retire()
+            self._put_last(link.address)
+
+    def _follow(self, leader_address: str) -> None:
+        """Connect to the leader in the background, and use that link from then on."""
+        at_leader = self._link is not None and self._link.address == leader_address
+        if not at_leader and not _is_running(self._following):
+            self._following = asyncio.create_task(self._go_to(leader_address))
+
+    async def _go_to(self, address: str) -> None:
+        try:
+            await self._open(address)
+        except (OSError, ValueError, ProtocolViolation):
+            await asyncio.sleep(self._settings.follow_pause_s)  # until the next try, the other server relays requests
+
+    async def _open(self, address: str) -> Link:
+        link = await Link.open(address, self._cluster_id, self._settings, self._tls)
+        if self._link is not None:
+            self._link.retire()
+        self._links = {other for other in self._links if not other.gone} | {link}
+        self._link = link
+        self._remember(address)
+        self._remember(link.leader_address)  # a client that only reads has no other way to learn it
+        return link
+
+    def _remember(self, address: str) -> None:
+        """Add an address to try when the current server fails. Ignore an empty or invalid one."""
+        has_space = len(self._addresses) < self._settings.max_addresses
+        if has_space and address not in self._addresses and is_address(address):
+            self._addresses.append(address)
+
+    def _put_last(self, address: str) -> None:
+        """Make the next connection attempt start with the other addresses."""
+        self._addresses.sort(key=lambda other: other == address)
+
+
+def _is_running(task: asyncio.Task[None] | None) -> bool:
+    return task is not None and not task.done()
