@@ -31,10 +31,17 @@ def read(path: Path) -> Any:
     return json.loads(path.read_text())
 
 
+def extract(archive: tarfile.TarFile, directory: Path) -> None:
+    """Extract a trusted archive, with the data filter where it exists (Python 3.11.4 and later)."""
+    if hasattr(tarfile, "data_filter"):
+        archive.extraction_filter = tarfile.data_filter
+    archive.extractall(directory)
+
+
 def unpack_home(release: Path, directory: Path) -> Path:
     """Unpack the state folder (RAFTSIM_HOME) of a release, and write its new path into its files."""
     with tarfile.open(release / "home.tar.xz") as archive:
-        archive.extractall(directory, filter="data")
+        extract(archive, directory)
     home = directory / "home"
     for path in home.rglob("*.json"):
         path.write_text(path.read_text().replace("HOME", str(home)))

@@ -22,12 +22,15 @@ import pytest
 
 import raftsim
 from raftsim.agent.addresses import free_ports
+from raftsim.http.nomad_version import semantic_version
 from raftsim.sim.clients import Mix, with_values
 from tests.acceptance.historians import PATIENT, Historian, historian, judge, until_all_succeed, work_beside
 from tests.agent.processes import PATIENCE_S, Running, wait_until
+from tests.compatibility.stored import extract
 
 REPOSITORY = Path(raftsim.__file__).parents[1]
-RELEASES = {"d331539": ["httptools"], "693641c2": [], "f72e7d9f": []}  # with dependencies that this one does not have
+# Each commit, with the dependencies that it has and this version doesn't.
+RELEASES = {"d331539": ["httptools"], "693641c2": [], "f72e7d9f": [], "71616699": []}
 WRITERS = 16
 MIX = Mix("upgrade/", keys=60, gets=2, puts=8)  # many keys: one with too many operations at once cannot be checked
 BETWEEN = 300  # operations between two changes
@@ -45,7 +48,7 @@ def source_of(commit: str, directory: Path) -> Path:
     if found.returncode:
         pytest.skip(f"commit {commit} is not in this clone: {found.stderr.decode().strip()}")
     with tarfile.open(fileobj=io.BytesIO(found.stdout)) as archive:
-        archive.extractall(directory, filter="data")
+        extract(archive, directory)
     return directory
 
 
@@ -91,7 +94,7 @@ class UpgradedServer:
         """The release of the member at this address, as this server knows it."""
         members = (self.request("GET", "/v1/agent/members") or {"Members": []})["Members"]
         builds = [member["Tags"]["build"] for member in members if f"{member['Addr']}:{member['Port']}" == address]
-        return builds[0] if builds else ""
+        return semantic_version(builds[0]) if builds else ""
 
     def status(self) -> dict[str, Any]:
         return self.request("GET", "/v1/raftsim/status") or {"role": "", "leader": None, "applied_index": -1}
@@ -117,7 +120,7 @@ def upgrade(servers: list[UpgradedServer], old: Path, new: Path, clients: list[H
 def version_of(source: Path) -> str:
     found = re.search(r'__version__ = "(.+)"', (source / "raftsim/__init__.py").read_text())
     assert found is not None
-    return found[1]
+    return semantic_version(found[1])
 
 
 def leads(server: UpgradedServer, servers: list[UpgradedServer]) -> bool:

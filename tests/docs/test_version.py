@@ -1,4 +1,4 @@
-"""The documents are of the version in `raftsim.__version__`."""
+"""The version is written in one place, `raftsim.__version__`, and the changelog agrees with it."""
 
 from __future__ import annotations
 
@@ -8,14 +8,20 @@ from raftsim import __version__
 from tests.docs.pages import PAGES, REPOSITORY, blocks
 
 # In the output of `raftsim version`, and after the status in lists of members
-SHOWN = re.compile(r"(?:raftsim v|(?:alive|failed) .*?(?<![\d.]))(\d+\.\d+\.\d+)(?![\d.])")
+SHOWN = re.compile(r"(?:raftsim v|(?:alive|failed) .*?(?<![\d.]))\d+\.\d+\.\d+(?!\.?\d)")
 
 
-def test_the_pages_show_this_version() -> None:
+def test_the_version_is_a_release_or_a_development_version() -> None:
+    """These are the only two forms that `semantic_version` translates."""
+    assert re.fullmatch(r"\d+\.\d+\.\d+(\.dev[1-9]\d*)?", __version__)
+
+
+def test_no_example_has_to_change_with_the_version() -> None:
     lines = [line for page in PAGES for block in blocks(page) for line in block.body]
-    assert {found for line in lines for found in SHOWN.findall(line)} == {__version__}
+    assert [line for line in lines if SHOWN.search(line)] == []
 
 
-def test_the_changes_begin_with_this_version() -> None:
+def test_the_changelog_starts_with_this_version() -> None:
+    release, _, development = __version__.partition(".dev")
     titles = re.findall(r"^## (.+)", (REPOSITORY / "CHANGELOG.md").read_text(), re.MULTILINE)
-    assert __version__ in titles[: 2 if titles[0] == "Unreleased" else 1]
+    assert titles[0] == (f"{release} (unreleased)" if development else release)

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from raftsim import __version__
 from raftsim.http.go_json import decode_body, duration_ns, encode, is_pretty, json_response, kind, ordered_response
+from raftsim.http.nomad_version import semantic_version
 from raftsim.http.params import check_and_set, check_region, consistency_headers, regional_params
 from raftsim.http.query import duration
 from raftsim.http.request_response import JSON, TEXT, Attempt, HttpError, HttpRequest, HttpResponse, Steps, asks
@@ -134,7 +135,7 @@ def _server(server: Mapping[str, Any], alive: Collection[str]) -> dict[str, Any]
         "Name": server["name"] or "(unknown)",
         "Address": server["address"],
         "SerfStatus": "alive" if server["id"] in alive else "failed",
-        "Version": __version__,  # of this server: the leader's health has no versions
+        "Version": semantic_version(__version__),  # of this server: the leader's health has no versions
         "Leader": server["leader"],
         "LastTerm": server["last_term"],
         "LastIndex": server["last_index"],

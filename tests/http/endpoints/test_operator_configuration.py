@@ -9,6 +9,7 @@ import pytest
 
 from raftsim import __version__
 from raftsim.http.http_server import HttpServer
+from raftsim.http.nomad_version import semantic_version
 from raftsim.machine.replicated_config import AutopilotConfig, set_command
 from raftsim.server.requests import LEADERSHIP_LOST, NO_LEADER, Command, Query, ReadStatus
 from tests.http.contract import JSON, REFUSED, TEXT, UNKNOWN, Case, check, names
@@ -148,12 +149,12 @@ SECOND = server(
 )
 FIRST_SHOWN = (
     '{"LastContact":"0s","ID":"127.0.0.1:4647","Name":"n1.global","Address":"127.0.0.1:4647","SerfStatus":"alive",'
-    f'"Version":"{__version__}","Leader":true,"LastTerm":2,"LastIndex":14,"Healthy":true,"Voter":true,'
+    f'"Version":"{semantic_version(__version__)}","Leader":true,"LastTerm":2,"LastIndex":14,"Healthy":true,"Voter":true,'
     '"StableSince":"2026-01-02T03:04:05Z"}'
 )
 SECOND_SHOWN = (
     '{"LastContact":"45.1ms","ID":"b","Name":"(unknown)","Address":"127.0.0.1:4657","SerfStatus":"failed",'
-    f'"Version":"{__version__}","Leader":false,"LastTerm":2,"LastIndex":14,"Healthy":false,"Voter":false,'
+    f'"Version":"{semantic_version(__version__)}","Leader":false,"LastTerm":2,"LastIndex":14,"Healthy":false,"Voter":false,'
     '"StableSince":"2026-01-02T03:04:05Z"}'
 )
 ALONE = told(healthy=True, tolerance=0, servers=[server()], voters=[ADDRESSES[0]])
