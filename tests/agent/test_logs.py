@@ -21,6 +21,7 @@ from raftsim.raft.config import REMOVE, VOTER, Config, Server
 from raftsim.raft.messages import ConfigChanged, DiskLost, RoleChanged
 from raftsim.server.autopilot import Wish
 from raftsim.trace import events
+from tests.capabilities import require_ipv6
 
 LOGGER = logging.getLogger("raftsim.x")
 
@@ -182,6 +183,8 @@ def test_free_ports_are_different_and_free() -> None:
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "::1"])
 def test_a_port_is_reserved_once_and_servers_can_have_it(host: str) -> None:
+    if host == "::1":
+        require_ipv6()
     (port,) = free_ports(host, 1)
     assert not reserve(host, port)
     with socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET):

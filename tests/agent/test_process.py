@@ -13,6 +13,7 @@ import pytest
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING, ProcessId
 from tests.agent.processes import wait_until
+from tests.capabilities import require_command
 
 pytestmark = pytest.mark.live
 
@@ -104,8 +105,8 @@ print(second.pid == first.pid, second.wait())
 @pytest.mark.linux
 def test_a_process_that_gets_the_pid_between_the_check_and_the_signal_is_never_hit() -> None:
     own_pids = ["unshare", "--user", "--map-root-user", "--pid", "--fork", "--mount-proc"]
-    if subprocess.run([*own_pids, "true"], capture_output=True, check=False).returncode:
-        pytest.skip("this system allows no processes with pids of their own")
+    # Choosing the next PID needs a private PID namespace and a kernel built with checkpoint/restore support.
+    require_command([*own_pids, "sh", "-c", "echo 100 > /proc/sys/kernel/ns_last_pid"])
     run = subprocess.run(
         [*own_pids, sys.executable, "-c", _REPLACE_BEFORE_THE_SIGNAL], stdout=subprocess.PIPE, check=True
     )

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import gzip
-import subprocess
+import hashlib
 from pathlib import Path
 
 import pytest
@@ -32,7 +32,10 @@ def test_a_site_is_written_and_replaced(tmp_path: Path, capsys: pytest.CaptureFi
     assert {*first} == {"SHA256SUMS", "icon.svg", "index.html", "page.css", "page.js", f"tour/{RUN}.jsonl.gz"}
     assert gzip.decompress(first[f"tour/{RUN}.jsonl.gz"]) == demo_page.play(RUN)
     assert str(Path.cwd()).encode() not in gzip.decompress(first[f"tour/{RUN}.jsonl.gz"])
-    subprocess.run(["sha256sum", "--check", "--strict", "--quiet", "SHA256SUMS"], cwd=folder, check=True)
+    checksums = [
+        f"{hashlib.sha256(content).hexdigest()}  {name}" for name, content in first.items() if name != "SHA256SUMS"
+    ]
+    assert sorted(first["SHA256SUMS"].decode().splitlines()) == sorted(checksums)  # the format of `sha256sum --check`
     (folder / ".git").mkdir()
     (folder / ".git" / "HEAD").write_text("main")
     (folder / ".nojekyll").touch()

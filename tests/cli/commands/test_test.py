@@ -22,7 +22,7 @@ SOURCE = Path(boss.__file__).read_text()
 @pytest.mark.parametrize(
     ("name", "program", "arguments"),
     [
-        ("mine.py", "python", ["mine.py"]),
+        pytest.param("mine.py", sys.executable, ["mine.py"], id="mine.py"),
         ("mine.js", "node", ["-exec=node mine.js"]),
         pytest.param("mine.go", "go", ["-exec=go run mine.go"], marks=pytest.mark.slow),
     ],

@@ -150,27 +150,30 @@ def test_our_own_ends_understand_each_other(run: Run, pki: Pki) -> None:
 
 
 def test_the_other_sides_end_is_told_once_and_can_be_answered(run: Run, pki: Pki) -> None:
+    """The client ends its stream twice, with a TLS close_notify and a TCP FIN. The protocol sees a single EOF."""
+
+    def connect_and_echo(port: int) -> ssl.SSLSocket:
+        context = client_context(ca_file=pki.file("ca"))
+        connection = socket.create_connection(("127.0.0.1", port), BOUND_S)
+        client = context.wrap_socket(connection, server_hostname="127.0.0.1")
+        client.sendall(b"a" * 100)
+        with client.makefile("rb") as stream:
+            assert stream.read(106) == b"hello " + b"a" * 100
+        return client
+
     async def main() -> None:
         async with TlsEchoServer(pki) as server:
-            client = await asyncio.create_subprocess_exec(
-                *("openssl", "s_client", "-quiet", "-no_ign_eof", "-CAfile", pki.file("ca"), "-verify_return_error"),
-                *("-connect", f"127.0.0.1:{server.port}"),
-                stdin=asyncio.subprocess.PIPE,
-                stdout=asyncio.subprocess.PIPE,
-                stderr=asyncio.subprocess.DEVNULL,
-            )
-            assert client.stdin is not None
-            assert client.stdout is not None
-            client.stdin.write(b"a" * 100)
-            assert await client.stdout.readexactly(106) == b"hello " + b"a" * 100
-            (echo,) = server.echoes
-            echo.stays = True
-            client.stdin.close()  # s_client then sends close_notify and closes the connection
-            await client.wait()
-            await eventually(lambda: cast("TlsLayer", echo.transport)._ended_below)
-            assert echo.ends == 1
-            echo.transport.close()
-            await eventually(lambda: server.echoes[0].lost == [None])
+            with await asyncio.to_thread(connect_and_echo, server.port) as client:
+                (echo,) = server.echoes
+                echo.stays = True
+                client.settimeout(0)
+                with pytest.raises(ssl.SSLWantReadError):
+                    client.unwrap()  # sends close_notify without waiting for the server's
+                client.shutdown(socket.SHUT_WR)
+                await eventually(lambda: cast("TlsLayer", echo.transport)._ended_below)
+                assert echo.ends == 1
+                echo.transport.close()
+                await eventually(lambda: echo.lost == [None])
 
     run(main())
 
