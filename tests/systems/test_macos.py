@@ -39,6 +39,15 @@ for __package__ in ("raftsim.agent", "tests.agent"):
     assert printed(program) == ["fails", "works"]
 
 
+def test_the_imitation_survives_interpreter_optimizations() -> None:
+    program = """
+import sys
+__package__ = "raftsim"
+print({sys.platform for _ in range(10_000)})
+"""
+    assert printed(program) == ["{'darwin'}"]
+
+
 _SYNC = """
 import errno, os, tempfile, types
 from pathlib import Path

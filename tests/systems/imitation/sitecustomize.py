@@ -94,12 +94,24 @@ class Attribute:
         del vars(module)[self.name]
 
 
+class DisguisedModule(type(sys)):
+    """A module whose `Attribute` descriptors apply to every lookup.
+
+    Python 3.14 optimizes repeated lookups to read a module's dictionary directly, which bypasses the descriptors.
+    Defining `__getattr__` turns that optimization off.
+    """
+
+    def __getattr__(self, name):
+        raise AttributeError(f"module {self.__name__!r} has no attribute {name!r}")
+
+
 def disguise(module):
     values = dict.fromkeys(LINUX_ONLY.get(module.__name__, "").split(), MISSING)
     if SYSTEM == "windows":
         values |= dict.fromkeys(UNIX_ONLY.get(module.__name__, "").split(), MISSING)
     values |= REPLACED.get(module.__name__, lambda _: {})(module)
-    module.__class__ = type("module", (type(sys),), {name: Attribute(name, value) for name, value in values.items()})
+    attributes = {name: Attribute(name, value) for name, value in values.items()}
+    module.__class__ = type("module", (DisguisedModule,), attributes)
 
 
 class Disguiser:
