@@ -11,14 +11,19 @@ from functools import cache
 from pathlib import Path
 
 import hypothesis
+import hypothesis.strategies
 import pytest
+from hypothesis.internal.conjecture import providers
 
 from raftsim import system
 
-# A slow machine must not fail a test, so examples have no deadline. --hypothesis-profile=thorough runs more examples.
-hypothesis.settings.register_profile("thorough", deadline=None, max_examples=1000)
-hypothesis.settings.register_profile("patient", deadline=None, max_examples=25)
-hypothesis.settings.load_profile("patient")
+# A slow machine must not fail a test, so neither profile limits how long an example takes to generate or run.
+_UNTIMED = hypothesis.settings(deadline=None, suppress_health_check=[hypothesis.HealthCheck.too_slow])
+
+# The quick profile tries the same examples on every run. --hypothesis-profile=thorough searches for new failures.
+hypothesis.settings.register_profile("thorough", _UNTIMED, max_examples=1000, derandomize=False)
+hypothesis.settings.register_profile("quick", _UNTIMED, max_examples=25, derandomize=True, database=None)
+hypothesis.settings.load_profile("quick")
 
 # A shell starts background jobs with SIGINT ignored, and child processes inherit that, so tests of Ctrl-C would fail.
 # With a handler set here, child processes start with the default action again.
@@ -37,8 +42,20 @@ system.raise_open_files(10_000)
 _FILES_TO_SPREAD = {"docs/test_pages.py", "experiments/shrink/test_shrinker.py", "sim/test_crash_points.py"}
 
 
+def pytest_sessionstart() -> None:
+    # Hypothesis mixes literals from every imported project module into its examples. Even derandomized examples would
+    # then depend on which tests the worker ran earlier. There's no setting for this, so test_hypothesis_profiles.py
+    # checks that the patch still works.
+    if hypothesis.settings().derandomize:
+        providers.is_local_module_file = lambda _path: False
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_collection() -> Generator[None, object, object]:
+    # On first use, Hypothesis registers a random generator and warns if the garbage collector sees no reference to it.
+    # On Python 3.14, the gc.freeze() below hides that reference, so the first use has to come earlier.
+    hypothesis.find(hypothesis.strategies.none(), lambda _: True)
+
     # Collection creates thousands of objects that live until the end. freeze() exempts them from garbage collection.
     gc.disable()
     result = yield
