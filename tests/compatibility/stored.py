@@ -15,6 +15,12 @@ from raftsim.cli.main import main
 HERE = Path(__file__).parent
 RELEASES = sorted(path.parent for path in HERE.glob("*/home.tar.xz"))
 
+# The data that record_commit.py records, and the inputs that it shares with the tests.
+COMMIT_INPUTS = HERE / "commits"
+COMMITS = sorted(path.parent for path in COMMIT_INPUTS.glob("*/home.tar.xz"))
+STORED_HTTP_PORT = 14746  # the first of the stored clusters' ports, which end at 14767
+PLAN_OPTIONS = ("-do=stop n1; start n1", "-seeds=1", "-json")
+
 
 def raftsim(*words: object, code: int = 0) -> str:
     """Run a command, check its exit code, and return its output."""

@@ -10,11 +10,11 @@ import pytest
 from raftsim.network.wire.frames import HEADER_BYTES
 from raftsim.network.wire.message_codec import decode, encode, unpack
 from raftsim.trace.events import recorded_name
-from tests.compatibility.stored import RELEASES
+from tests.compatibility.stored import COMMITS, RELEASES
 
 STORED = [
     pytest.param(found["message"], bytes.fromhex(found["frame"])[HEADER_BYTES:], id=f"{release.name}-{number}")
-    for release in RELEASES
+    for release in (*RELEASES, *COMMITS)
     for number, found in enumerate(map(json.loads, (release / "messages.jsonl").read_text().splitlines()))
 ]
 

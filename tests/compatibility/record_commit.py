@@ -1,0 +1,192 @@
+"""Runs an earlier commit and records the data that it stores: `python -m tests.compatibility.record_commit COMMIT`.
+
+The commit's own code, from `git archive`, writes every file and describes its contents. See README.md.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tarfile
+import tempfile
+from io import BytesIO
+from pathlib import Path
+
+from tests.agent.processes import wait_until
+from tests.compatibility.stored import COMMIT_INPUTS, HERE, PLAN_OPTIONS, STORED_HTTP_PORT, extract
+
+REPOSITORY = HERE.parents[1]
+SERVERS = {"n1": STORED_HTTP_PORT, "n2": STORED_HTTP_PORT + 10, "n3": STORED_HTTP_PORT + 20}  # with their HTTP ports
+POLICY = 'namespace "default" { variables { path "app/*" { capabilities = ["read", "list"] } } }'
+
+# A trace only gets a .parts file at 100,000 events. Lower thresholds give the same format in a few kilobytes.
+RUN_WITH_SMALL_PARTS = """
+import sys
+import raftsim.trace.file
+from raftsim.cli.main import main
+
+parts = sys.modules[raftsim.trace.file.PartsWriter.__module__]
+parts.LONG_EVENTS, parts.PART_EVENTS = 1, 50
+sys.exit(main(sys.argv[1:]))
+"""
+
+# This writes the cluster.json of a Nomad cluster, without needing Nomad itself.
+SAVE_PRODUCT_PLAN = """
+from pathlib import Path
+from raftsim.agent.cluster.plan import ClusterSpec, make_plan
+
+spec = ClusterSpec(program="/usr/local/bin/nomad", pre_vote=False, raft_protocol=3, http_port=0, rpc_port=0)
+make_plan(spec, Path("HOME/clusters/nomad")).save(Path("."))
+"""
+
+
+class Recorder:
+    """Runs the code of `commit` in the scratch directory `work`, and writes its data to `output`."""
+
+    def __init__(self, commit: str, work: Path, output: Path) -> None:
+        self._commit = commit
+        self._work = work
+        self._output = output
+        self._source = work / "source"
+        self._home = work / "home"
+        inherited = {name: value for name, value in os.environ.items() if not name.startswith(("NOMAD_", "RAFTSIM_"))}
+        self._environment = inherited | {
+            "PYTHONPATH": str(self._source),
+            "RAFTSIM_HOME": str(self._home),
+            "NOMAD_ADDR": f"http://127.0.0.1:{STORED_HTTP_PORT}",
+        }
+
+    def record(self) -> None:
+        archive = subprocess.check_output(["git", "-C", REPOSITORY, "archive", self._commit])
+        with tarfile.open(fileobj=BytesIO(archive)) as source:
+            extract(source, self._source)
+        for scenario in COMMIT_INPUTS.glob("*.yaml"):
+            shutil.copy(scenario, self._work)
+        self._record_simulations()
+        self._record_cluster()
+        self._save("messages.jsonl", self._python("-m", "tests.compatibility.messages"))
+        if self._includes("71616699"):
+            self._python("-c", SAVE_PRODUCT_PLAN)
+            (self._output / "product").mkdir()
+            shutil.move(self._work / "cluster.json", self._output / "product")
+
+    def _record_simulations(self) -> None:
+        self._save("plan.json", self._raftsim("plan", "plan.yaml", *PLAN_OPTIONS))
+        trace = f"-trace={self._output}/failover.jsonl.gz"
+        self._python("-c", RUN_WITH_SMALL_PARTS, "run", "failover.yaml", "-seed=1", trace)
+        if self._includes("f72e7d9f"):
+            self._raftsim("run", "captions.yaml", "-seed=1", f"-trace={self._output}/captions.jsonl.gz")
+            shutil.copy(self._source / "tests/experiments/user_raft/my_raft.py", self._work)
+            trace = f"-trace={self._output}/user-raft.jsonl.gz"
+            self._raftsim("test", "my_raft.py", "-seed=0", "-only=replication", trace)
+
+    def _record_cluster(self) -> None:
+        ports = f"-http-port={STORED_HTTP_PORT}", f"-rpc-port={STORED_HTTP_PORT + 1}"
+        self._raftsim("cluster", "start", "-name=stored", "-acl", "-raft-protocol=3", *ports)
+        try:
+            self._fill_cluster()
+        finally:
+            self._raftsim("cluster", "stop", "-name=stored")
+        self._save("backup.json", self._raftsim("operator", "snapshot", "state", self._output / "backup.snap"))
+        contents = {name: self._describe_server(name) for name in SERVERS}
+        with tarfile.open(self._output / "home.tar.xz", "w:xz") as archive:
+            for path in self._home.rglob("*.json"):
+                path.write_text(path.read_text().replace(str(self._home), "HOME"))
+            (self._work / "servers.json").write_text(json.dumps(contents))
+            archive.add(self._work / "servers.json", "servers.json")
+            archive.add(self._home, "home", filter=lambda file: None if file.name.endswith("agent.log") else file)
+
+    def _fill_cluster(self) -> None:
+        token = self._raftsim("acl", "bootstrap", "-json")
+        self._save("token.json", token)
+        self._environment["NOMAD_TOKEN"] = json.loads(token)["SecretID"]
+        self._check_that_the_servers_run_the_commit()
+
+        self._compact_at(20)
+        for number in range(25):
+            self._raftsim("var", "put", "-force", f"app/{number % 5}", f"number={number}")
+        for name in SERVERS:
+            wait_until(lambda name=name: any((self._data_of(name) / "server/raft/snapshots").iterdir()))
+        self._compact_at(10_000)  # everything below stays in the log
+
+        (self._work / "reader.hcl").write_text(POLICY)
+        self._raftsim("acl", "policy", "apply", "reader", "reader.hcl")
+        self._raftsim("acl", "token", "create", "-name=dashboard", "-policy=reader")
+        if self._includes("71616699"):
+            # Roles and namespaces are stored as policies with reserved names.
+            self._raftsim("acl", "role", "create", "-name=readers", "-policy=reader")
+            self._raftsim("namespace", "apply", "-description=Stored as a policy", "team")
+            self._roll_back_a_configuration()
+        self._raftsim("var", "put", "app/last", "number=25")
+        self._raftsim("operator", "snapshot", "save", self._output / "backup.snap")
+        self._save("members.json", self._raftsim("operator", "api", "/v1/operator/raft/configuration"))
+        wait_until(lambda: len({self._log_of(name)[-1] for name in SERVERS}) == 1)
+
+    def _check_that_the_servers_run_the_commit(self) -> None:
+        version = self._python("-c", "import raftsim; print(raftsim.__file__, raftsim.__version__)").split()
+        assert Path(version[0]).is_relative_to(self._source)
+        agent = json.loads(self._raftsim("operator", "api", "/v1/agent/self"))
+        assert agent["member"]["Tags"]["build"].replace("-dev.", ".dev") == version[1]
+
+    def _roll_back_a_configuration(self) -> None:
+        """Pause one follower and demote the other. The new configuration has no quorum, so the leader rolls it back."""
+        servers = json.loads(self._raftsim("operator", "api", "/v1/operator/raft/configuration"))["Servers"]
+        paused, demoted = (server for server in servers if not server["Leader"])
+        (leader,) = (server for server in servers if server["Leader"])
+        leader_port = SERVERS[leader["Node"].removesuffix(".global")]
+        paused_name = paused["Node"].removesuffix(".global")
+        self._raftsim("cluster", "node", "pause", "-name=stored", paused_name)
+        try:
+            options = f"-address=http://127.0.0.1:{leader_port}", f"-peer-id={demoted['ID']}"
+            self._raftsim("operator", "raft", "demote-peer", *options)
+        except subprocess.CalledProcessError:
+            pass  # the outcome is unknown; test_stored_commits.py checks that the log has the rollback
+        finally:
+            self._raftsim("cluster", "node", "resume", "-name=stored", paused_name)
+
+    def _compact_at(self, entries: int) -> None:
+        for port in SERVERS.values():
+            options = f"-address=http://127.0.0.1:{port}", f"-threshold-entries={entries}", "-trailing-entries=5"
+            self._raftsim("operator", "raft", "compaction", *options)
+
+    def _describe_server(self, name: str) -> dict[str, object]:
+        state = self._raftsim("operator", "raft", "state", self._data_of(name))
+        return {"state": json.loads(state), "log": [json.loads(line) for line in self._log_of(name)]}
+
+    def _log_of(self, name: str) -> list[str]:
+        return self._raftsim("operator", "raft", "logs", self._data_of(name)).splitlines()
+
+    def _data_of(self, name: str) -> Path:
+        return self._home / "clusters" / "stored" / name / "data"
+
+    def _includes(self, commit: str) -> bool:
+        """Return whether the recorded commit is `commit` or a later one, and so has the formats that `commit` has."""
+        command = ["git", "-C", str(REPOSITORY), "merge-base", "--is-ancestor", commit, self._commit]
+        return subprocess.run(command, check=False).returncode == 0
+
+    def _save(self, name: str, text: str) -> None:
+        (self._output / name).write_text(text)
+
+    def _raftsim(self, *words: object) -> str:
+        return self._python("-m", "raftsim", *words)
+
+    def _python(self, *words: object) -> str:
+        command = [sys.executable, *map(str, words)]
+        return subprocess.check_output(command, cwd=self._work, env=self._environment, text=True)
+
+
+def main(commit: str) -> None:
+    with tempfile.TemporaryDirectory() as directory:
+        work = Path(directory).resolve()
+        output = work / "output"
+        output.mkdir()
+        Recorder(commit, work, output).record()
+        shutil.rmtree(COMMIT_INPUTS / commit, ignore_errors=True)
+        shutil.move(output, COMMIT_INPUTS / commit)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])

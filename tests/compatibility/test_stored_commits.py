@@ -1,0 +1,236 @@
+"""This version reads all the data that earlier commits stored. record_commit.py recorded it; see README.md."""
+
+from __future__ import annotations
+
+import json
+import tarfile
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from raftsim.agent.cluster.credentials import GOSSIP_KEY
+from raftsim.agent.cluster.plan import load_plan
+from raftsim.cli.commands.replay import DIFFERENT, SAME
+from raftsim.cli.main import main
+from raftsim.experiments.user_raft.cluster import READ
+from raftsim.server.storage import durable_end
+from raftsim.server.storage.files import OsDirectory
+from raftsim.trace.file import Record, TraceReader
+from raftsim.web.page_actions import TraceParts
+from tests.agent import processes
+from tests.agent.processes import wait_until
+from tests.compatibility.stored import (
+    COMMIT_INPUTS,
+    COMMITS,
+    HERE,
+    PLAN_OPTIONS,
+    STORED_HTTP_PORT,
+    raftsim,
+    read,
+    unpack_home,
+)
+
+SERVERS = ("n1", "n2", "n3")
+SINCE_F72E7D9F = [commit for commit in COMMITS if commit.name != "693641c2"]
+SINCE_71616699 = [commit for commit in SINCE_F72E7D9F if commit.name != "f72e7d9f"]
+
+
+def for_commits(commits: list[Path]) -> pytest.MarkDecorator:
+    assert commits
+    return pytest.mark.parametrize("commit", commits, ids=lambda path: path.name)
+
+
+def has_all_of(found: Any, stored: Any) -> bool:
+    """Return whether two JSON values are equal, except that objects in `found` may have additional keys."""
+    if isinstance(found, dict) and isinstance(stored, dict):
+        return all(key in found and has_all_of(found[key], value) for key, value in stored.items())
+    if isinstance(found, list) and isinstance(stored, list):
+        return len(found) == len(stored) and all(map(has_all_of, found, stored))
+    return bool(found == stored)
+
+
+@pytest.fixture
+def cluster_dir(commit: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Unpack the stopped cluster and its servers.json into `tmp_path`, and return the cluster's directory."""
+    home = unpack_home(commit, tmp_path)
+    monkeypatch.setenv("RAFTSIM_HOME", str(home))
+    return home / "clusters" / "stored"
+
+
+def log_of(data_dir: Path) -> list[dict[str, Any]]:
+    return [json.loads(line) for line in raftsim("operator", "raft", "logs", data_dir).splitlines()]
+
+
+def records_of(trace: Path) -> list[Record]:
+    """Read a whole trace. The reader checks that no event is missing."""
+    with TraceReader(str(trace)) as reader:
+        return list(reader)
+
+
+# Data directories, cluster directories and snapshot archives
+
+
+@for_commits(COMMITS)
+def test_each_server_has_the_same_state_and_log(cluster_dir: Path, tmp_path: Path) -> None:
+    stored = read(tmp_path / "servers.json")
+    for name in SERVERS:
+        data_dir = cluster_dir / name / "data"
+        assert list(data_dir.glob("server/raft/snapshots/*.snap"))
+        assert has_all_of(json.loads(raftsim("operator", "raft", "state", data_dir)), stored[name]["state"])
+        assert has_all_of(log_of(data_dir), stored[name]["log"])
+
+
+@for_commits(SINCE_F72E7D9F)
+def test_the_durable_end_is_read(cluster_dir: Path) -> None:
+    """An unreadable file counts as absent, so opening the log wouldn't show a change of its format."""
+    end = durable_end.read(OsDirectory(cluster_dir / "n1/data/server/raft/wal"))
+    assert end.number == 1
+    assert 0 < end.offset <= end.size
+
+
+@for_commits(SINCE_71616699)
+def test_the_log_has_a_rolled_back_configuration(cluster_dir: Path) -> None:
+    configurations = [
+        entry["Body"] for entry in log_of(cluster_dir / "n1/data") if entry["LogType"] == "LogConfiguration"
+    ]
+    non_voters = [sum(server["Suffrage"] for server in body["Servers"]) for body in configurations]
+    assert non_voters[-2:] == [1, 0]
+
+
+@for_commits(SINCE_71616699)
+def test_the_product_keys_in_cluster_json_are_read(commit: Path) -> None:
+    plan = load_plan(commit / "product")
+    stored_nodes = read(commit / "product" / "cluster.json")["nodes"]
+    assert (plan.spec.program, plan.spec.pre_vote) == ("/usr/local/bin/nomad", False)
+    assert [node.gossip_port for node in plan.nodes] == [node["gossip_port"] for node in stored_nodes]
+
+
+@pytest.mark.parametrize(
+    ("directory", "version"), [("0.1.0", 1), ("commits/693641c2", 1), ("commits/f72e7d9f", 1), ("commits/71616699", 2)]
+)
+def test_both_archive_versions_are_stored(directory: str, version: int) -> None:
+    with tarfile.open(HERE / directory / "backup.snap") as archive:
+        meta = archive.extractfile("meta.json")
+        assert meta is not None
+        assert json.load(meta)["Version"] == version
+
+
+@for_commits(COMMITS)
+def test_an_archive_has_the_same_state(commit: Path) -> None:
+    found = json.loads(raftsim("operator", "snapshot", "state", commit / "backup.snap"))
+    assert has_all_of(found, read(commit / "backup.json"))
+
+
+@pytest.fixture
+def running_cluster(commit: Path, cluster_dir: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+    """Start the stored cluster on its stored ports, waiting while another test uses them."""
+    wait_until(lambda: processes.raftsim("cluster", "start", "-name=stored").returncode == 0)
+    monkeypatch.setenv("NOMAD_ADDR", f"http://127.0.0.1:{STORED_HTTP_PORT}")
+    monkeypatch.setenv("NOMAD_TOKEN", read(commit / "token.json")["SecretID"])
+    yield cluster_dir
+    assert processes.raftsim("cluster", "destroy", "-name=stored").returncode == 0
+
+
+@pytest.mark.slow
+@pytest.mark.live
+@pytest.mark.xdist_group("stored-commits")
+@for_commits(COMMITS)
+def test_a_stored_cluster_starts_and_restores_its_backup(commit: Path, running_cluster: Path, tmp_path: Path) -> None:
+    def api(path: str) -> Any:
+        return json.loads(raftsim("operator", "api", path))
+
+    def members(configuration: Any) -> list[tuple[str, str, bool]]:
+        return [(server["ID"], server["Address"], server["Voter"]) for server in configuration["Servers"]]
+
+    assert members(api("/v1/operator/raft/configuration")) == members(read(commit / "members.json"))
+    raftsim("operator", "snapshot", "save", tmp_path / "now.snap")
+    state = json.loads(raftsim("operator", "snapshot", "state", tmp_path / "now.snap"))
+    stored_state = {key: value for key, value in read(commit / "backup.json").items() if key != "SnapshotMeta"}
+    assert has_all_of(state, stored_state)
+
+    if commit in SINCE_F72E7D9F:
+        with tarfile.open(commit / "home.tar.xz") as archive:
+            stored_key = archive.extractfile(f"home/clusters/stored/{GOSSIP_KEY}")
+            assert stored_key is not None
+            assert (running_cluster / GOSSIP_KEY).read_bytes() == stored_key.read()
+    if commit in SINCE_71616699:
+        assert [role["Name"] for role in api("/v1/acl/roles")] == ["readers"]
+        assert api("/v1/namespace/team")["Description"] == "Stored as a policy"
+    assert [policy["Name"] for policy in api("/v1/acl/policies")] == ["reader"]
+
+    raftsim("var", "purge", "app/last")
+    raftsim("operator", "snapshot", "restore", commit / "backup.snap")
+    assert raftsim("var", "get", "-item=number", "app/last") == "25"
+
+
+# Traces and results
+
+TRACES = sorted(COMMIT_INPUTS.glob("*/*.jsonl.gz"))
+
+
+@pytest.mark.parametrize("trace", TRACES, ids=lambda path: f"{path.parent.name}-{path.name}")
+def test_a_trace_is_read_and_explained(trace: Path) -> None:
+    assert records_of(trace)
+    assert "term 1" in raftsim("explain", trace)
+
+
+@for_commits(COMMITS)
+def test_a_trace_is_checked_and_replayed(commit: Path) -> None:
+    """A later version may send other messages, so the replay may differ."""
+    trace = commit / "failover.jsonl.gz"
+    raftsim("judge", trace)
+    assert main(["replay", str(trace)]) in (SAME, DIFFERENT)
+
+
+@for_commits(COMMITS)
+def test_the_parts_of_a_trace_cover_all_its_events(commit: Path) -> None:
+    trace = commit / "failover.jsonl.gz"
+    parts = TraceParts(trace)
+    starts = [before for before, _ in parts.overview["parts"]]
+    assert len(starts) > 2
+    numbers = set()
+    for before in starts:
+        _header, *events, _ending = parts.read(before + 1).splitlines()
+        numbers |= {json.loads(event)["seq"] for event in events}
+    assert numbers == {record.seq for record in records_of(trace)}
+
+
+@for_commits(SINCE_F72E7D9F)
+def test_captions_in_a_trace_are_shown(commit: Path) -> None:
+    explanation = raftsim("explain", commit / "captions.jsonl.gz")
+    for caption in ("Three servers start.", "Which server wins the election?", "The first server to time out"):
+        assert caption in explanation
+
+
+@for_commits(SINCE_F72E7D9F)
+def test_a_trace_with_read_entries_is_checked(commit: Path) -> None:
+    """Only traces of `raftsim test` have log entries of kind 4."""
+    trace = commit / "user-raft.jsonl.gz"
+    assert READ in {kind for record in records_of(trace) for kind in entry_kinds(record.fields)}
+    raftsim("judge", trace)
+
+
+def entry_kinds(plain: Any) -> Iterator[int]:
+    """Yield the kind of every log entry in an event's fields."""
+    if isinstance(plain, dict):
+        if {"term", "kind", "data"} <= plain.keys():
+            yield plain["kind"]
+        plain = list(plain.values())
+    if isinstance(plain, list):
+        for item in plain:
+            yield from entry_kinds(item)
+
+
+@pytest.mark.slow
+@for_commits(COMMITS)
+def test_a_plan_result_keeps_its_keys(commit: Path) -> None:
+    """raftsim never reads a `raftsim.plan/1` document, but other programs do."""
+    found = json.loads(raftsim("plan", COMMIT_INPUTS / "plan.yaml", *PLAN_OPTIONS))
+    stored = read(commit / "plan.json")
+    assert stored.keys() <= found.keys()
+    assert (found["schema"], found["safe"]) == (stored["schema"], stored["safe"])
+    for found_step, stored_step in zip(found["steps"], stored["steps"], strict=True):
+        assert stored_step.keys() <= found_step.keys()
+        assert has_all_of(found_step, {key: stored_step[key] for key in ("step", "voters", "working", "may_fail")})
