@@ -87,8 +87,10 @@ _REGION_SERVERS: Final = Family[RegionServer](
 )
 _REGION_SERVER: Final = Field(_REGION_SERVERS.from_plain, _REGION_SERVERS.to_plain)
 _REGIONAL: Final = message_codec.rows_of(_REGION_SERVER, MAX_SERVERS + 1, "too many servers of other regions")
+_FIRST: Final = Field(_read_first)
 _VIEWS: Final = Family[View](
-    "a view", Form(1, View, INFO, TEXT, NUMBER, _MET, FLAG, Field(_read_first), _REGIONAL, TEXT, later=((), ""))
+    "a view",
+    Form(1, View, INFO, TEXT, NUMBER, _MET, FLAG, _FIRST, _REGIONAL, TEXT, FLAG, FLAG, later=((), "", False, False)),
 )
 _VIEW: Final = Field(_VIEWS.from_plain, _VIEWS.to_plain)
 _KNOCKS: Final = Family[DiscoveryRequest | Answer](
@@ -213,6 +215,7 @@ class DiscoveryPort:
         self._next_try = -inf
         self._tries = 0
         self._news = asyncio.Event()
+        self._decided = asyncio.Event()
         self._answering: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
         self._over = False
 
@@ -221,7 +224,7 @@ class DiscoveryPort:
         server = await peer_streams.listen(self._connect, *place, self._tls, self._warnings.tell, self._api_url)
         try:
             while self._assembly.decision is None and not 0 < max_tries <= self._tries:
-                await self._round()
+                await self._round_until_decided()
             return self._assembly.decision
         finally:
             self._over = True
@@ -231,6 +234,19 @@ class DiscoveryPort:
                 writer.transport.abort()
             await asyncio.gather(*self._answering, return_exceptions=True)
             await server.wait_closed()
+
+    async def _round_until_decided(self) -> None:
+        """Run one round, but don't wait for slow or paused servers once there's a decision."""
+        running = asyncio.create_task(self._round())
+        decided = asyncio.create_task(self._decided.wait())
+        try:
+            await asyncio.wait((running, decided), return_when=asyncio.FIRST_COMPLETED)
+            if running.done():
+                running.result()
+        finally:
+            running.cancel()
+            decided.cancel()
+            await asyncio.gather(running, decided, return_exceptions=True)
 
     async def _round(self) -> None:
         assembly, loop = self._assembly, asyncio.get_running_loop()
@@ -277,9 +293,11 @@ class DiscoveryPort:
             await self.meet(address)
         except (ProtocolViolation, TlsError) as error:  # the operator must correct the address or a configuration
             self._warnings.tell(address, str(error))
+            self._assembly.rejections[address] = str(error)
             return f"{address}: {error}"
         except OSError as error:
             _logger.debug("cannot ask %s: %s", address, error or type(error).__name__)
+        self._assembly.rejections.pop(address, None)
         return ""
 
     def _hear(self, view: View, asked: str) -> None:
@@ -287,7 +305,9 @@ class DiscoveryPort:
             self._regions.hear(view.regional, time.monotonic())
         before = self._assembly.view
         self._assembly.hear(view, asked)
-        if self._assembly.view != before or self._assembly.decision is not None:
+        if self._assembly.decision is not None:
+            self._decided.set()
+        elif self._assembly.view != before:
             self._news.set()
 
     def _connect(self) -> asyncio.Protocol:

@@ -162,7 +162,7 @@ class Inbound(Connection):
             self.transport.write(foreign.response(self._port.api_url))
             self.refuse(foreign.at_rpc_port(self._port.api_url))
         except ProtocolViolation as violation:
-            self.refuse(str(violation))
+            self.refuse(str(violation), persistent=isinstance(violation, handshake.OtherCluster))
 
     def _take_nothing(self, _: bytes) -> None:
         raise ProtocolViolation("it sent something before the answer")
@@ -298,11 +298,11 @@ class Inbound(Connection):
         self._listener.lost(self)
         super().connection_lost(error)
 
-    def refuse(self, why: str) -> None:
-        """Close the connection with a warning in the log."""
+    def refuse(self, why: str, *, persistent: bool = False) -> None:
+        """Close the connection with a warning in the log. `persistent`: see `ConnectionWarnings.tell_persistent`."""
         if not self._closing:
             self._closing = True
-            self._complain(why)
+            self._complain(why, persistent=persistent)
             self._listener.leaving(self)
             self.transport.close()  # not abort: the Hello that shows the peer the reason may still be in the buffer
 
@@ -320,10 +320,11 @@ class Inbound(Connection):
         self._listener.leaving(self)
         self.abort()
 
-    def _complain(self, why: str) -> None:
+    def _complain(self, why: str, *, persistent: bool = False) -> None:
         address = self.transport.get_extra_info("peername")
         where = f"{address[0]}:{address[1]}" if address else "a stranger"
-        self._port.warnings.tell(where if self.peer is None else f"{self.peer.id!r} at {where}", why)
+        warn = self._port.warnings.tell_persistent if persistent else self._port.warnings.tell
+        warn(where if self.peer is None else f"{self.peer.id!r} at {where}", why)
 
     def _cancel_deadline(self) -> None:
         if self._deadline is not None:

@@ -128,7 +128,8 @@ class Outbound(Connection):
             self.violation = violation
             if not self.greeted.done():
                 # Not as IdentityTaken, which stops this server: the other side has not proved the key.
-                self.greeted.set_exception(ProtocolViolation(str(violation)))
+                is_unproved = isinstance(violation, handshake.IdentityTaken)
+                self.greeted.set_exception(ProtocolViolation(str(violation)) if is_unproved else violation)
             self.abort()
 
     def _take(self, payload: bytes) -> None:
@@ -257,6 +258,9 @@ class Link:
                 if now_s - hurried_s >= wait_s:  # otherwise a peer that closes at once would keep this loop busy
                     hurried_s = now_s
                     continue
+            except handshake.OtherCluster as error:
+                self._port.warnings.tell_persistent(f"{self.peer_id!r} at {self.address}", str(error))
+                self._on_rejected(self.peer_id, error)
             except (ProtocolViolation, TlsError) as error:
                 self._port.warnings.tell(f"{self.peer_id!r} at {self.address}", str(error))
                 self._on_rejected(self.peer_id, error)

@@ -25,6 +25,8 @@ from raftsim.raft.errors import ProtocolViolation
 
 MAX_LINES: Final = 10
 WINDOW_S: Final = 10.0
+REPEAT_S: Final = 300.0  # between warnings about the same persistent problem
+MAX_PERSISTENT: Final = 64  # persistent problems that are remembered
 
 
 class ConnectionWarnings:
@@ -36,6 +38,17 @@ class ConnectionWarnings:
         self._window_ends_s = 0.0
         self._lines = 0
         self._kept_back = 0
+        self._last_logged_s: dict[str, float] = {}  # by the reason of a persistent problem
+
+    def tell_persistent(self, who: str, why: str) -> None:
+        """Log like `tell`, but only once in REPEAT_S for each reason. Use it for problems that recur at every retry."""
+        now_s = self._now()
+        self._last_logged_s = {reason: at_s for reason, at_s in self._last_logged_s.items() if now_s - at_s < REPEAT_S}
+        if why in self._last_logged_s:
+            return
+        self.tell(who, why)
+        if len(self._last_logged_s) < MAX_PERSISTENT:
+            self._last_logged_s[why] = now_s
 
     def tell(self, who: str, why: str) -> None:
         """Log that the connection with `who` was closed, and the reason."""

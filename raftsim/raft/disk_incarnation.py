@@ -28,8 +28,8 @@ A server that has heard of a term records no new incarnations, and so confirms n
 - A wiped server cannot become a founder while one of the first servers remembers a term. A vote or an acknowledgement
   had an effect only together with another server, which had a term on its disk by then. That server does not know the
   new incarnation and refuses it. The refused server takes over the term, and refuses others from then on.
-- If all first servers of a cluster that has grown are wiped at once, they begin a new cluster. A cluster that one
-  server began has a random id, so that the old and the new one never mix.
+- If all first servers of a cluster that has grown are wiped at once, they can bootstrap a new cluster. It gets a new
+  ID (server/cluster_id.py), so that the old and the new one never mix.
 - A confirmation names the incarnation that it is for. A late one from before a wipe has no effect.
 - A new cluster has no leader before all its first servers have met. While one of them is missing, the others cannot
   know whether it starts for the first time or was wiped. (Nomad's `bootstrap_expect` waits for all as well.)

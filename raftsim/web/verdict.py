@@ -177,12 +177,12 @@ class Facts:
     @property
     def rejected(self) -> str:
         """Why members do not accept each other, as the servers that were asked report it."""
-        reports = {
-            f"{self.name(status['id'])} reports about {self.name(id)}: {reason}"
-            for status in (self.status, self.asked or self.status)
+        reports = {  # if both servers report the same problem, show only the leader's report
+            (id, reason): f"{self.name(status['id'])} reports about {self.name(id)}: {reason}"
+            for status in (self.asked or self.status, self.status)
             for id, reason in status["why"].get("rejected", {}).items()  # earlier releases do not tell it
         }
-        return "; ".join(sorted(reports))
+        return "; ".join(sorted(reports.values()))
 
     @property
     def unheard_s(self) -> float:

@@ -81,7 +81,7 @@ def test_an_operator_brings_two_servers_together(tmp_path: Path, stack: ExitStac
     assert "the servers of retry_join belong to cluster" in picky.output
     met = raftsim("server", "join", machines.rpc[2], env={"NOMAD_ADDR": f"http://{machines.http[0]}"})
     assert (met.returncode, met.stdout) == (1, "")
-    assert f"{machines.rpc[2]}: it belongs to cluster" in met.stderr
+    assert f"{machines.rpc[2]}: n3.global belongs to cluster" in met.stderr
     assert set(machines.peers(1)) == {"n1.global", "n2.global"}
     with reserved_ports(1) as [closed]:
         nobody = raftsim("server", "join", f"127.0.0.1:{closed}", env={"NOMAD_ADDR": f"http://{machines.http[0]}"})
@@ -244,7 +244,7 @@ def test_a_corrected_list_takes_effect_before_the_cluster_has_begun(tmp_path: Pa
     first = start(1, 3)
     first.wait_for(f"the cluster has not begun: 1 of 2 servers have met; {machines.rpc[2]} is missing")
     told = raftsim("why", env={"NOMAD_ADDR": f"http://{machines.http[0]}"}).stdout
-    assert f"No leader yet: 1 of 2 servers have met; {machines.rpc[2]} is missing. Start" in told
+    assert f"belongs to no cluster yet: 1 of 2 servers have met; {machines.rpc[2]} is missing." in told
     first.end(signal.SIGTERM)
     start(1, 2)
     start(2, 1)

@@ -22,7 +22,7 @@ KEYS = table(PAGE, "Keys")
 NO_VALUE = {
     "none",
     "as bound",
-    "made from the first members",
+    "generated at bootstrap",
     "unused",
     "the host name",
     "as `bind_addr`",

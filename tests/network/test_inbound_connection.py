@@ -10,7 +10,7 @@ from random import Random
 
 import pytest
 
-from raftsim.network.peer_streams import MAX_LINES, WINDOW_S, ConnectionWarnings, stop_listening
+from raftsim.network.peer_streams import MAX_LINES, REPEAT_S, WINDOW_S, ConnectionWarnings, stop_listening
 from raftsim.network.settings import RpcLimits
 from raftsim.network.transport import TcpNetwork
 from raftsim.network.wire.frames import frame
@@ -94,7 +94,7 @@ ATTACKS = {
     "oversize": (False, b"\xff\xff\xff\xff", "a frame of 4294967295 bytes exceeds"),
     "not msgpack": (False, frame(b"\xc1\xc1"), "not msgpack"),
     "not raftsim": (False, frame(b"\x90"), "it does not speak the raftsim peer protocol"),
-    "foreign cluster": (False, hello("cluster-b"), "it belongs to cluster 'cluster-b', this server to 'cluster-a'"),
+    "foreign cluster": (False, hello("cluster-b"), "belongs to cluster 'cluster-b', this server to 'cluster-a'"),
     "my own id": (False, hello(id="n1"), "it has this server's own id 'n1'"),
     "a second hello": (True, hello(), "not a message"),
     "garbage later": (True, frame(b"\xff\xff\xff"), "not msgpack"),
@@ -253,6 +253,17 @@ def test_a_flood_of_complaints_is_counted_and_summed_up(caplog: pytest.LogCaptur
         f"closed {500 - MAX_LINES} more connections that are not listed here",
         "closed the connection with a stranger: again",
     ]
+
+
+def test_a_persistent_problem_is_logged_once_per_interval(caplog: pytest.LogCaptureFixture) -> None:
+    now_s = 100.0
+    complaints = ConnectionWarnings(logging.getLogger("raftsim.rpc"), lambda: now_s)
+    for port in range(5):
+        complaints.tell_persistent(f"host:{port}", "another cluster")
+    assert len(warnings(caplog)) == 1
+    now_s += REPEAT_S
+    complaints.tell_persistent("host:9", "another cluster")
+    assert len(warnings(caplog)) == 2
 
 
 async def test_one_address_may_have_so_many_connections(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:

@@ -11,6 +11,7 @@ from random import Random
 import pytest
 
 from raftsim.raft.config import initial
+from raftsim.server.cluster_id import legacy_cluster_id
 from raftsim.server.discovery import (
     FORGET_S,
     MAX_SERVERS,
@@ -20,7 +21,6 @@ from raftsim.server.discovery import (
     Regions,
     RegionServer,
     View,
-    cluster_id_of,
     name_is_met,
 )
 from raftsim.server.ports import PeerInfo
@@ -187,7 +187,9 @@ def test_its_own_address_and_another_name_of_a_server_are_no_servers() -> None:
     server.hear(View(info("b"), "", 2, ("a:1", "b:1"), complete=True), "other-name-of-b:1")
     assert server.decision is not None
     assert server.decision.first == initial(server.decision.first.servers if server.decision.first else ())
-    assert server.decision.cluster_id == cluster_id_of(server.decision.first.servers if server.decision.first else ())
+    assert server.decision.cluster_id == legacy_cluster_id(
+        server.decision.first.servers if server.decision.first else ()
+    )
 
 
 @pytest.mark.parametrize("seed", range(SEEDS))

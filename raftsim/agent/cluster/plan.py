@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import json
+import secrets
 import uuid
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -16,7 +19,11 @@ from raftsim.agent.cluster.state_folder import ClusterError
 from raftsim.agent.config_values import MAX_SERVERS, format_duration
 from raftsim.agent.startup import NODE_ID, read_node_id
 from raftsim.network.wire.frames import RPC_PORT
+from raftsim.raft.config import Server
 from raftsim.raft.settings import Settings
+from raftsim.server.cluster_id import new_cluster_id
+from raftsim.server.storage.data_dir import read_identity
+from raftsim.server.storage.files import OsDirectory, StorageError
 
 PORT_STEP = 10  # node i listens on the base ports + 10 * (i - 1)
 MACHINE = "raftsim.machine"  # the key of an agent's configuration
@@ -75,10 +82,14 @@ class NodePlan:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """The nodes of a cluster. The first `spec.nodes` of them founded it, the others were added."""
+    """The nodes of a cluster. The first `spec.nodes` of them founded it, the others were added.
+
+    `cluster_id` is "" if the servers choose the ID themselves.
+    """
 
     spec: ClusterSpec
     nodes: tuple[NodePlan, ...]
+    cluster_id: str = ""
 
     def agent_config(self, node: NodePlan, cluster_id: str = "") -> dict[str, Any]:
         """The configuration file of one node. A node that was added needs the `cluster_id`."""
@@ -89,6 +100,8 @@ class Plan:
             server["bootstrap_expect"] = spec.nodes
             servers = [{"id": peer.id, "address": peer.rpc_address, "name": peer.name} for peer in first]
             beginning = {"servers": servers}
+            if self.cluster_id:
+                beginning["cluster_id"] = self.cluster_id
         else:
             beginning = {"join": True, "cluster_id": cluster_id}
         config: dict[str, Any] = {
@@ -144,7 +157,30 @@ def make_plan(spec: ClusterSpec, directory: Path) -> Plan:
     if spec.raft_protocol not in {2, 3}:
         raise ClusterError(f"raft_protocol must be 2 or 3, got {spec.raft_protocol}")
     ports = enumerate(_ports(spec), start=1)
-    return Plan(spec, tuple(_node(spec, directory, spec.name_of(number), pair) for number, pair in ports))
+    nodes = tuple(_node(spec, directory, spec.name_of(number), pair) for number, pair in ports)
+    return Plan(spec, nodes, _cluster_id(spec, nodes))
+
+
+def _cluster_id(spec: ClusterSpec, nodes: Sequence[NodePlan]) -> str:
+    """Return the ID for the servers' configuration: a new one, unless their data directories already hold a cluster."""
+    # A sole server must generate a new ID whenever it's wiped, because it then bootstraps a new cluster.
+    if spec.program or len(nodes) == 1:
+        return ""
+    stored_ids = _stored_cluster_ids(nodes)
+    if stored_ids:
+        return Counter(stored_ids).most_common(1)[0][0]
+    return new_cluster_id((Server(node.id, node.rpc_address) for node in nodes), secrets.token_hex(8))
+
+
+def _stored_cluster_ids(nodes: Sequence[NodePlan]) -> list[str]:
+    raft_dirs = [Path(node.data_dir) / "server" / "raft" for node in nodes]
+    stored_ids = []
+    for raft_dir in raft_dirs:
+        with suppress(StorageError, OSError):  # there's no data, or the server reports the problem when it starts
+            identity = read_identity(OsDirectory(raft_dir, make=False))
+            if identity is not None:
+                stored_ids.append(identity.cluster_id)
+    return stored_ids
 
 
 def _node(spec: ClusterSpec, directory: Path, name: str, ports: tuple[int, int]) -> NodePlan:
@@ -166,7 +202,8 @@ def load_plan(directory: Path) -> Plan:
     try:
         document = json.loads(path.read_bytes())
         spec = {**document["spec"], "names": tuple(document["spec"].get("names", ()))}
-        return Plan(ClusterSpec(**spec), tuple(NodePlan(**node) for node in document["nodes"]))
+        nodes = tuple(NodePlan(**node) for node in document["nodes"])
+        return Plan(ClusterSpec(**spec), nodes, document.get("cluster_id", ""))
     except OSError as error:
         raise ClusterError(f"{path}: {error.strerror}") from None
     except (ValueError, TypeError, KeyError) as error:

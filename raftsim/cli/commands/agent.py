@@ -125,7 +125,7 @@ def sources(config: tuple[str, ...], values: dict[str, Any]) -> tuple[list[Path]
 @option("retry-interval", value="TIME", help="How long to wait until these are tried again. Default: 30s.")
 @option("retry-max", value="N", type=int, help="Give up after so many tries. Default: 0, for ever.")
 @option("join", help="Begin no cluster, but wait to be added to the one with -cluster-id.", default=None)
-@option("cluster-id", value="ID", help="The id of the cluster. Default: made from its first servers.")
+@option("cluster-id", value="ID", help="The id of the cluster. Default: generated at bootstrap.")
 @option("encrypt", value="KEY", help="The key with which the servers of a cluster know each other.")
 @option("raft-protocol", value="2|3", type=int, help="The dialect of the operator API. Default: 2.")
 @option(

@@ -21,6 +21,7 @@ from typing import Any, Final
 from raftsim.network.wire.frames import HEADER_BYTES, frame
 from raftsim.network.wire.message_codec import DATA, INFO, TEXT, Family, Form, pack, unpack
 from raftsim.raft.errors import ProtocolViolation
+from raftsim.server.cluster_id import cluster_conflict
 from raftsim.server.discovery import region_conflict
 from raftsim.server.ports import OLDEST_PROTOCOL, PEER_PROTOCOL, PeerInfo
 
@@ -33,6 +34,10 @@ _MAX_CHARS: Final = 500  # limits a stranger's text in the log
 
 class IdentityTaken(ProtocolViolation):
     """A peer refuses this process because another one runs with the identity of the same server."""
+
+
+class OtherCluster(ProtocolViolation):
+    """The peer belongs to another cluster. Every retry fails the same way until an operator steps in."""
 
 
 def encode_refusal(why: str, *, identity_taken: bool = False) -> bytes:
@@ -205,8 +210,8 @@ def accept_hello(payload: bytes, mine: Hello, *, expected: str | None = None) ->
     Raises ProtocolViolation with the reason when this server must not connect to it.
     """
     hello = read_hello(payload, mine.info.peer_protocol)
-    if hello.cluster_id != mine.cluster_id:
-        raise ProtocolViolation(f"it belongs to cluster {hello.cluster_id!r}, this server to {mine.cluster_id!r}")
+    if conflict := cluster_conflict(hello.info.name, hello.cluster_id, mine.cluster_id):
+        raise OtherCluster(conflict)
     if conflict := region_conflict(hello.info, hello.region, mine.region):
         raise ProtocolViolation(conflict)
     if hello.info.id == mine.info.id:

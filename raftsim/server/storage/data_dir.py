@@ -77,12 +77,16 @@ def write_identity(directory: Directory, identity: Identity) -> None:
 
 def check_identity(directory: Directory, stored: Identity, expected: Identity) -> None:
     """Raise StorageError, with both values, unless cluster and server are the same."""
-    for what, ours, theirs in (
-        ("cluster", expected.cluster_id, stored.cluster_id),
-        ("server", expected.server_id, stored.server_id),
-    ):
-        if ours != theirs:
-            raise StorageError(f"{directory.path}: holds the data of {what} {theirs!r}, this is {what} {ours!r}")
+    if stored.cluster_id != expected.cluster_id:
+        raise StorageError(
+            f"{directory.path}: holds the data of cluster {stored.cluster_id!r}, this is cluster "
+            f"{expected.cluster_id!r}. If the data is left from an earlier cluster, move this directory away and start "
+            "the server again. Otherwise, correct raftsim.cluster_id"
+        )
+    if stored.server_id != expected.server_id:
+        raise StorageError(
+            f"{directory.path}: holds the data of server {stored.server_id!r}, this is server {expected.server_id!r}"
+        )
 
 
 WAL: Final = "wal"

@@ -86,7 +86,7 @@ join-another-cluster:
   ask: 'PUT /v1/agent/join?address=<other.serf_addr>'
   at: two
   status: 200
-  like: '^\{"error":"1 error occurred:\\n\\t\* 127\.0\.0\.1:\d+: it belongs to cluster .*","num_joined":0,"warning":""\}$'
+  like: '^\{"error":"1 error occurred:\\n\\t\* 127\.0\.0\.1:\d+: \S+ belongs to cluster .*","num_joined":0,"warning":""\}$'
 
 join-nobody:
   ask: POST /v1/agent/join?address=127.0.0.1:1&address=127.0.0.1:1

@@ -55,7 +55,7 @@ def test_a_peer_says_who_it_is() -> None:
 @pytest.mark.parametrize(
     ("theirs", "reason"),
     [
-        (replace(THEIRS, cluster_id="cluster-b"), "it belongs to cluster 'cluster-b', this server to 'cluster-a'"),
+        (replace(THEIRS, cluster_id="cluster-b"), "belongs to cluster 'cluster-b', this server to 'cluster-a'"),
         (replace(THEIRS, info=MINE.info), "it has this server's own id 'n1'"),
         (replace(THEIRS, info=replace(THEIRS.info, id="n3")), "server 'n3' answered where 'n2' was expected"),
         (replace(THEIRS, info=replace(THEIRS.info, address="nowhere")), "'nowhere' is not an address"),

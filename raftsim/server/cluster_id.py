@@ -1,0 +1,49 @@
+"""Cluster IDs: how a bootstrap gets one, and why servers and data with different IDs must stay apart.
+
+Raft assumes that two log entries with the same index and term are identical. That holds only within one cluster. A
+cluster that is rebuilt on the same addresses reuses the same indexes and terms, so Raft alone can't detect a server
+that still has the earlier cluster's data. That server would vote, and would serve old values as current ones.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterable
+from typing import Final
+
+from raftsim.raft.config import Server
+
+_ID_CHARS: Final = 16
+
+
+def new_cluster_id(initial_servers: Iterable[Server], nonce: str) -> str:
+    """Return the ID of a new cluster. `nonce` is a random string that no other bootstrap uses."""
+    return _digest(f"{_listing(initial_servers)}{nonce}\n")
+
+
+def legacy_cluster_id(initial_servers: Iterable[Server]) -> str:
+    """Return the ID that releases before 0.3.0 compute. It's the same for every bootstrap of these servers."""
+    return _digest(_listing(initial_servers))
+
+
+def cluster_conflict(peer_name: str, peer_cluster_id: str, own_cluster_id: str) -> str:
+    """Return why this server must not connect to a peer, or "" if both belong to the same cluster.
+
+    Neither server can tell which of them is the stale one, so the message suits both.
+    """
+    if peer_cluster_id == own_cluster_id:
+        return ""
+    printable_name = peer_name if peer_name.isprintable() else repr(peer_name)
+    return (
+        f"{printable_name} belongs to cluster {peer_cluster_id!r}, this server to {own_cluster_id!r}. One of them may "
+        "have data from an earlier cluster on the same addresses. Stop the server whose cluster ID differs from the "
+        "rest, move its data directory away, and start it again"
+    )
+
+
+def _listing(servers: Iterable[Server]) -> str:
+    return "".join(f"{server.id} {server.address}\n" for server in sorted(servers, key=lambda server: server.id))
+
+
+def _digest(text: str) -> str:
+    return hashlib.sha256(text.encode()).hexdigest()[:_ID_CHARS]

@@ -1,0 +1,127 @@
+"""Every bootstrap gets a unique cluster ID, and all of its servers agree on that ID."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from itertools import count
+from random import Random
+
+import pytest
+
+from raftsim.raft.config import Config, Server, initial
+from raftsim.server.cluster_id import cluster_conflict, legacy_cluster_id
+from raftsim.server.discovery import Assembly, Decision, View
+from raftsim.server.planned_assembly import PlannedAssembly
+from tests.server.test_discovery import Crowd, info
+
+PROCESS_NUMBERS = count()
+FIRST = tuple((f"id-{name}", f"{name}:1") for name in "abc")
+PLANNED_SERVERS = ["", "abc", "b", "bc"]  # which servers have the initial servers in their configuration
+
+
+def plan_of(names: str) -> Config:
+    return initial(Server(info(name).id, info(name).address) for name in names)
+
+
+class Bootstrap(Crowd):
+    """Servers a, b, and c. Those in `planned` know the initial servers, and the others only have `retry_join`."""
+
+    def __init__(self, planned: str) -> None:
+        self.planned = planned
+        super().__init__("abc", 3, {})
+
+    def start(self, name: str) -> Assembly:
+        process = f"process-{next(PROCESS_NUMBERS)}"
+        if name in self.planned:
+            return PlannedAssembly(info(name), plan_of("abc"), process=process)
+        return Assembly(info(name), self.expect, self.lists[name], process=process)
+
+    def finish(self) -> str:
+        """Run without faults, and return the ID that all servers agree on."""
+        for _ in range(4):
+            self.round()
+        (cluster_id,) = self.begun()
+        return cluster_id
+
+
+@pytest.mark.parametrize("planned", PLANNED_SERVERS)
+def test_two_bootstraps_of_the_same_servers_get_different_ids(planned: str) -> None:
+    assert Bootstrap(planned).finish() != Bootstrap(planned).finish()
+
+
+@pytest.mark.parametrize("planned", PLANNED_SERVERS)
+def test_restarts_of_any_server_and_wipes_of_one_never_block_a_bootstrap(planned: str) -> None:
+    for seed in range(200):
+        rng = Random(seed)
+        bootstrap = Bootstrap(planned)
+        wiped = rng.choice("abc")
+        for _ in range(rng.randrange(60)):
+            name, other = rng.sample("abc", 2)
+            bootstrap.ask(name, f"{other}:1", answered=rng.random() < 0.8)
+            if rng.random() < 0.1 and (name == wiped or name not in bootstrap.decided):
+                bootstrap.decided.pop(name, None)
+                bootstrap.servers[name] = bootstrap.start(name)
+        assert bootstrap.finish(), seed
+
+
+def test_the_coordinator_uses_the_legacy_id_if_an_earlier_release_takes_part() -> None:
+    coordinator = Assembly(info("b"), 3, ["a:1", "c:1"], process="random")
+    ready = View(info("a"), "", 3, ("a:1", "b:1", "c:1"), complete=True)
+    coordinator.hear(ready, "a:1")
+    coordinator.hear(replace(ready, info=info("c"), coordinated=True), "c:1")
+    assert coordinator.decision == Decision(legacy_cluster_id(plan_of("abc").servers), plan_of("abc"))
+
+
+@pytest.mark.parametrize("planned", ["", "a"])
+@pytest.mark.parametrize(
+    ("view", "running"),
+    [
+        (View(info("b"), "x", first=FIRST, coordinated=True), False),
+        (View(info("b"), "x", first=FIRST, coordinated=True, has_term=True), True),
+        (View(info("d"), "x", first=FIRST), True),  # an added server of an earlier release
+    ],
+)
+def test_an_initial_server_learns_whether_the_cluster_is_already_running(
+    planned: str, view: View, running: bool
+) -> None:
+    server = Bootstrap(planned).servers["a"]
+    server.hear(view)
+    assert server.decision == Decision("x", plan_of("abc"), running)
+
+
+def test_a_wiped_sole_initial_server_waits_to_be_added() -> None:
+    server = Assembly(info("a"), 3, ["b:1"])
+    server.hear(View(info("b"), "x", first=FIRST[:1], coordinated=True, has_term=True), "b:1")
+    assert server.decision == Decision("x", None)
+
+
+@pytest.mark.parametrize("planned", ["", "b"])
+def test_an_initial_server_ignores_a_joining_server_that_has_no_log_yet(planned: str) -> None:
+    server = Bootstrap(planned).servers["b"]
+    server.hear(View(info("d"), "x", coordinated=True))
+    assert server.decision is None
+
+
+def test_servers_with_different_lists_say_so() -> None:
+    server = PlannedAssembly(info("a"), plan_of("ab"))
+    server.hear(PlannedAssembly(info("b"), plan_of("abc")).view, "b:1")
+    assert server.decision is None
+    assert server.waits_for.endswith("b.global has different initial servers: a:1, b:1, c:1")
+
+
+def test_a_planned_server_reports_why_a_query_was_rejected() -> None:
+    server = PlannedAssembly(info("a"), plan_of("ab"))
+    server.rejections["b:1"] = "different keys"
+    assert server.waits_for == "1 of 2 servers have met; b:1 is missing; b:1: different keys"
+
+
+def test_a_planned_server_waits_for_a_cluster_member_that_dialed_it() -> None:
+    server = PlannedAssembly(info("a"), plan_of("ab"))
+    server.hear_of("d:1")
+    server.hear(PlannedAssembly(info("b"), plan_of("ab")).view, "b:1")
+    assert server.decision is None
+    assert "d:1" in server.others
+
+
+def test_a_peer_name_cannot_forge_log_lines() -> None:
+    assert "\n" not in cluster_conflict("n1\nforged", "x", "y")
