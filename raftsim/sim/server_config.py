@@ -113,4 +113,5 @@ class ServerConfig:
     listeners: dict[str, list[Observer]]  # by kind of event
     timeline: Timeline
     network: Network
+    cluster_id: str
     listener: Callable[[str], Listener] | None = None  # made by the server's name; hears the changes of its machine

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
+from random import Random
 from typing import Any, Final
 
 from raftsim.check.all_checkers import Judges
@@ -22,6 +23,7 @@ from raftsim.raft.log import Restored, bootstrapped
 from raftsim.raft.messages import LEADER
 from raftsim.raft.settings import Settings
 from raftsim.server import membership
+from raftsim.server.cluster_id import new_cluster_id
 from raftsim.server.compaction import restore_steps
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.known_servers import PING_INTERVAL_S
@@ -38,6 +40,8 @@ from raftsim.trace.events import FAULT, OUTCOME, REQUEST, TOLD_BY_NODE
 Submit = Callable[[str, Request, Callable[[Outcome], None]], object]
 
 MAX_TIMERS: Final = 1000  # in one caption; the oldest ones are left out
+EARLIER_CLUSTER_S: Final = 3.0  # enough for an election and for replication
+NEVER_SNAPSHOT: Final = 1 << 30
 
 
 class Contacts:
@@ -102,8 +106,8 @@ class World(Simulation[Host]):
     the changes of a starting server's machine, from the server's name. `identities`: the ids and addresses of some
     servers, by name.
 
-    Attributes to read: `names`, `ids` and `hosts` (both by name), `network` (with its counters), `judges` and
-    `reference` (or None).
+    Attributes to read: `names`, `ids` and `hosts` (both by name), `network` (with its counters), `cluster_id`,
+    `judges` and `reference` (or None).
     """
 
     def __init__(
@@ -137,17 +141,19 @@ class World(Simulation[Host]):
         )
         checkers = Judges(self._members.names, limits=limits) if judges else None
         super().__init__(names, seed=seed, network=network, judges=checkers, strict=strict, observers=observers)
+        self._machine = machine
         self._pings = False
         self._timers: dict[tuple[str, float], float] = {}  # the start of each, by its server and its end
         self._contacts = Contacts(self.hosts, self.network, super().submit)
-        common = (disk or DiskModel(), seed, self.listeners, self.timeline, self.network, listener)
+        self._first = self.names
+        self._genesis = initial(Server(info.id, info.address) for info in map(self._members.add, self.names))
+        self.cluster_id = new_cluster_id(self._genesis.servers, str(Random(f"{seed}/cluster ID").getrandbits(64)))
+        common = (disk or DiskModel(), seed, self.listeners, self.timeline, self.network, self.cluster_id, listener)
         self.reference = Reference(machine, self._differs) if compared else None
         if self.reference is not None:
             self._listen(self.reference.observe, (REQUEST, OUTCOME))
         make = (lambda _: machine()) if self.reference is None else self.reference.compared
         self._build = ServerConfig(settings, node_settings, make, *common)
-        self._first = self.names
-        self._genesis = initial(Server(info.id, info.address) for info in map(self._members.add, self.names))
         for name in self.names:
             store = bootstrapped(self._genesis) if founded else self._new_store(name)
             self._set_up(name, store if held is None else held(name, self._genesis))
@@ -229,7 +235,8 @@ class World(Simulation[Host]):
     def leader(self) -> str | None:
         """The name of the leader with the highest term among the servers that are up (paused ones too), or None."""
         up = [(host.node.raft, name) for name, host in self.hosts.items() if host.node is not None]
-        return max(((raft.term, name) for raft, name in up if raft.role == LEADER), default=(0, None))[1]
+        leaders = [(raft.term, name) for raft, name in up if raft.role == LEADER and not self.hosts[name].is_foreign]
+        return max(leaders, default=(0, None))[1]
 
     # servers and faults
 
@@ -255,6 +262,19 @@ class World(Simulation[Host]):
             self.crash(name)
         self._tell("wipe", name)
         self.hosts[name].wipe(self._new_store(name))
+
+    def restart_with_stale_data(self, name: str, requests: Iterable[Request] = ()) -> None:
+        """Restart a server with a data directory that is left from an earlier cluster on the same addresses.
+
+        The earlier cluster is simulated first, and handles `requests`. The server loses its current disk. It stays
+        outside this cluster, and its events aren't recorded, until you `wipe` it.
+        """
+        earlier = self._run_earlier_cluster(name, requests)
+        if self.hosts[name].node is not None:
+            self.crash(name)
+        self._tell("stale data", name)
+        self.hosts[name].install_stale_disk(earlier.hosts[name].disk.restored(), earlier.cluster_id)
+        self.start(name)
 
     def set_peer_protocol(self, name: str, peer_protocol: int) -> None:
         """Give a server that is down the protocol version `peer_protocol`, from its next start on."""
@@ -310,6 +330,29 @@ class World(Simulation[Host]):
 
     def _set_up(self, name: str, held: Restored) -> None:
         self.place(Host(self._members.infos[name], name, held, self._build))
+
+    def _run_earlier_cluster(self, member: str, requests: Iterable[Request]) -> World:
+        """Bootstrap another cluster with the same initial servers, add `member` if necessary, and stop `member`."""
+        info = self.hosts[member].info
+        identities = {self.name_of(server.id): Identity(server.id, server.address) for server in self._genesis.servers}
+        identities.setdefault(member, Identity(info.id, info.address))
+        earlier = World(
+            self._first,
+            seed=Random(f"{self.seed}/earlier cluster/{self.now}").getrandbits(64),
+            raft_protocol=self.hosts[self._first[0]].info.raft_protocol,
+            node_settings=NodeSettings(snapshot_threshold_entries=NEVER_SNAPSHOT),  # only the log is copied
+            machine=self._machine,
+            judges=False,
+            identities=identities,
+        )
+        if member not in self._first:
+            earlier.add(member, info.raft_protocol)
+            earlier.ask(self._first[0], Join(info.id, info.address))
+        for request in requests:
+            earlier.ask(self._first[0], request)
+        earlier.run(EARLIER_CLUSTER_S)
+        earlier.stop(member)
+        return earlier
 
     def _new_store(self, name: str) -> Restored:
         store = bootstrapped(self._genesis) if name in self._first else Restored()

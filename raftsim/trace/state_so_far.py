@@ -36,7 +36,7 @@ class ActiveFaults:
         match tuple(words):
             case "heal", *_:
                 self._forget("cut")
-            case ("disk", server, "mend") | ("wipe", server):
+            case ("disk", server, "mend") | ("wipe" | "stale data", server):
                 self._forget("disk", server)
             case "link", *_, "None":
                 self._forget(*words[:-1])

@@ -5,11 +5,15 @@ from __future__ import annotations
 from raftsim.experiments.mutants.durability import a_sync_fails, a_write_is_torn
 from raftsim.experiments.mutants.membership import disk_lost, majority_lost
 from raftsim.experiments.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.experiments.swarm.final_repair import SERVICE, demand, get, put
 from raftsim.raft import membership
 from raftsim.raft.config import Config
 from raftsim.raft.state import Founding
+from raftsim.server import cluster_id
+from raftsim.server.requests import OK
 from raftsim.server.storage import log_recovery
 from raftsim.server.storage.segment import Image
+from raftsim.sim.world import World
 
 
 @mutant(
@@ -109,3 +113,24 @@ def refused_demotion_raises() -> None:
     Source: Raft dissertation section 6.2 (check-quorum): without it a leader stays in office when most disks are lost
     """
     edit(membership, "replace_wiped_voters", ("continue  # too many", "raise  # too many"))
+
+
+def stale_data_returns(seed: int) -> None:
+    """A server restarts with the data of an earlier cluster on the same addresses, and a client reads from it."""
+    world = World(3, seed=seed, judges=False)  # the checkers would stop the run before the read
+    world.ask("n1", put("x", "new"))
+    world.restart_with_stale_data("n3", [put("x", "old")])
+    world.run(3)
+    outcome = world.ask("n3", get("x"))
+    demand(world, outcome.kind != OK, SERVICE, "n3 served a read with data from an earlier cluster")
+
+
+@with_trap(stale_data_returns)
+@mutant("B44", "the cluster ID depends only on addresses", needs=("stale data",), judge="service")
+def cluster_id_from_addresses() -> None:
+    """A cluster that is rebuilt on the same addresses gets the same ID as the earlier one. A server that still has the
+    earlier cluster's data is accepted. Its log has the same indexes and terms, so it votes and serves the old values.
+
+    Source: Raft section 5.3 (Log Matching holds only within one cluster); raftsim before 0.3.0
+    """
+    replace(cluster_id, "new_cluster_id", lambda servers, _: cluster_id.legacy_cluster_id(servers))

@@ -28,12 +28,14 @@ TORN: Final = "torn write cut at a start"
 ROTTEN: Final = "damaged log refused at a start"
 WIPED: Final = "disk wiped"
 FORGOTTEN: Final = "lost disk recognised"
+STALE_DATA: Final = "restarted with data from an earlier cluster"
 RETURNED: Final = "vote given back"
 DOUBT: Final = "outcome unknown to a client"
 
 RARE: Final = (FROM_SNAPSHOT, INSTALLED, ENTERED, LEFT, TRANSFERRED, HALTED, WIPED, RETURNED)
 FACTS: Final = (
     DEPOSED, TWO_LEADERS, PRE_VOTE, FORCED, CUT_OFF, *RARE, BY_LEASE, DOUBLED, PAUSED, TORN, ROTTEN, FORGOTTEN, DOUBT,
+    STALE_DATA,
 )  # fmt: skip
 
 
@@ -53,6 +55,7 @@ class Coverage:
             events.CRASH: lambda node, *_: self._leads.pop(node, None),
             events.DELIVER: self._delivered,
             events.DUPLICATE: lambda *_: self._see(DOUBLED),
+            events.FAULT: lambda _, __, fault: self._see(STALE_DATA, fault[0] == "stale data"),
             events.HALT: lambda *_: self._see(HALTED),
             events.MEMORY: lambda *_: self._see(FORGOTTEN),
             events.OUTCOME: self._outcome,

@@ -20,6 +20,7 @@ from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.experiments.swarm import final_repair
 from raftsim.experiments.swarm.fault_schedule import Steadiness, Storm
 from raftsim.experiments.swarm.final_repair import ChangeFaults, demand, remember
+from raftsim.experiments.swarm.stale_data import maybe_restart_with_stale_data
 from raftsim.machine.base import Machine
 from raftsim.server.requests import OK, TransferLeadership
 from raftsim.sim.clients import ITEM, Clients, Load, Mix
@@ -144,6 +145,8 @@ class Run:
             self._heal()
             if self.world.reference is None:  # which has compared all answers
                 judge, text = self._judge_clients(self._final())
+            if not self.broken:
+                maybe_restart_with_stale_data(self.world, self.storm.copies, self._servers, self._seed)
             if self.storm.changing:
                 faults.refuse_for_ever()
             if not self.broken:

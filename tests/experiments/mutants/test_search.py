@@ -53,6 +53,7 @@ def test_the_swarm_finds_it(id: str, judges: set[str], seed: int) -> None:
         ("joint-left-after-failed-transfer", 3, 30),
         ("later-configuration-saved", 3, 16),
         ("snapshot-without-space-stops", 3, 16),
+        ("cluster-id-from-addresses", 3, 31),
     ],
 )
 def test_the_swarm_finds_a_mistake_of_an_earlier_release(id, storm_s, seed) -> None:

@@ -16,7 +16,8 @@ const MOMENTS = ["misdirected write", "power cut", "rot"]; // disk faults that l
 /** @param {Faults} faults @param {readonly string[]} words @param {number} time @returns {Faults} */
 export function withFault(faults, words, time) {
   const [verb, of, fault] = words;
-  if (verb === "wipe" || (verb === "disk" && fault === "mend")) return without(faults, ["disk", of]);
+  const diskReplaced = verb === "wipe" || verb === "stale data";
+  if (diskReplaced || (verb === "disk" && fault === "mend")) return without(faults, ["disk", of]);
   if ((verb === "link" && words[3] === "None") || (verb === "slow apply" && Number(fault) === 0)) {
     return without(faults, words.slice(0, -1));
   }

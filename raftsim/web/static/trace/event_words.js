@@ -114,6 +114,7 @@ export const WORDS = {
     "say": "\u201c{1}\u201d",
     "slow apply": "{1} takes {2} s to apply an entry",
     "slow disk": "the disk of {1} {2=0?is fast again|takes {2} s for each state}",
+    "stale data": "{1} is restarted with data from an earlier cluster",
     "stop": "{1} is stopped",
     "wipe": "the disk of {1} is lost"
   },
