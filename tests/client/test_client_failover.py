@@ -40,9 +40,11 @@ def addresses(cluster: VirtualCluster, names: list[str] | None = None) -> list[s
 async def client_at(cluster: VirtualCluster, name: str) -> AsyncIterator[Client]:
     """Yield a client that knows all servers and is connected to `name`."""
     async with Client(addresses(cluster)) as client:
-        cluster.partition([name, "client"], others(cluster, name))
+        for other in others(cluster, name):
+            cluster.link("client", other, loss=1.0)
         await client.get("any", stale=True)
-        cluster.heal()
+        for other in others(cluster, name):
+            cluster.link("client", other)
         yield client
 
 
