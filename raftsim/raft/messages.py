@@ -84,7 +84,19 @@ class DiskLost:
     witness: str
 
 
-Event = RoleChanged | ConfigChanged | Committed | DiskLost
+@dataclass(slots=True)
+class RolledBack:
+    """This leader has appended the last committed configuration again, at `rollback_index`.
+
+    The configuration at `change_index` had no quorum without `missing_voters`.
+    """
+
+    change_index: int
+    rollback_index: int
+    missing_voters: tuple[str, ...]
+
+
+Event = RoleChanged | ConfigChanged | Committed | DiskLost | RolledBack
 
 
 @dataclass(slots=True)

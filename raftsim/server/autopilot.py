@@ -20,7 +20,7 @@ from raftsim.raft.config import REMOVE, VOTER, Config
 from raftsim.raft.messages import LEADER
 from raftsim.raft.raft import Raft
 from raftsim.server.ports import Clock, NodeSettings, Observer, PeerInfo
-from raftsim.server.requests import OK, ChangeMembership, Command, Outcome, Request
+from raftsim.server.requests import OK, ChangeMembership, Command, Outcome, Request, rollback_of
 from raftsim.trace.events import AUTOPILOT_CHANGE
 
 # The health of each server, judged by the leader: healthy, stable and dead in the sense of Nomad's autopilot.
@@ -191,6 +191,8 @@ class Autopilot:
     def _done(self, wish: Wish, outcome: Outcome) -> None:
         if outcome.kind == OK:
             self._observe(AUTOPILOT_CHANGE, wish)
+        elif rollback_of(outcome) is not None:
+            wish.held_back = "the change had no quorum and was rolled back"
         else:
             wish.held_back = str(outcome.detail or outcome.reason)
         if self._doing is wish:

@@ -10,8 +10,9 @@ from typing import Any, Final
 
 from raftsim.raft import errors
 from raftsim.raft.config import LEARNER, MOVE, REMOVE, Change, Config, Server
-from raftsim.raft.errors import CHANGE_IN_FLIGHT, NO_OWN_COMMIT, NO_REPLY_YET, TRANSFER_IN_PROGRESS, Rejected
+from raftsim.raft.errors import NO_REPLY_YET, TRANSFER_IN_PROGRESS, Rejected
 from raftsim.raft.log import Entry
+from raftsim.raft.messages import RolledBack
 from raftsim.raft.raft import Raft
 from raftsim.server import requests
 from raftsim.server.known_servers import FailureDetector
@@ -101,6 +102,11 @@ def removal(config: Config, request: RemovePeer) -> Change | Outcome:
     return Change(REMOVE, server.id)
 
 
+def rollback_detail(rollback: RolledBack, *, committed: bool) -> dict[str, Any]:
+    """Return the outcome detail of a membership change that was rolled back (see requests.py)."""
+    return {"rolled_back": {"missing_voters": list(rollback.missing_voters), "committed": committed}}
+
+
 # Requests that change the membership or transfer leadership.
 #
 # Membership changes run one after another, in the order of the requests. Later ones pass a change that waits for a
@@ -109,7 +115,12 @@ def removal(config: Config, request: RemovePeer) -> Change | Outcome:
 
 
 class MembershipRequests:
-    def __init__(self, raft: Raft, jobs: PendingRequests, detector: FailureDetector) -> None:
+    """`confirm` finishes a job with its `verdict` once a quorum has confirmed that this server is still the leader."""
+
+    def __init__(
+        self, raft: Raft, jobs: PendingRequests, detector: FailureDetector, confirm: Callable[[Job], None]
+    ) -> None:
+        self._confirm = confirm
         self._raft = raft
         self._jobs = jobs
         self._detector = detector
@@ -119,27 +130,34 @@ class MembershipRequests:
 
     def change(self, job: Job, request: RemovePeer | ChangeMembership | Join) -> int | None:
         """Propose the change and return the index of its entry; None if it was queued or finished instead."""
+        if not self._raft.open_to_change:
+            # The latest configuration may still be rolled back or replaced, so it can't even justify a "not found".
+            self._queue(job)
+            return None
         now = self._jobs.clock.now()
         changes = membership_changes(
             self._raft.config, request, lambda server: self._detector.moved_to(server, now) is not None
         )
         if isinstance(changes, Outcome):
-            self._jobs.finish(job, changes)
+            # A deposed leader's configuration may be outdated.
+            job.verdict = changes
+            self._confirm(job)
             return None
         try:
             return self._raft.change(changes, now)[0]
         except Rejected as rejected:
-            may_reply = rejected.reason == NO_REPLY_YET and now < job.wait_until
-            if may_reply or rejected.reason in (CHANGE_IN_FLIGHT, NO_OWN_COMMIT, TRANSFER_IN_PROGRESS):
-                self._queue(job, in_flight=rejected.reason == CHANGE_IN_FLIGHT)
+            if rejected.reason == NO_REPLY_YET and now < job.wait_until:
+                self._queue(job)
             else:
                 reason = requests.LAGGING if rejected.reason in (errors.LAGGING, NO_REPLY_YET) else requests.INVALID
                 self._jobs.finish(job, Outcome(REFUSED, reason=reason, detail=rejected.detail))
             return None
 
-    def _queue(self, job: Job, *, in_flight: bool) -> None:
+    def _queue(self, job: Job) -> None:
+        raft = self._raft
         job.stage = QUEUED
-        if in_flight and self._raft.ready:
+        behind_a_change = raft.ready and raft.transfer_target is None and not raft.open_to_change
+        if behind_a_change:
             self._jobs.start_timeout(job)
         else:
             self._jobs.set_deadline(job, job.wait_until)
@@ -151,11 +169,12 @@ class MembershipRequests:
             if self.queued and self._raft.open_to_change and (job := self.queued.popleft()).number in self._jobs.open:
                 yield job
 
-    def applied(self, index: int, config: Config, entry: Entry, job: Job | None) -> Job | None:
-        """The configuration at `index` was applied; `job` proposed it. Returns the job that is complete with it."""
+    def applied(self, config: Config, entry: Entry, job: Job | None) -> Job | None:
+        """Handle an applied configuration for which `job` was waiting. Return the job that it completes, if any."""
         job, self._leaving = job or self._leaving, None
-        if job is not None and index <= self._raft.taken_back:
-            self._jobs.finish(job, Outcome(UNKNOWN, reason=requests.TIMED_OUT))  # no quorum agreed in time
+        if job is not None and job.rollback is not None and job.term == entry.term:
+            detail = rollback_detail(job.rollback, committed=True)
+            self._jobs.finish(job, Outcome(UNKNOWN, reason=requests.TIMED_OUT, detail=detail))
             return None
         if job is not None and config.joint and job.term == entry.term:
             self._leaving = job
@@ -166,6 +185,8 @@ class MembershipRequests:
         target: str | None = None
         if request.id is not None or request.address is not None:
             server = named(self._raft.config, request)
+            if isinstance(server, Outcome):
+                server = named(self._raft.configs[0][1], request)  # still a member while its removal is uncommitted
             if isinstance(server, Outcome):
                 self._jobs.finish(job, server)
                 return

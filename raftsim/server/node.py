@@ -27,6 +27,7 @@ from raftsim.raft.messages import (
     Message,
     Output,
     RoleChanged,
+    RolledBack,
     VoteReply,
 )
 from raftsim.raft.raft import Raft, has_output
@@ -43,7 +44,7 @@ from raftsim.server.ports import Clock, Disk, MemberInfo, Network, Observer, Pee
 from raftsim.server.read_requests import AtOnce
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.requests import OK, REFUSED, Outcome, Relay, RelayReply, Request
-from raftsim.trace.events import APPLY, COMMIT, CONFIG, MEMORY, READ, RESTORE, ROLE, SEND, SYNCED, WRITE
+from raftsim.trace.events import APPLY, COMMIT, CONFIG, MEMORY, READ, RESTORE, ROLE, ROLLBACK, SEND, SYNCED, WRITE
 
 # The peers that a server keeps links to: all members, and a removed server until it has learnt of its removal.
 
@@ -71,7 +72,7 @@ class PeerLinks:
             self._network.set_peers(links)
 
 
-KINDS: Final = {RoleChanged: ROLE, ConfigChanged: CONFIG, Committed: COMMIT, DiskLost: MEMORY}
+KINDS: Final = {RoleChanged: ROLE, ConfigChanged: CONFIG, Committed: COMMIT, DiskLost: MEMORY, RolledBack: ROLLBACK}
 
 
 class Node:
@@ -302,7 +303,11 @@ class Node:
         # Last: requests whose entries were just applied are answered before a lost leadership ends the others.
         interrupted = False
         if output.events:
-            interrupted = any(type(event) is RoleChanged for event in output.events)
+            for event in output.events:
+                if isinstance(event, RolledBack):
+                    self.router.rolled_back(event)
+                elif isinstance(event, RoleChanged):
+                    interrupted = True
             if interrupted:
                 self.router.role_changed()
             self.links.update()

@@ -39,6 +39,11 @@ NOT_TAKEN: Final = "not taken"  # detail: the server that did not take over lead
 TIMED_OUT: Final = "timed out"  # after request_timeout_s; unknown if the request may have changed something
 STOPPED: Final = "stopped"  # this server is stopping; unknown if the request was proposed
 
+# A membership change that its leader rolled back ends as unknown, because it was in the log and in effect for a while.
+# Its detail is {"rolled_back": {"missing_voters": [id, ...], "committed": bool}}. If the rollback isn't `committed`,
+# the next leader may still complete the change. There is no separate reason, because a server of an earlier release
+# that forwarded the request couldn't render it.
+
 
 @dataclass(slots=True)
 class Command:
@@ -240,6 +245,13 @@ class Outcome:
     reason: str = ""
     detail: Any = None
     forwarded: bool = False
+
+
+def rollback_of(outcome: Outcome) -> dict[str, Any] | None:
+    """Return the `rolled_back` detail of an outcome, or None if it has none."""
+    if outcome.kind == UNKNOWN and isinstance(outcome.detail, dict):
+        return outcome.detail.get("rolled_back")
+    return None
 
 
 @dataclass(slots=True)

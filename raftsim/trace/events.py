@@ -34,6 +34,7 @@ REQUEST: Final = "request"  # (request number, Request)
 OUTCOME: Final = "outcome"  # (request number, Outcome)
 # reported by server/ for the log of a server; traces and digests do not have it
 AUTOPILOT_CHANGE: Final = "autopilot-change"  # Wish: the autopilot has made this change
+ROLLBACK: Final = "rollback"  # RolledBack: the leader has rolled back a membership change
 # reported by the world
 DELIVER: Final = "deliver"  # a peer message
 DROP: Final = "drop"  # (a peer message, why)

@@ -18,7 +18,7 @@ from raftsim.agent.agent import combined
 from raftsim.agent.config_values import format_duration, parse_duration
 from raftsim.agent.logs import MAX_WAITING_BYTES, EventLog, LogFollower, Logs
 from raftsim.raft.config import REMOVE, VOTER, Config, Server
-from raftsim.raft.messages import ConfigChanged, DiskLost, RoleChanged
+from raftsim.raft.messages import ConfigChanged, DiskLost, RoleChanged, RolledBack
 from raftsim.server.autopilot import Wish
 from raftsim.trace import events
 from tests.capabilities import require_ipv6
@@ -238,6 +238,7 @@ def test_changes_of_role_leader_and_configuration_are_logged() -> None:
     observe(events.CONFIG, ConfigChanged(8, replace(config, returning=("b",))))
     observe(events.AUTOPILOT_CHANGE, Wish("b", VOTER, "it has been healthy for 10.0 s", ""))
     observe(events.AUTOPILOT_CHANGE, Wish("c", REMOVE, "it was last heard 60.0 s ago", ""))
+    observe(events.ROLLBACK, RolledBack(9, 10, ("b", "c")))
     assert [line.partition(": ")[2] for line in stream.getvalue().splitlines()] == [
         "entering follower state: term=1 leader=none",
         "leader known: term=1 leader=b",
@@ -248,4 +249,5 @@ def test_changes_of_role_leader_and_configuration_are_logged() -> None:
         "b came back without its data: it has no vote until it has caught up",
         "the autopilot has promoted b: it has been healthy for 10.0 s",
         "the autopilot has removed c: it was last heard 60.0 s ago",
+        "rolling back a membership change that has no quorum: change-index=9 rollback-index=10 missing-voters=b,c",
     ]

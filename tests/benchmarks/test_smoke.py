@@ -17,6 +17,7 @@ from benchmarks import all as everything
 from benchmarks import (
     commands,
     failover,
+    failover_delay,
     install,
     options,
     page,
@@ -110,6 +111,14 @@ def test_failover(system: str, tmp_path: Path, temporary: Path) -> None:
     assert [row["trial"] for row in rows] == [1, 2]  # the second needs the killed server, or there is no majority
     assert all(row["outage_s"] > 0 for row in rows)
     assert processes_with(temporary) == []
+
+
+def test_failover_by_network_delay(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    file = tmp_path / "found.json"
+    failover_delay.main(["-servers=3", "-delays=1,75", "-seeds=2", f"-json={file}"])
+    rows = rows_of(file, "failover_delay")
+    assert [(row["delay_ms"], len(row["fast_s"]), len(row["plain_s"])) for row in rows] == [(1, 2, 2), (75, 2, 2)]
+    assert "| 3       | 75 " in capsys.readouterr().out
 
 
 def test_settings_reach_the_agents(tmp_path: Path) -> None:

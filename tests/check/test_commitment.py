@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from raftsim.raft.config import LEARNER, REMOVE, VOTER, Change, enter_joint, leave_joint, of, simple
-from raftsim.raft.log import NOOP, Entry
+from raftsim.raft.log import CONFIG, NOOP, Entry
 from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE, AppendReply, Vote, VoteReply
 from raftsim.server.requests import Command, Outcome, Query
 from raftsim.trace.events import DELIVER, OUTCOME, READ, REQUEST
@@ -239,6 +239,27 @@ def joint_configuration_left_for_other_voters(story: Story) -> None:
     index = story.change("n1", JOINT, "n2", "n4")
     story.commit("n1", index, LEADER)
     story.change("n1", of("n1", "n4"))
+
+
+@keeps
+def joint_configuration_rolled_back_before_it_is_committed(story: Story) -> None:
+    story.lead_and_commit()
+    story.change("n1", JOINT)
+    story.change("n1", TRIO, "n2")
+
+
+@breaks("configuration safety")
+def committed_joint_configuration_left_for_its_old_voters(story: Story) -> None:
+    story.lead_and_commit()
+    index = story.change("n1", JOINT, "n2", "n4")
+    story.commit("n1", index, LEADER)
+    story.change("n1", TRIO)
+
+
+@breaks("configuration safety")
+def joint_configuration_rolled_back_in_a_later_term(story: Story) -> None:
+    story.config("n2", 3, TRIO)
+    story.write("n2", (2, None), 2, Entry(1, CONFIG, JOINT), Entry(2, CONFIG, TRIO))
 
 
 @breaks("configuration safety")

@@ -111,7 +111,9 @@ def _configuration_safety(whole: Whole) -> Iterator[bool]:
     """Any two decisions, one under each of two neighbours, share a voter."""
     for server in whole.servers.values():
         for moment in server.moments[-1:]:
-            for (_, old), (_, new) in pairwise(configs(moment.log)):
+            for (old_index, old), (new_index, new) in pairwise(configs(moment.log)):
+                if not new.outgoing and old.outgoing == new.voters != old.voters:  # only its own leader rolls it back
+                    yield moment.log[old_index - 1].term == moment.log[new_index - 1].term
                 yield all(one & other for one, other in product(_quorums(old), _quorums(new)))
 
 
@@ -361,6 +363,9 @@ class Whole:
         commit = max(server.commits[server.life], default=index_of(server.snapshot))
         last = [(old.voters, old.outgoing) for _, old in configs(server.log[:commit])[-1:]]
         early = before > commit and last != [(config.config.voters, config.config.outgoing)]
+        abandoned = any(outgoing == config.config.voters != voters for voters, outgoing in last)
+        if abandoned and not config.config.outgoing:
+            self.at_once.add("configuration safety")
         if early or commit > len(server.log) or server.log[commit - 1].term != max(server.terms[server.life]):
             self.at_once.add("configuration safety")
 

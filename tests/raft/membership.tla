@@ -1,17 +1,19 @@
 ----------------------------- MODULE membership -----------------------------
-\* Membership changes with the rule of `take_back_change` (raftsim/raft/membership.py): a leader whose last change finds
+\* Membership changes with the rule of `roll_back_change` (raftsim/raft/membership.py): a leader whose last change finds
 \* no quorum appends the last committed configuration again. TLC checks that no committed entry is ever lost.
 \*
 \* Leaders may use the rule at any time here, since its safety does not depend on clocks. A lost disk or a crashed server
 \* is one that does nothing more. Messages are not modelled: a request and its reply are one step, which is as good as
 \* late ones, because a leader may use what it knows at any later time.
+\*
+\* The model has no incarnations, snapshots, reads, or liveness properties. The swarm covers those.
 EXTENDS Naturals, Sequences, FiniteSets, TLC
 
 CONSTANTS
     Server,          \* all servers
     First,           \* the voters in the beginning
     MaxTerm, MaxLog, \* bounds
-    OwnCommit        \* FALSE: a leader takes changes back before it has committed an entry of its term. TLC finds the bug.
+    OwnCommit        \* FALSE: a leader may start a change before it has committed an entry of its term (a known bug)
 
 VARIABLES term, vote, log, role, votes, match, commit, chosen
 vars == <<term, vote, log, role, votes, match, commit, chosen>>
@@ -115,10 +117,12 @@ AppendConfig(i, config) ==
     /\ UNCHANGED <<term, vote, role, votes, match, commit, chosen>>
 
 IsReady(i) == role[i] = "leader" /\ commit[i] > 0 /\ log[i][commit[i]].term = term[i]
-IsSettled(i) == ConfigIndex(log[i], Len(log[i])) <= commit[i]
+\* Every server knows that Start is committed.
+IsSettled(i) == ConfigIndex(log[i], Len(log[i])) <= Max({commit[i], Len(Start)})
 
 Change(i) == \E voters \in SUBSET Server \ {{}} :
-    /\ IsReady(i) /\ IsSettled(i) /\ Cardinality(Config(i)) = 1 /\ {voters} # Config(i)
+    /\ IF OwnCommit THEN IsReady(i) ELSE role[i] = "leader"
+    /\ IsSettled(i) /\ Cardinality(Config(i)) = 1 /\ {voters} # Config(i)
     /\ LET before == CHOOSE half \in Config(i) : TRUE
            differing == (before \ voters) \union (voters \ before)
        IN AppendConfig(i, IF Cardinality(differing) = 1 THEN {voters} ELSE {before, voters})
@@ -127,16 +131,15 @@ Change(i) == \E voters \in SUBSET Server \ {{}} :
 LeaveJoint(i) == \E half \in Config(i) :
     IsReady(i) /\ IsSettled(i) /\ Cardinality(Config(i)) = 2 /\ AppendConfig(i, {half})
 
-\* A leader without a commit may know only an old commit index: one from a time before Start, when it was the only voter.
-TakeBack(i) ==
-    /\ role[i] = "leader" /\ ~IsSettled(i) /\ (IsReady(i) \/ ~OwnCommit)
-    /\ LET before == IF commit[i] = 0 THEN {{i}} ELSE log[i][ConfigIndex(log[i], commit[i])].config IN
+RollBack(i) ==
+    /\ IsReady(i) /\ ~IsSettled(i)
+    /\ LET before == log[i][ConfigIndex(log[i], commit[i])].config IN
        before # Config(i) /\ AppendConfig(i, before)
 
 -----------------------------------------------------------------------------
 
 Next == \E i \in Server :
-    \/ StandForElection(i) \/ Lead(i) \/ Commit(i) \/ Change(i) \/ LeaveJoint(i) \/ TakeBack(i)
+    \/ StandForElection(i) \/ Lead(i) \/ Commit(i) \/ Change(i) \/ LeaveJoint(i) \/ RollBack(i)
     \/ \E j \in Server : VoteFor(j, i) \/ Replicate(i, j)
 
 Spec == Init /\ [][Next]_vars

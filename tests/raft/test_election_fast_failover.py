@@ -6,8 +6,12 @@ refuse the pre-vote.
 
 from __future__ import annotations
 
+from math import log2
+from statistics import median
+
 import pytest
 
+from benchmarks.failover_delay import failover_s
 from raftsim.raft.config import of, simple
 from raftsim.raft.election import HAS_VOTED
 from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE, Append, Vote, VoteReply
@@ -91,6 +95,57 @@ def test_a_candidate_tries_again_soon_if_another_one_got_a_vote(ended: bool) -> 
     assert host.raft.role == CANDIDATE
     least, most = SETTINGS.failover_delay_max_s, 2 * SETTINGS.failover_delay_max_s
     assert (least <= host.raft.deadline - host.time.now <= most) is ended
+
+
+def test_the_delay_before_a_retry_doubles_until_the_election_timeout_comes_first() -> None:
+    host = following()
+    unreachable(host, "a")
+    delays = []
+    for term in range(2, 9):
+        host.time_out()
+        host.receive(VoteReply(term, "c", "b", granted=True, pre=True))
+        host.receive(VoteReply(term, "c", "b", granted=False, reason=HAS_VOTED))
+        delays.append(host.raft.deadline - host.time.now)
+    assert [int(log2(delay / SETTINGS.failover_delay_max_s)) for delay in delays[:3]] == [0, 1, 2]
+    assert all(SETTINGS.election_timeout_min_s <= delay <= SETTINGS.election_timeout_max_s for delay in delays[4:])
+
+
+def test_a_follower_that_grants_a_pre_vote_waits_for_its_ordinary_timeout() -> None:
+    host = following()
+    timeout = host.raft.timeout_deadline
+    unreachable(host, "a")
+    host.receive(Vote(2, "c", "b", 1, 0, pre=True))
+    assert host.only(VoteReply).granted
+    assert host.raft.deadline == timeout
+
+
+@pytest.mark.parametrize(
+    ("id", "rival", "rival_last_index", "role"),
+    [("b", "c", 1, PRE_CANDIDATE), ("c", "b", 1, FOLLOWER), ("b", "c", 2, FOLLOWER), ("c", "b", 0, PRE_CANDIDATE)],
+)
+def test_of_two_pre_candidates_the_older_log_yields_or_else_the_higher_id(
+    id: str, rival: str, rival_last_index: int, role: str
+) -> None:
+    host = following(id)
+    unreachable(host, "a")
+    host.time_out()
+    host.receive(Vote(2, rival, id, rival_last_index, 0, pre=True))
+    assert host.raft.role == role
+
+
+def test_a_pre_candidate_does_not_yield_after_an_ordinary_timeout() -> None:
+    host = following("c")
+    host.time_out()
+    host.receive(Vote(2, "b", "c", 1, 0, pre=True))
+    assert host.raft.role == PRE_CANDIDATE
+
+
+@pytest.mark.parametrize("servers", [3, 5])
+@pytest.mark.parametrize("delay_s", [0.001, 0.04, 0.075, 0.15])
+def test_fast_failover_is_not_slower_than_the_timeout_at_any_delay(servers: int, delay_s: float) -> None:
+    fast = [failover_s(servers, delay_s, seed, fast=True) for seed in range(7)]
+    plain = [failover_s(servers, delay_s, seed, fast=False) for seed in range(7)]
+    assert max(fast) <= median(plain)  # virtual time
 
 
 def test_a_leader_does_not_mind() -> None:

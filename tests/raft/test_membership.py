@@ -5,9 +5,19 @@ from __future__ import annotations
 import pytest
 
 from raftsim.raft.config import LEARNER, Change, enter_joint, of, simple
-from raftsim.raft.errors import CHANGE_IN_FLIGHT, INVALID_CHANGE, NO_OWN_COMMIT, NotLeader
+from raftsim.raft.errors import CHANGE_IN_FLIGHT, INVALID_CHANGE, NO_OWN_COMMIT, NO_REPLY_YET, NotLeader
 from raftsim.raft.log import CONFIG, Entry, HardState
-from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, Append, AppendReply, ConfigChanged, Vote, VoteReply
+from raftsim.raft.messages import (
+    CANDIDATE,
+    FOLLOWER,
+    LEADER,
+    Append,
+    AppendReply,
+    ConfigChanged,
+    RolledBack,
+    Vote,
+    VoteReply,
+)
 from raftsim.raft.settings import Settings
 from tests.raft.harness import PLAIN, Cluster, Host, command, log_of, terms_of
 from tests.raft.members import add, change, listen, rejection, remove, settled
@@ -262,11 +272,36 @@ def test_a_leader_takes_back_a_change_that_finds_no_quorum(changes: list[Change]
     assert all(cluster.raft(id).config == first for id in {*"abcde"} - {*silent})
 
 
-def test_it_resigns_if_the_configuration_before_has_no_quorum_either() -> None:
-    cluster, leader = settled("a", "b", "c")
-    change(leader, listen("b"))
+@pytest.mark.parametrize("changes", [changes for changes, _ in CHANGES])
+def test_an_isolated_leader_rolls_its_change_back_before_it_resigns(changes: list[Change]) -> None:
+    """It can't know which servers will come back, and the old configuration accepts every quorum of the new one."""
+    cluster, leader = settled(*"abcde", config=simple(simple(THREE, [listen("d")]), [listen("e")]))
+    change(leader, *changes)
+    cluster.down = {*"bcde"}
+    assert beats(cluster, leader) == (False, THREE.voters, ())
+
+
+def test_a_change_that_relaxes_the_quorum_is_not_rolled_back() -> None:
+    """Two of the remaining three voters can elect a leader, while the old configuration needs three."""
+    cluster, leader = settled("a", "b", "c", "d")
+    change(leader, remove("d"))
+    cluster.down = {"b", "c", "d"}
+    assert beats(cluster, leader) == (False, THREE.voters, ())
+
+
+def test_a_leader_without_check_quorum_rolls_a_change_back_only_once() -> None:
+    cluster, leader = settled("a", "b", "c", settings=Settings(check_quorum=False))
+    index = change(leader, remove("b"))
     cluster.down = {"b", "c"}
-    assert beats(cluster, leader) == (False, ("a", "c"), ())
+    assert beats(cluster, leader) == (True, THREE.voters, ())
+    assert [event for event in leader.events if isinstance(event, RolledBack)] == [RolledBack(index, index + 1, ("c",))]
+
+
+def test_a_leader_that_has_lost_its_quorum_starts_no_change() -> None:
+    cluster, leader = settled("a", "b", "c", settings=Settings(check_quorum=False))
+    cluster.down = {"b", "c"}
+    beats(cluster, leader)
+    assert rejection(leader, remove("b")) == NO_REPLY_YET
 
 
 def test_a_voter_that_lost_its_disk_is_no_part_of_that_quorum() -> None:
@@ -276,7 +311,7 @@ def test_a_voter_that_lost_its_disk_is_no_part_of_that_quorum() -> None:
     for _ in range(15):
         leader.time_out()
         leader.receive(AppendReply(1, "b", "a", ok=True, index=index, round=leader.raft.round, incarnation=7))
-    assert beats(cluster, leader) == (False, ("a", "c"), ())
+    assert beats(cluster, leader) == (False, THREE.voters, ())
 
 
 def test_a_leader_without_a_commit_of_its_term_takes_no_change_back() -> None:

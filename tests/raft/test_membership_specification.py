@@ -1,4 +1,4 @@
-"""TLC judges the rule by which a leader takes a membership change back (membership.tla)."""
+"""TLC checks the rules for membership changes and their rollback (membership.tla)."""
 
 from __future__ import annotations
 
@@ -24,14 +24,21 @@ def checked(folder: Path, config: str) -> str:
     return done.stdout
 
 
+THREE_SERVERS = SPECIFICATION.with_suffix(".cfg").read_text()
+# Single-server changes from an even number of voters can have disjoint majorities, which takes four servers.
+FOUR_SERVERS = THREE_SERVERS.replace("{a, b, c}", "{a, b, c, d}").replace("MaxLog = 6", "MaxLog = 4")
+
+
 @pytest.mark.slow
-def test_no_committed_entry_is_lost_when_a_change_is_taken_back(tmp_path: Path) -> None:
-    output = checked(tmp_path, SPECIFICATION.with_suffix(".cfg").read_text())
+@pytest.mark.timeout(1200)
+@pytest.mark.parametrize("config", [THREE_SERVERS, FOUR_SERVERS], ids=["three servers", "four servers"])
+def test_no_committed_entry_is_lost(tmp_path: Path, config: str) -> None:
+    output = checked(tmp_path, config)
     assert "Model checking completed. No error has been found." in output, output
 
 
 @pytest.mark.slow
-def test_within_the_same_bounds_one_is_lost_if_the_leader_needs_no_commit_of_its_term(tmp_path: Path) -> None:
-    config = SPECIFICATION.with_suffix(".cfg").read_text().replace("OwnCommit = TRUE", "OwnCommit = FALSE")
-    output = checked(tmp_path, config)
+@pytest.mark.timeout(1200)
+def test_the_model_finds_the_bug_of_a_change_before_the_first_commit_of_a_term(tmp_path: Path) -> None:
+    output = checked(tmp_path, FOUR_SERVERS.replace("OwnCommit = TRUE", "OwnCommit = FALSE"))
     assert "Invariant NothingIsLost is violated" in output, output

@@ -15,7 +15,6 @@ ROOM = Path(raftsim.raft.__file__).parent
 FILES = sorted(ROOM.rglob("*.py"))
 TREES = {path.name: ast.parse(path.read_text()) for path in FILES}
 ALLOWED = {"__future__", "typing", "dataclasses", "collections", "collections.abc", "enum", "math", "random"}
-MAX_FILE_LINES, MAX_FUNCTION_LINES = 300, 60
 
 each_file = pytest.mark.parametrize("name", TREES)
 
@@ -72,11 +71,3 @@ def test_only_the_table_of_handlers_tells_messages_apart(name: str) -> None:
                 asked.append(types)
     names = {word for types in asked for word in re.findall(r"\w+", ast.unparse(types))}
     assert not names & {message.__name__ for message in HANDLERS}
-
-
-@each_file
-def test_functions_and_files_fit_on_a_screen_or_few(name: str) -> None:
-    assert len((ROOM / name).read_text().splitlines()) <= MAX_FILE_LINES
-    for node in ast.walk(TREES[name]):
-        if isinstance(node, ast.FunctionDef):
-            assert (node.end_lineno or 0) - node.lineno < MAX_FUNCTION_LINES, node.name

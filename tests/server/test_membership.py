@@ -15,6 +15,7 @@ from raftsim.server.requests import (
     LAGGING,
     LAST_VOTER,
     LEADERSHIP_LOST,
+    NOT_A_VOTER,
     NOT_FOUND,
     NOT_READY,
     OK,
@@ -23,6 +24,7 @@ from raftsim.server.requests import (
     UNKNOWN,
     ChangeMembership,
     Command,
+    Join,
     Outcome,
     ReadMembership,
     Relay,
@@ -104,8 +106,42 @@ def test_the_last_voter_stays() -> None:
 
 def test_a_server_that_is_no_member_cannot_be_removed() -> None:
     station = leader_of_three()
-    assert station.ask(RemovePeer(address="z")) == [Outcome(REFUSED, reason=NOT_FOUND, detail={"address": "z"})]
+    outcomes = station.ask(RemovePeer(address="z"))
+    acknowledge(station)
+    assert outcomes == [Outcome(REFUSED, reason=NOT_FOUND, detail={"address": "z"})]
     assert station.node.raft.log.last_index == 2
+
+
+@pytest.mark.parametrize("request_", [RemovePeer(id="z"), Join("b", "b")])
+def test_a_deposed_leader_does_not_answer_from_its_outdated_configuration(request_: RemovePeer | Join) -> None:
+    """The next leader may have added z, or removed b."""
+    station = leader_of_three()
+    outcomes = station.ask(request_)
+    depose(station)
+    assert outcomes == []
+    assert [relay.request for relay in station.sent if isinstance(relay, Relay)] == [request_]
+
+
+def test_a_peer_is_not_reported_missing_while_its_removal_is_uncommitted() -> None:
+    station = leader_of_three()
+    station.ask(RemovePeer(id="c"))
+    repeated = station.ask(RemovePeer(id="c"))
+    station.sync()
+    acknowledge(station, by="c")
+    assert repeated == []
+    (transfer,) = station.ask(TransferLeadership(id="c"))
+    assert transfer.reason == NOT_A_VOTER
+
+
+def test_a_join_is_not_ok_while_the_same_join_is_uncommitted() -> None:
+    station = leader_of_three()
+    station.ask(Join("d", "host:4"))
+    repeated = station.ask(Join("d", "host:4"))
+    station.sync()
+    assert repeated == []
+    acknowledge(station)
+    acknowledge(station)
+    assert repeated == DONE
 
 
 def test_a_second_change_waits_for_the_first() -> None:
@@ -126,8 +162,8 @@ def test_a_waiting_removal_is_checked_against_the_later_configuration() -> None:
     first, again = station.ask(RemovePeer(id="c")), station.ask(RemovePeer(id="c"))
     station.sync()
     acknowledge(station)
-    station.turn()
     assert first == DONE
+    acknowledge(station)
     assert again == [Outcome(REFUSED, reason=NOT_FOUND, detail={"id": "c"})]
 
 
@@ -243,7 +279,6 @@ def test_a_change_to_an_invalid_configuration_is_refused(changes: tuple[tuple[st
 def test_a_change_waits_behind_another() -> None:
     station = listening()
     first, second, third = station.ask(RemovePeer(id="c")), station.ask(PROMOTE), station.ask(RemovePeer(id="z"))
-    assert third[0].reason == "not found"  # refused at once
     station.sync()
     assert station.node.raft.config.voters == ("a", "b")
     acknowledge(station)
@@ -252,12 +287,15 @@ def test_a_change_waits_behind_another() -> None:
     acknowledge(station)
     assert second == DONE
     assert station.node.raft.config.members() == ("a", "b", "d")
+    acknowledge(station)
+    acknowledge(station, by="d")
+    assert third[0].reason == NOT_FOUND
 
 
 def test_a_change_that_waits_too_long_is_refused() -> None:
-    station = leader_of_three(settings=Settings(check_quorum=False), request_timeout_s=2.0)
+    station = leader_of_three(settings=Settings(check_quorum=False), request_timeout_s=0.5)
     first, second = station.ask(RemovePeer(id="c")), station.ask(LISTEN)
-    station.wait(2.1)
+    station.wait(0.6)
     assert (first, second) == ([Outcome(UNKNOWN, reason=TIMED_OUT)], [Outcome(REFUSED, reason=TIMED_OUT)])
     station.sync()
     acknowledge(station)

@@ -33,7 +33,7 @@ def forget_time(raft: Raft) -> None:
     raft.round = 0
     raft.round_began.clear()
     raft.old_rounds.clear()
-    raft.election_deadline = raft.heartbeat_deadline = DUE_S
+    raft.election_deadline = raft.timeout_deadline = raft.heartbeat_deadline = DUE_S
     for progress in raft.progress.values():
         progress.answered_round = progress.probe_round = 0
 
@@ -68,7 +68,7 @@ IGNORED: Final = frozenset(
         # of a server
         "__weakref__",
         "settings", "rng", "started", "leader_contact", "election_deadline", "heartbeat_deadline", "transfer_deadline",
-        "deadline",
+        "deadline", "timeout_deadline",
         "round", "round_began", "old_rounds", "announced", "last_election", "refusals", "uncommitted_bytes",
         "outbox", "messages_after_sync", "events",
         # of a follower's progress

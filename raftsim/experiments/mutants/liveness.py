@@ -43,7 +43,8 @@ def timeout_drawn_once() -> None:
 
     def reset(raft: Raft, now: float) -> None:
         shortest, longest = raft.settings.election_timeout_min_s, raft.settings.election_timeout_max_s
-        raft.election_deadline = now + drawn_s.setdefault(raft, round(raft.rng.uniform(shortest, longest), 2))
+        raft.timeout_deadline = now + drawn_s.setdefault(raft, round(raft.rng.uniform(shortest, longest), 2))
+        raft.election_deadline = raft.timeout_deadline
 
     replace(election, "reset_election_timer", reset)
 

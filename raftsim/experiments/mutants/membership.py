@@ -208,7 +208,7 @@ def early_change() -> None:
     openraft#2051
     """
     edit(membership, "_require_no_change_in_flight", ("if not raft.ready:", "if False:"))
-    edit(membership, "_check_quorum", ("each.incarnation is None or ", ""))
+    edit(membership, "_silent", ("progress.incarnation is None or ", ""))
 
 
 @with_trap(two_at_once)

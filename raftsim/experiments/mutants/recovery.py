@@ -101,7 +101,7 @@ def change_never_taken_back() -> None:
 
     Source: Raft dissertation chapter 4 (a server uses the latest configuration in its log, committed or not)
     """
-    edit(membership, "take_back_change", ("    if (\n", "    if False and (\n"))
+    replace(membership, "roll_back_change", lambda *_: None)
 
 
 @with_trap(majority_lost)

@@ -1,0 +1,79 @@
+"""A peer removal must not cost the quorum, and a change that is rolled back says so. These run simulated clusters."""
+
+import pytest
+
+from raftsim.experiments.swarm.final_repair import elected, members, put
+from raftsim.http.request_response import failure
+from raftsim.server.requests import NOT_FOUND, OK, REFUSED, UNKNOWN, RemovePeer
+from raftsim.sim.world import World
+
+
+def cluster_of_three(seed=0):
+    """Return the world, its leader, and its two followers."""
+    world = World(3, seed=seed)
+    leader = elected(world)
+    world.run(1)
+    return world, leader, *(name for name in world.names if name != leader)
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_waiting_removal_stays_blocked_while_the_healthy_follower_pauses(seed):
+    world, leader, dead, healthy = cluster_of_three(seed)
+    world.crash(dead)
+    world.run(3)
+    config_index = world.hosts[leader].node.raft.config_index
+    removal = world.submit(leader, RemovePeer(id=world.ids[healthy]))
+    world.pause(healthy)
+    for number in range(150):  # every request causes a turn, in which the leader retries the removal
+        world.submit(leader, put("key", str(number)))
+        world.run(0.01)
+    assert world.hosts[leader].node.raft.config_index == config_index
+    world.resume(healthy)
+    world.run(10)
+    assert removal.outcome.kind == REFUSED
+    assert world.ask(elected(world), put("key", "later")).kind == OK
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_an_isolated_leader_does_not_resign_with_a_configuration_that_needs_a_lost_disk(seed):
+    world, leader, wiped, healthy = cluster_of_three(seed)
+    world.wipe(wiped)
+    world.isolate(leader)
+    removal = world.submit(leader, RemovePeer(id=world.ids[healthy]))
+    world.run(2)
+    assert removal.outcome.kind == UNKNOWN
+    assert failure(removal.outcome).body.decode() == (
+        "leadership lost while committing log. The membership change was rolled back because the new configuration had"
+        f" no quorum without {world.ids[wiped]}, but the rollback isn't committed."
+        " Check the configuration once there is a leader"
+    )
+    world.heal()
+    world.restart(wiped)
+    assert world.ask(elected(world), put("key", "later")).kind == OK
+
+
+@pytest.mark.parametrize("forwarded", [False, True])
+def test_the_response_to_a_rolled_back_removal_names_the_missing_voter(forwarded):
+    world, leader, dead, healthy = cluster_of_three()
+    world.crash(dead)
+    outcome = world.ask(healthy if forwarded else leader, RemovePeer(id=world.ids[healthy]))
+    response = failure(outcome)
+    assert (response.status, response.headers["X-Raft-Outcome"]) == (500, UNKNOWN)
+    assert response.body.decode().removeprefix("rpc error: " if forwarded else "") == (
+        f"membership change rolled back: the new configuration had no quorum without {world.ids[dead]}."
+        " The previous configuration is in effect"
+    )
+    raft = world.hosts[leader].node.raft
+    assert raft.config_index <= raft.commit
+    assert sorted(members(world)) == ["n1", "n2", "n3"]
+
+
+def test_a_repeated_removal_is_not_answered_from_a_configuration_that_is_then_rolled_back():
+    world, leader, dead, healthy = cluster_of_three()
+    world.crash(dead)
+    world.submit(leader, RemovePeer(id=world.ids[healthy]))
+    world.run(0.25)
+    repeated = world.ask(leader, RemovePeer(id=world.ids[healthy]))
+    assert repeated.kind == REFUSED
+    assert repeated.reason != NOT_FOUND
+    assert healthy in members(world)
