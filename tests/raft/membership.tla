@@ -13,6 +13,7 @@ CONSTANTS
     Server,          \* all servers
     First,           \* the voters in the beginning
     MaxTerm, MaxLog, \* bounds
+    JointChanges,    \* FALSE: each change adds or removes one voter
     OwnCommit        \* FALSE: a leader may start a change before it has committed an entry of its term (a known bug)
 
 VARIABLES term, vote, log, role, votes, match, commit, chosen
@@ -50,6 +51,13 @@ Init == \E leader \in First :
 Follow(j) ==
     /\ role' = [role EXCEPT ![j] = "follower"]
     /\ commit' = [commit EXCEPT ![j] = 0]
+
+\* A leader restarts or loses its quorum, and keeps its log.
+Resign(i) ==
+    /\ role[i] = "leader"
+    /\ Follow(i)
+    /\ match' = [match EXCEPT ![i] = [k \in Server |-> 0]]
+    /\ UNCHANGED <<term, vote, log, votes, chosen>>
 
 StandForElection(i) ==
     /\ role[i] # "leader" /\ term[i] < MaxTerm /\ i \in Voters(Config(i))
@@ -125,7 +133,8 @@ Change(i) == \E voters \in SUBSET Server \ {{}} :
     /\ IsSettled(i) /\ Cardinality(Config(i)) = 1 /\ {voters} # Config(i)
     /\ LET before == CHOOSE half \in Config(i) : TRUE
            differing == (before \ voters) \union (voters \ before)
-       IN AppendConfig(i, IF Cardinality(differing) = 1 THEN {voters} ELSE {before, voters})
+       IN IF Cardinality(differing) = 1 THEN AppendConfig(i, {voters})
+          ELSE JointChanges /\ AppendConfig(i, {before, voters})
 
 \* Which half of a joint configuration is the old one does not matter: leaving it for either is a step that TLC checks.
 LeaveJoint(i) == \E half \in Config(i) :
@@ -139,7 +148,8 @@ RollBack(i) ==
 -----------------------------------------------------------------------------
 
 Next == \E i \in Server :
-    \/ StandForElection(i) \/ Lead(i) \/ Commit(i) \/ Change(i) \/ LeaveJoint(i) \/ RollBack(i)
+    \/ Resign(i) \/ StandForElection(i) \/ Lead(i)
+    \/ Commit(i) \/ Change(i) \/ LeaveJoint(i) \/ RollBack(i)
     \/ \E j \in Server : VoteFor(j, i) \/ Replicate(i, j)
 
 Spec == Init /\ [][Next]_vars

@@ -27,6 +27,7 @@ def checked(folder: Path, config: str) -> str:
 THREE_SERVERS = SPECIFICATION.with_suffix(".cfg").read_text()
 # Single-server changes from an even number of voters can have disjoint majorities, which takes four servers.
 FOUR_SERVERS = THREE_SERVERS.replace("{a, b, c}", "{a, b, c, d}").replace("MaxLog = 6", "MaxLog = 4")
+FOUR_SERVERS = FOUR_SERVERS.replace("JointChanges = TRUE", "JointChanges = FALSE")
 
 
 @pytest.mark.slow

@@ -15,6 +15,7 @@ from raftsim.server.requests import (
     LAGGING,
     LAST_VOTER,
     LEADERSHIP_LOST,
+    NO_LEADER,
     NOT_A_VOTER,
     NOT_FOUND,
     NOT_READY,
@@ -119,7 +120,8 @@ def test_a_deposed_leader_does_not_answer_from_its_outdated_configuration(reques
     outcomes = station.ask(request_)
     depose(station)
     assert outcomes == []
-    assert [relay.request for relay in station.sent if isinstance(relay, Relay)] == [request_]
+    station.wait(5.1)
+    assert outcomes == [Outcome(REFUSED, reason=NO_LEADER)]
 
 
 def test_a_peer_is_not_reported_missing_while_its_removal_is_uncommitted() -> None:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections import Counter
 
+from raftsim.experiments.swarm.blocks import find_block
 from raftsim.experiments.swarm.fault_schedule import BURST, Storm
-from raftsim.experiments.swarm.final_repair import get, index_of, put, remember, settle
+from raftsim.experiments.swarm.final_repair import get, index_of, put, recover, remember, repair
 from raftsim.server.requests import Outcome, Request
 from raftsim.sim.server_config import Observer
 from raftsim.trace.events import Event
@@ -48,8 +49,13 @@ class Chaos(Storm):
     def run(self, for_s: float) -> None:
         """Inject faults for `for_s` seconds; then mend them all, and the cluster must recover."""
         self.storm(for_s)
-        settle(self.world, retire=not self.weather.protected, copies=self.copies)
-        assert self.world.run_until(lambda: remember(self.world), 10), "a vote is not given back"
+        dead = self.losses.dead
+        repair(self.world, dead, self.losses.corrupt)
+        if (block := find_block(self.world, self.losses)) is not None:
+            assert block.unavoidable, block
+        else:
+            recover(self.world, retire=not self.weather.protected, dead=dead)
+            assert self.world.run_until(lambda: remember(self.world, dead), 10), "a vote is not given back"
         assert self.slow_invariants.check() == []
 
     def ask(self) -> None:

@@ -106,6 +106,9 @@ def sweep(
     be lost, and the client history must be linearizable. The command prints each different failure once, with the
     command that repeats it, and the rare situations that were never seen, and so not tested.
 
+    A membership change that starts within an election timeout of a permanent failure can block the cluster. No leader
+    could avoid that, so these seeds are counted separately and don't affect the exit code.
+
     The exit code is 0 when all seeds pass, 1 when something was violated, 2 for bad input, 3 when nothing was violated
     but some runs prove nothing, 4 when the workers fail, 130 after Ctrl-C, which prints the results so far.
     """
@@ -291,6 +294,7 @@ def _lines(job: _Sweep, wall_s: float) -> list[str]:
         lines += [""]
     if len(groups) > SHOWN:
         lines += [f"and {len(groups) - SHOWN} more different ones (-json has them all)", ""]
+    lines += _blocked_lines(job)
     if job.alone is not None and job.alone.drawn:
         lines += [f"Drawn: {json.dumps(job.alone.drawn)}", f"Digest: {job.alone.digest}", ""]
     rows = [(f"in {_count(tally.seen[fact][0], 'seed')}", fact) for fact in job.subject.facts if fact in tally.seen]
@@ -301,11 +305,29 @@ def _lines(job: _Sweep, wall_s: float) -> list[str]:
     counts = (
         f"{tally.passed:,} of {_count(len(tally.done), 'seed')} passed, {failed:,} failed, {vacuous:,} prove nothing"
     )
+    if blocked := tally.count(seed_result.BLOCKED):
+        counts += f", {blocked:,} unavoidably blocked"
     lines.append(f"{word}  {job.subject.name}: {counts}")
     lines.append(f"      {tally.events:,} events, {tally.virtual_s:,.0f} virtual s in {wall_s:.1f} s")
     if job.rest:
         lines.append(f"      {job.rest:,} not done; to go on, give the same command with -resume")
     return lines
+
+
+def _blocked_lines(job: _Sweep) -> list[str]:
+    from raftsim.experiments.sweep.seed_result import BLOCKED
+
+    groups = [group for group in job.tally.groups.values() if group.verdict == BLOCKED]
+    if not groups:
+        return []
+    example = min(groups, key=lambda group: min(group.seeds))
+    seed = min(example.seeds)
+    return [
+        f"BLOCKED  {_count(job.tally.count(BLOCKED), 'seed')}: a membership change raced a failure (not a bug)",
+        f"    seed {seed}, {example.text}",
+        f"    Replay: {job.replay(seed)}",
+        "",
+    ]
 
 
 def _count(number: int, noun: str) -> str:

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+from random import Random
 from typing import Any
 from weakref import WeakKeyDictionary
 
 from raftsim.experiments.mutants.elections import ties
 from raftsim.experiments.mutants.mutant import edit, mutant, replace, with_trap
-from raftsim.raft import election, replication
+from raftsim.experiments.swarm.final_repair import converge
+from raftsim.experiments.swarm.slow_network import fail_over_on_slow_network
+from raftsim.raft import election, fast_failover, replication
 from raftsim.raft.log import Durable, Log
 from raftsim.raft.messages import Append, Vote
 from raftsim.raft.raft import Raft
+from raftsim.raft.settings import Settings
+from raftsim.sim.world import World
 
 
 @mutant("B07", "a log must be newer in both term and length", needs=("crash", "hold"), judge="liveness")
@@ -47,6 +52,26 @@ def timeout_drawn_once() -> None:
         raft.election_deadline = raft.timeout_deadline
 
     replace(election, "reset_election_timer", reset)
+
+
+def slow_failovers(seed: int) -> None:
+    """Kill the leader of five servers repeatedly, on slow networks."""
+    world, rng = World(5, seed=seed), Random(seed)
+    converge(world)
+    for _ in range(40):
+        fail_over_on_slow_network(world, Settings(), rng)
+
+
+@with_trap(slow_failovers)
+@mutant("B08", "fast failover retries in a fixed window", needs=("crash", "delay"), judge="convergence")
+def failover_window_fixed() -> None:
+    """After the leader's process has exited, candidates retry a split vote within a short window that never grows. If a
+    message takes longer than that window, they split the vote again and again.
+
+    Source: Raft section 5.6 (the range of election timeouts must be well above the broadcast time)
+    """
+    replace(fast_failover, "yield_to", lambda *_: None)
+    replace(fast_failover, "count_attempt", lambda _: None)
 
 
 @mutant("B09", "the election timer reset by any message", needs=("crash", "partition", "clock"), judge="liveness")

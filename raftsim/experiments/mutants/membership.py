@@ -6,7 +6,9 @@ from random import Random
 from typing import Final
 
 from raftsim.experiments.mutants.mutant import edit, mutant, replace, with_trap
-from raftsim.experiments.swarm.final_repair import ChangeFaults, Copies, converge, demand, elected, leading, put
+from raftsim.experiments.swarm.change_faults import ChangeFaults, remove_peer
+from raftsim.experiments.swarm.final_repair import CONVERGENCE, converge, demand, elected, leading, put
+from raftsim.experiments.swarm.losses import Losses
 from raftsim.raft import commitment, config, election, membership, replication
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.progress import Progress
@@ -15,8 +17,9 @@ from raftsim.raft.state import RaftState
 from raftsim.scenario.steps.run_report import LIVENESS
 from raftsim.server.compaction import Compaction
 from raftsim.server.faults.link_model import Match
+from raftsim.server.membership import MembershipRequests
 from raftsim.server.ports import NodeSettings
-from raftsim.server.requests import OK, ChangeMembership
+from raftsim.server.requests import OK, ChangeMembership, RemovePeer
 from raftsim.sim.network import Hold
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
@@ -349,7 +352,71 @@ def unheard_is_lost() -> None:
     edit(Progress, "__post_init__", ("self.contact)", 'self.contact)\n    self.contact = float("-inf")'))
 
 
-# Traps that bring about the swarm's faults during membership changes (swarm/fault_schedule.py).
+def removal_waits_through_a_partition(seed: int) -> None:
+    """A removal waits for a dead follower. The leader is isolated, and crashes if it has started the change."""
+    world = World(3, seed=seed, settings=Settings(check_quorum=False))
+    leader = elected(world)
+    dead, healthy = others(world, leader)
+    world.run(1)
+    world.crash(dead)
+    world.run(3)
+    config_index = leading(world).config_index
+    world.submit(leader, RemovePeer(id=world.ids[healthy]))
+    world.isolate(leader)
+    if world.run_until(lambda: leading(world).config_index > config_index, 3):
+        world.run(0.02)  # the entry becomes durable
+    world.crash(leader)
+    world.heal()
+    world.restart(leader)
+    has_leader = world.run_until(lambda: world.leader() is not None, SOON_S)
+    demand(world, has_leader, CONVERGENCE, f"{leader} and {healthy} elect no leader without {dead}")
+
+
+@with_trap(removal_waits_through_a_partition)
+@mutant(
+    "B65", "no check of a removal without a quorum", needs=("membership", "crash", "partition"), judge="convergence"
+)
+def removal_unchecked_without_quorum() -> None:
+    """A leader rejects a removal that needs a silent server only while it has a quorum itself. A waiting removal gets
+    through as soon as the healthy follower is late. If the leader then restarts, the cluster needs the dead server.
+
+    Source: Raft dissertation section 4.2.1 (availability during membership changes)
+    """
+    skip_check = "if not election.has_quorum(raft, raft.config, now):\n        return\n    silent = "
+    edit(membership, "_check_quorum", ("silent = ", skip_check))
+
+
+def removal_repeated(seed: int) -> None:
+    """A follower has just crashed. The removal of the other one is repeated before it is rolled back."""
+    world = World(3, seed=seed)
+    leader = elected(world)
+    dead, healthy = others(world, leader)
+    world.run(1)
+    world.crash(dead)
+    for _ in range(2):
+        remove_peer(world, leader, healthy)
+        world.run(0.25)
+    world.run(10)
+
+
+@with_trap(removal_repeated)
+@mutant("B60", '"not found" from an uncommitted configuration', needs=("membership", "crash"), judge="service")
+def not_found_before_commit() -> None:
+    """A leader reports a peer as not found while the peer's removal is still uncommitted. A script that retries takes
+    that for success, but the removal can still be rolled back.
+
+    Source: Raft dissertation section 4.1 (a configuration takes effect before it is committed, and may be replaced)
+    """
+    is_absent = "isinstance(request, RemovePeer) and isinstance(named(self._raft.config, request), Outcome)"
+    edit(
+        MembershipRequests,
+        "change",
+        ("if not self._raft.open_to_change:", f"if not self._raft.open_to_change and not ({is_absent}):"),
+        ("self._confirm(job)", "self._jobs.finish(job, changes)"),
+    )
+
+
+# Traps that bring about the swarm's faults during membership changes (swarm/change_faults.py).
 
 
 def one_voter_left(seed: int) -> None:
@@ -361,7 +428,13 @@ def one_voter_left(seed: int) -> None:
 def disk_lost(seed: int) -> None:
     """A follower loses its disk while the leader takes the vote of the other one away."""
     faults, leader = _faults(seed, 3, Settings())
-    faults.lose_disks(leader)
+    faults.change_after_loss(leader, isolated=False)
+
+
+def disk_lost_while_isolated(seed: int) -> None:
+    """The same, but the leader is isolated, so it sees neither the lost disk nor the healthy follower."""
+    faults, leader = _faults(seed, 3, Settings())
+    faults.change_after_loss(leader, isolated=True)
 
 
 def majority_lost(seed: int) -> None:
@@ -380,4 +453,5 @@ def _faults(seed: int, nodes: int, settings: Settings) -> tuple[ChangeFaults, st
     world = World(nodes, seed=seed, settings=settings)
     leader = elected(world)
     world.run(1)
-    return ChangeFaults(world, settings, Copies(world, Random(seed), Random(seed), keep=True), seed), leader
+    losses = Losses(world, Random(seed), settings.election_timeout_max_s)
+    return ChangeFaults(world, settings, losses, seed), leader

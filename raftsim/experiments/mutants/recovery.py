@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from raftsim.experiments.mutants.durability import a_sync_fails, a_write_is_torn
-from raftsim.experiments.mutants.membership import disk_lost, majority_lost
+from raftsim.experiments.mutants.membership import disk_lost, disk_lost_while_isolated, majority_lost
 from raftsim.experiments.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.experiments.swarm.final_repair import SERVICE, demand, get, put
 from raftsim.raft import membership
@@ -102,6 +102,18 @@ def change_never_taken_back() -> None:
     Source: Raft dissertation chapter 4 (a server uses the latest configuration in its log, committed or not)
     """
     replace(membership, "roll_back_change", lambda *_: None)
+
+
+@with_trap(disk_lost_while_isolated)
+@mutant("B44", "an isolated leader keeps its change", needs=("wipe", "membership", "partition"), judge="convergence")
+def rollback_needs_quorum() -> None:
+    """A leader rolls a change back only if it can reach a quorum of the old configuration. An isolated leader resigns
+    with the new configuration instead. If that needs a lost disk, no server can be elected.
+
+    Source: Raft dissertation chapter 4 (a server uses the latest configuration in its log, committed or not)
+    """
+    needs_old_quorum = "if not election.has_quorum(raft, committed, now) or not _narrows_quorum"
+    edit(membership, "roll_back_change", ("if not _narrows_quorum", needs_old_quorum))
 
 
 @with_trap(majority_lost)

@@ -1,8 +1,12 @@
 """The swarm: whole runs drawn from a seed, from the number of servers to the last fault, and how they must end.
 
 - `swarm_run.py`: one run, from its random choices to its verdict
-- `fault_schedule.py`: the probabilities and settings of a run, and its faults, some of them against the leader
-- `final_repair.py`: how many disks may be lost at a time, the state that the cluster must reach after the faults, and
-  faults in the middle of a membership change, which begin and end in such a state
+- `fault_schedule.py`: the settings of a run and its random faults, some of them aimed at the leader
+- `losses.py`: servers that crash for good and disks that are lost, and how many of them the cluster must tolerate
+- `change_faults.py`: faults in the middle of a membership change
+- `change_history.py`: when each membership change started
+- `blocks.py`: whether a membership change has blocked the cluster, and whether the leader could have avoided that
+- `final_repair.py`: the state that the cluster must reach after the faults
+- `slow_network.py`: a failover on a slow network
 - `coverage.py`: the rare events that a run has shown
 """

@@ -29,18 +29,23 @@ ROTTEN: Final = "damaged log refused at a start"
 WIPED: Final = "disk wiped"
 FORGOTTEN: Final = "lost disk recognised"
 STALE_DATA: Final = "restarted with data from an earlier cluster"
+KILLED_FOR_GOOD: Final = "server killed for good"
+SLOW_FAILOVER: Final = "failover on a slow network"
 RETURNED: Final = "vote given back"
 DOUBT: Final = "outcome unknown to a client"
 
 RARE: Final = (FROM_SNAPSHOT, INSTALLED, ENTERED, LEFT, TRANSFERRED, HALTED, WIPED, RETURNED)
 FACTS: Final = (
     DEPOSED, TWO_LEADERS, PRE_VOTE, FORCED, CUT_OFF, *RARE, BY_LEASE, DOUBLED, PAUSED, TORN, ROTTEN, FORGOTTEN, DOUBT,
-    STALE_DATA,
+    STALE_DATA, KILLED_FOR_GOOD, SLOW_FAILOVER,
 )  # fmt: skip
 
 
 class Coverage:
-    """Give every event to `observe`; `seen` counts how often each of the FACTS happened, except TORN and ROTTEN."""
+    """Give every event to `observe`; `seen` counts how often each of the FACTS happened.
+
+    The swarm itself counts TORN, ROTTEN, KILLED_FOR_GOOD, and SLOW_FAILOVER, which have no event.
+    """
 
     def __init__(self) -> None:
         self.seen: Counter[str] = Counter()

@@ -9,20 +9,22 @@ from math import inf
 from random import Random
 from typing import Final
 
+from raftsim.experiments.swarm.change_faults import remove_peer
 from raftsim.experiments.swarm.coverage import ROTTEN, TORN, Coverage
-from raftsim.experiments.swarm.final_repair import Copies, read, write
+from raftsim.experiments.swarm.final_repair import read, write
+from raftsim.experiments.swarm.losses import Losses
 from raftsim.machine.base import Machine
 from raftsim.machine.standard import standard_machine
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import Delay, Exponential, NetworkModel, Normal, Uniform
 from raftsim.server.ports import NodeSettings
-from raftsim.server.requests import UNKNOWN, ChangeMembership, TransferLeadership
+from raftsim.server.requests import ChangeMembership, TransferLeadership
 from raftsim.sim.disk import FORMS, RECORDS, DiskModel, Form
 from raftsim.sim.disk_content import ByteStore
 from raftsim.sim.server_config import Observer
-from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
+from raftsim.trace.events import CONFIG, Event
 
 # The random mix of faults and settings of one run.
 
@@ -109,16 +111,20 @@ KEY: Final = "doubt"
 class LeaderFaults:
     """`odds`: the probability of a fault in each step of the storm. `timeout_s`: the longest election timeout.
 
-    `change` asks a server for a random change of the membership, if one is allowed now.
+    `change` asks a server for a random change of the membership, and `crash` kills it, if the run has such faults.
     """
 
-    def __init__(self, world: World, timeout_s: float, change: Callable[[str], None], seed: int) -> None:
+    def __init__(
+        self, world: World, timeout_s: float, change: Callable[[str], None], crash: Callable[[str], None], seed: int
+    ) -> None:
+        self._crash = crash
         self._world = world
         self._timeout_s = timeout_s
         self._change = change
         self._rng = Random(f"{seed}/aimed")
         self._striking = True
         self.odds = self._rng.choice([0, 0.03, 0.1])
+        world.listeners[CONFIG].append(self._interrupt_change)
 
     def strike(self) -> None:
         leader = self._world.leader()
@@ -128,6 +134,11 @@ class LeaderFaults:
     def end(self) -> None:
         """Cancel the later steps of all faults."""
         self._striking = False
+
+    def _interrupt_change(self, event: Event) -> None:
+        """Sometimes kill a leader right after it has appended a configuration, so that it can't roll it back."""
+        if self._striking and event.node == self._world.leader() and self._rng.random() < self.odds:
+            self._after(self._rng.uniform(0, self._timeout_s / 10), partial(self._crash, event.node))
 
     def _delay(self, leader: str) -> None:
         """Clog one direction of a link of the leader: messages arrive late, maybe in another term."""
@@ -170,6 +181,7 @@ BURST: Final = 25  # requests to one server: a leader that is cut off appends en
 LARGEST_BYTES: Final = 2_000  # of a command; servers must refuse larger ones
 FEW: Final = 0.2  # the share of runs with a low limit of uncommitted bytes on leaders
 CHANGING: Final = 0.25  # the share of runs with leases, many membership changes and many lost disks
+DEATHS: Final = (0, 1, 1, 2)  # how many servers crash for good in a run with membership changes
 OPS: Final = (VOTER, VOTER, LEARNER, REMOVE)
 
 
@@ -189,7 +201,7 @@ class Steadiness:
 class Storm:
     """A world with faults. `seen` counts rare events. `sizes`: possible numbers of first servers.
 
-    `keep_copies`: disks are lost and damaged only as far as everything can be repaired (`final_repair.Copies`).
+    `keep_copies`: lost disks and dead servers always leave a quorum (losses.py).
     `machine` makes an own state machine, whose answers are compared.
     """
 
@@ -227,7 +239,6 @@ class Storm:
         self._storming = False
         self._coverage = Coverage()
         self.seen = self._coverage.seen
-        self._changes: list[PendingOutcome] = []
         size, self.raft_protocol = self.rng.choice(sizes), self.rng.choice([2, 3])
         self.founded = self.rng.random() < 0.7 or not weather.settings.pre_vote
         self.world = World(
@@ -243,15 +254,20 @@ class Storm:
             machine=machine or standard_machine,
             compared=machine is not None,
         )
-        self._leader_faults = LeaderFaults(self.world, weather.settings.election_timeout_max_s, self._aim_change, seed)
-        self._rot_rng = Random(f"{seed}/rot")
-        self.copies = Copies(self.world, self.rng, self._rot_rng, keep=keep_copies, founded=self.founded)
+        timeout_s = weather.settings.election_timeout_max_s
+        self._leader_faults = LeaderFaults(self.world, timeout_s, self._aim_change, self._crash, seed)
+        self._loss_rng = Random(f"{seed}/losses")
+        self.losses = Losses(self.world, self._loss_rng, timeout_s, keep_quorum=keep_copies, founded=self.founded)
 
     def storm(self, for_s: float) -> None:
         """Inject faults and send requests until `for_s` seconds of virtual time. Raises InvariantViolated."""
         self._storming = True
+        deaths = self._loss_rng.choice(DEATHS) if self.weather.change else 0
+        death_times = sorted(self._loss_rng.uniform(0, 0.6 * for_s) for _ in range(deaths))
         while self.world.now < for_s:
             self.world.run(self.rng.choice([0.001, 0.01, 0.1, 0.4]))
+            if death_times and self.world.now >= death_times[0] and self._kill_for_good():
+                del death_times[0]
             self._break_or_mend()
             if self._disk_rng.random() < self.disk_faults:
                 self._break_a_disk()
@@ -289,7 +305,7 @@ class Storm:
         elif (luck := luck - weather.change) < weather.transfer:
             self._transfer(name)
         elif luck - weather.transfer < weather.wipe:
-            self._wipe()
+            self._lose_disks()
 
     def _crash(self, name: str) -> None:
         world, steadiness = self.world, self.steadiness
@@ -303,7 +319,7 @@ class Storm:
         self._until[name] = world.now + down_s
 
     def _come_back(self, name: str) -> None:
-        if self._storming and name not in self.world.alive:
+        if self._storming and name not in self.world.alive and name not in self.losses.dead:
             self._restart(name)
 
     def _restart(self, name: str) -> None:
@@ -339,11 +355,12 @@ class Storm:
         world.heal()
         for name in world.names:
             world.disk(name).mend()
-        for name in [name for name in world.names if name not in world.alive and self._may_move(name)][:1]:
-            self._restart(name)
-            if self.copies.may_be_emptied(name):
-                world.wipe(name)
-                self._restart(name)
+        down = [name for name in world.names if name not in world.alive and name not in self.losses.dead]
+        next_up = next((name for name in down if self._may_move(name)), None)
+        if next_up is not None:
+            if next_up in self.losses.corrupt:
+                self.losses.wipe(next_up)
+            self._restart(next_up)
         for name in world.alive:
             if world.hosts[name].paused:
                 world.resume(name)
@@ -360,51 +377,48 @@ class Storm:
     def _cut(self, name: str) -> None:
         self.world.cut(name, self.rng.choice(self.world.names))
 
-    def _wipe(self) -> None:
-        """Lose disks that a quorum can bear to lose; none while the membership is changing."""
-        self._changes = [change for change in self._changes if self._may_happen(change)]
-        if self._changes and self.copies.keep:
-            return
-        for name in self.copies.choose():
-            self.copies.lose(name)
-            if not self._rot(name):
-                self.world.wipe(name)
-                if self.rng.random() < 0.5:
-                    self._restart(name)
-
-    def _may_happen(self, change: PendingOutcome) -> bool:
-        """Whether a change of the membership may still reach a leader. If its outcome is unknown, it may wait in a
-        paused server or behind a clogged link.
-        """
-        if change.outcome is None:
-            return True
-        waits = any(host.paused for host in self.world.hosts.values()) or bool(self.world.network.clogs)
-        return change.outcome.kind == UNKNOWN and waits
-
-    def _rot(self, name: str) -> bool:
-        """Sometimes damage the log where recovery must notice it: the server goes down and does not start again."""
-        disk = self.world.disk(name)
-        if self._rot_rng.random() < 0.5 or not (size := disk.rottable()):
+    def _kill_for_good(self) -> bool:
+        """Kill a member that never restarts. Return False if the cluster can't tolerate that now."""
+        name = self.losses.choose_server()
+        if name is None:
             return False
-        self.world.crash(name)
-        disk.rot_log(self._rot_rng.randrange(size))
-        self._restart(name)
-        self.seen[ROTTEN] += name not in self.world.alive
+        self.losses.kill_for_good(name)
         return True
+
+    def _lose_disks(self) -> None:
+        """Wipe some disks, or corrupt their logs where recovery must notice it and refuse to start."""
+        for name in self.losses.choose_disks():
+            corruptible_bytes = self.world.disk(name).rottable() if name in self.world.alive else 0
+            if corruptible_bytes and self._loss_rng.random() < 0.5:
+                self.losses.corrupt_log(name, self._loss_rng.randrange(corruptible_bytes))
+                self.seen[ROTTEN] += name in self.losses.corrupt
+            else:
+                self.losses.wipe(name)
+                if self._loss_rng.random() < 0.5:
+                    self._restart(name)
 
     def _change(self, name: str) -> None:
         """Make one to three changes at once; changes of more than one vote need joint consensus."""
         world, rng = self.world, self.rng
-        if not self.copies.whole:
-            return
         if len(world.names) < MAX_SERVERS and rng.random() < 0.3:
             world.add(new := f"n{len(world.names) + 1}")
             chosen = {new: LEARNER}
         else:
             count = min(rng.choice([1, 1, 2, 3]), len(world.names))
             chosen = {other: rng.choice(OPS) for other in rng.sample(world.names, count)}
+        if list(chosen.values()) == [REMOVE]:
+            (peer,) = chosen
+            self._remove_with_retry(name, peer)
+            return
         changes = [(op, world.ids[other], world.hosts[other].info.address) for other, op in chosen.items()]
-        self._changes.append(world.submit(name, ChangeMembership(tuple(changes))))
+        world.submit(name, ChangeMembership(tuple(changes)))
+
+    def _remove_with_retry(self, via: str, peer: str) -> None:
+        """Remove a peer the way an impatient script does, which sometimes repeats its request."""
+        remove_peer(self.world, via, peer)
+        if self.rng.random() < 0.5:
+            delay_s = self.rng.uniform(0, self.weather.settings.election_timeout_min_s)
+            self.world.after(delay_s, partial(remove_peer, self.world, via, peer))
 
     def _aim_change(self, name: str) -> None:
         if self.weather.change:

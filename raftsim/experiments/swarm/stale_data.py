@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from random import Random
 from typing import Final
 
 from raftsim.experiments.swarm import final_repair
-from raftsim.experiments.swarm.final_repair import Copies, demand, read, write
+from raftsim.experiments.swarm.final_repair import demand, read, write
+from raftsim.experiments.swarm.losses import Losses
 from raftsim.server.requests import OK, Request, TransferLeadership
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
@@ -16,7 +18,7 @@ ROUNDS: Final = 10  # of requests while the stale server is up
 KEY: Final = "stale"
 
 
-def maybe_restart_with_stale_data(world: World, copies: Copies, initial_size: int, seed: int) -> None:
+def maybe_restart_with_stale_data(world: World, losses: Losses, initial_size: int, seed: int) -> None:
     """Inject the fault in some runs, if the cluster can tolerate losing a disk. The cluster must be healthy.
 
     Skips clusters that started with one server. That server's stale data is a working cluster of its own.
@@ -24,14 +26,13 @@ def maybe_restart_with_stale_data(world: World, copies: Copies, initial_size: in
     rng = Random(f"{seed}/stale data")
     if rng.random() >= SHARE_OF_RUNS or initial_size < 2:
         return
-    if not (copies.whole and final_repair.wipeable(world)):
-        return
-    name = rng.choice(final_repair.members(world))
-    copies.lose(name)
-    _inject_and_repair(world, name, rng)
+    candidates = losses.choose_disks()
+    if candidates:
+        losses.record_lost_disk(candidates[0])
+        _inject_and_repair(world, candidates[0], rng, losses.dead)
 
 
-def _inject_and_repair(world: World, name: str, rng: Random) -> None:
+def _inject_and_repair(world: World, name: str, rng: Random, dead: Collection[str]) -> None:
     """Give a server stale data, check that it serves nothing, then repair it. Raises InvariantViolated."""
     earlier_writes: list[Request] = [write(world, KEY, f"earlier-{number}") for number in range(rng.randint(1, 20))]
     world.restart_with_stale_data(name, earlier_writes)
@@ -51,7 +52,7 @@ def _inject_and_repair(world: World, name: str, rng: Random) -> None:
     world.wipe(name)
     world.restart(name)
     world.run(final_repair.CALM_S)
-    final_repair.converge(world)
-    has_vote_again = world.run_until(lambda: final_repair.remember(world), final_repair.STUCK_S)
+    final_repair.converge(world, dead)
+    has_vote_again = world.run_until(lambda: final_repair.remember(world, dead), final_repair.STUCK_S)
     demand(world, has_vote_again, final_repair.CONVERGENCE, f"{name} didn't regain its vote after its data was removed")
-    final_repair.serve(world)
+    final_repair.serve(world, dead)

@@ -15,11 +15,15 @@ from typing import Any, Final, Literal
 
 from raftsim import __version__
 from raftsim.check import UNKNOWN, Map, linearizable
-from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, broken_guarantees
+from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, freshness, lost_writes
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.experiments.swarm import final_repair
+from raftsim.experiments.swarm.blocks import Block, find_block
+from raftsim.experiments.swarm.change_faults import ChangeFaults
+from raftsim.experiments.swarm.coverage import KILLED_FOR_GOOD, SLOW_FAILOVER
 from raftsim.experiments.swarm.fault_schedule import Steadiness, Storm
-from raftsim.experiments.swarm.final_repair import ChangeFaults, demand, remember
+from raftsim.experiments.swarm.final_repair import demand, remember
+from raftsim.experiments.swarm.slow_network import fail_over_on_slow_network
 from raftsim.experiments.swarm.stale_data import maybe_restart_with_stale_data
 from raftsim.machine.base import Machine
 from raftsim.server.requests import OK, TransferLeadership
@@ -31,15 +35,17 @@ from raftsim.trace.file import Header, TraceWriter
 STORM_S: Final = 60.0
 SIZES: Final = (1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 5, 6, 7)
 RETURN_S: Final = 10.0  # until a server that lost its disk has its vote again
+SLOW_FAILOVER_SHARE: Final = 0.5  # of the runs
 LINES: Final = 1024  # that are added to the digest at once
 # The limit for the events of a run: thirty times the maximum of a hundred runs. More is an avalanche of messages.
 MOST_EVENTS: Final = 1_000_000
 MOST_EVENTS_PER_S: Final = 30_000
 IDLE_S: Final = 20.0  # until the last call has ended: more than any client's patience and any server's
 
+UNAVOIDABLE_BLOCK: Final = "unavoidable block"
 TRACE_NAME: Final = "swarm"  # stands in the header of a trace, in place of a scenario's name
 
-Verdict = Literal["pass", "violated", "undecided", "unrecoverable"]
+Verdict = Literal["pass", "violated", "undecided", "unrecoverable", "blocked"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +53,7 @@ class Ending:
     """The result of a run. `judge` and `text` say which check failed or could not be decided, and why.
 
     `unrecoverable` is no bug: it came after more disks were lost than leave a quorum's copies, and `text` names them.
+    Neither is `blocked`: a membership change raced a failure that the leader couldn't see yet (blocks.py).
     `facts` counts rare events. `drawn` has the random choices of the run as plain data. The same seed gives the same
     ending, including `digest`.
     """
@@ -134,28 +141,12 @@ class Run:
         self._rng = rng
 
     def play(self, for_s: float) -> Ending:
-        verdict: Verdict = "pass"
-        judge = text = ""
         try:
-            self.storm.storm(for_s)
-            faults = ChangeFaults(self.world, self.storm.weather.settings, self.storm.copies, self._seed)
-            if self.storm.changing:
-                faults.strike()
-            self.clients.stop()
-            self._heal()
-            if self.world.reference is None:  # which has compared all answers
-                judge, text = self._judge_clients(self._final())
-            if not self.broken:
-                maybe_restart_with_stale_data(self.world, self.storm.copies, self._servers, self._seed)
-            if self.storm.changing:
-                faults.refuse_for_ever()
-            if not self.broken:
-                faults.lose_majority()
-            verdict = "undecided" if judge else "pass"
+            verdict, judge, text = self._play(for_s)
         except InvariantViolated as violated:
             violation = violated.violation
             verdict, judge, text = "violated", violation.invariant, f"at {violation.time:.6f} s: {violation.sentence}"
-            if beyond := self.storm.copies.beyond:
+            if beyond := self.storm.losses.beyond:
                 verdict, text = "unrecoverable", f"{beyond}; {text}"
         history = self.clients.history()
         self._lines.extend(f"{operation}\n" for operation in history)
@@ -165,29 +156,76 @@ class Run:
             self.world.events, self.world.now, self._hash.hexdigest(),
         )  # fmt: skip
 
-    def _heal(self) -> None:
-        """Mend all servers, or only a majority, and check that the cluster works."""
-        world, broken = self.world, self._with_the_leader()
-        if not broken:
-            weather = self.storm.weather
-            # A wiped server has heard of no leader yet, so a removed one can disturb the others through it.
-            through = weather.wipe > 0 and not weather.settings.pre_vote
-            final_repair.settle(world, retire=not weather.protected or through, copies=self.storm.copies)
-            returned = world.run_until(lambda: remember(world), RETURN_S)
-            demand(world, returned, final_repair.CONVERGENCE, "a lost vote is not given back")
+    def _play(self, for_s: float) -> tuple[Verdict, str, str]:
+        """Return the verdict, and the check and the reason unless it's a pass. Raises InvariantViolated."""
+        world, storm = self.world, self.storm
+        storm.storm(for_s)
+        faults = ChangeFaults(world, storm.weather.settings, storm.losses, self._seed)
+        if storm.changing:
+            faults.strike()
+        if storm.losses.dead:
+            storm.seen[KILLED_FOR_GOOD] = len(storm.losses.dead)
+        self.clients.stop()
+        block = None
+        if self._with_the_leader():
+            self._recover_with_a_majority()
         else:
-            final_repair.mend(world, broken)
-            for name in sorted(broken):
-                self._break_for_good(name)
-            world.run(final_repair.CALM_S)
-            self._hand_over_to_the_broken()
-            well = next(name for name in world.names if name not in broken)
-            # This write shows a leader that its disk hangs. It may be lost.
-            world.ask(well, final_repair.write(world, "first", ""))
-            final_repair.converge(world, broken)
-            final_repair.serve(world, broken)
+            block = self._recover_with_all_survivors()
         idle = world.run_until(lambda: self.clients.idle, IDLE_S)
         demand(world, idle, final_repair.SERVICE, "a client never has an answer, not even that there is none")
+
+        if world.reference is None:  # which has compared all answers
+            undecided = self._check_clients(self._final() if block is None else None)
+            if undecided:
+                return "undecided", LINEARIZABILITY, undecided
+        if block is not None:
+            return "blocked", UNAVOIDABLE_BLOCK, str(block)
+
+        if self._rng.random() < SLOW_FAILOVER_SHARE:
+            storm.seen[SLOW_FAILOVER] += 1
+            final_repair.converge(world, self._unavailable)
+            fail_over_on_slow_network(world, storm.weather.settings, self._rng, self._unavailable)
+        if not self.broken:
+            maybe_restart_with_stale_data(world, storm.losses, self._servers, self._seed)
+        if storm.changing:
+            faults.refuse_for_ever()
+        if not self.broken:
+            faults.lose_majority()
+        return "pass", "", ""
+
+    @property
+    def _unavailable(self) -> frozenset[str]:
+        """The servers that the cluster has to do without after the storm."""
+        return self.broken.union(self.storm.losses.dead)
+
+    def _recover_with_all_survivors(self) -> Block | None:
+        """Repair every server that isn't dead, and check that the cluster works. Return an unavoidable block."""
+        world, weather, losses = self.world, self.storm.weather, self.storm.losses
+        final_repair.repair(world, losses.dead, losses.corrupt)
+        block = find_block(world, losses)
+        if block is not None:
+            demand(world, block.unavoidable, final_repair.CONVERGENCE, f"avoidable block: {block}")
+            return block
+        # A wiped server has heard of no leader yet, so a removed one can disturb the others through it.
+        through_wiped = weather.wipe > 0 and not weather.settings.pre_vote
+        final_repair.recover(world, retire=not weather.protected or through_wiped, dead=losses.dead)
+        returned = world.run_until(lambda: remember(world, losses.dead), RETURN_S)
+        demand(world, returned, final_repair.CONVERGENCE, "a lost vote is not given back")
+        return None
+
+    def _recover_with_a_majority(self) -> None:
+        """Repair all servers except the `broken` ones, and check that the cluster works."""
+        world, broken = self.world, self.broken
+        final_repair.mend(world, broken)
+        for name in sorted(broken):
+            self._break_for_good(name)
+        world.run(final_repair.CALM_S)
+        self._hand_over_to_the_broken()
+        well = next(name for name in world.names if name not in broken)
+        # This write shows a leader that its disk hangs. It may be lost.
+        world.ask(well, final_repair.write(world, "first", ""))
+        final_repair.converge(world, broken)
+        final_repair.serve(world, broken)
 
     def _break_for_good(self, name: str) -> None:
         """Break a server for the rest of the run: it is dead, frozen or cut off.
@@ -232,20 +270,23 @@ class Run:
             final[key] = variable and variable["Items"][ITEM]
         return final
 
-    def _judge_clients(self, final: Mapping[str, Any]) -> tuple[str, str]:
-        """Check the clients' history. Raises InvariantViolated.
+    def _check_clients(self, final: Mapping[str, Any] | None) -> str:
+        """Check the clients' history, and the `final` values if the cluster could be read. Raises InvariantViolated.
 
-        Returns the name of a check that could not decide, and its reason, or two empty strings.
+        Return the reason if linearizability couldn't be decided, or else an empty string.
         """
         history, model, world = self.clients.history(), Map(), self.world
-        for violation in broken_guarantees(history, final, world.now, model):
-            raise InvariantViolated(violation)
+        violations = [*freshness(history, model), *exactly_once(history, model)]
+        if final is not None:
+            violations += lost_writes(history, final, world.now, model)
+        if violations:
+            raise InvariantViolated(violations[0])
         judgement = linearizable(history, model)
         demand(world, judgement.verdict != "violated", LINEARIZABILITY, str(judgement))
-        return (LINEARIZABILITY, str(judgement)) if judgement.verdict == UNKNOWN else ("", "")
+        return str(judgement) if judgement.verdict == UNKNOWN else ""
 
     def _broken(self, rng: Random) -> frozenset[str]:
-        """The servers that stay broken in the end: a minority, if the membership is still that of the beginning."""
+        """Choose a minority that stays broken after the storm. Runs with changes lose servers during it instead."""
         weather, names = self.storm.weather, self.world.names
         most = (len(names) - 1) // 2
         if weather.change or weather.wipe or not self.storm.founded or not most or rng.random() < 0.3:

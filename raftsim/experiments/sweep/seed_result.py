@@ -12,6 +12,7 @@ from typing import Any, Final
 PASS: Final = "pass"
 FAILED: Final = "failed"  # an invariant or an expectation was violated
 VACUOUS: Final = "vacuous"  # the run proves nothing, or could not be decided
+BLOCKED: Final = "blocked"  # a membership change blocked the cluster, and no leader could have avoided that
 
 _SHOWN: Final = 160  # characters of a signature
 _STATE: Final = "; there is: "  # the rest of the text describes the cluster at that moment
@@ -113,7 +114,7 @@ class Tally:
 
     def _group(self, result: Result) -> None:
         name = result.signature
-        if name not in self.groups and len(self.groups) >= MAX_GROUPS:
+        if name not in self.groups and len(self.groups) >= MAX_GROUPS and result.verdict != BLOCKED:
             name = OTHERS
         if name in self.groups:
             self.groups[name].add(result)
@@ -124,10 +125,14 @@ class Tally:
         """How many runs ended with a verdict other than `pass`."""
         return sum(len(group.seeds) for group in self.groups.values() if group.verdict == verdict)
 
+    def blocked_seeds(self) -> list[int]:
+        """Return the seeds that ended in an unavoidable block, in order."""
+        return sorted(seed for group in self.groups.values() if group.verdict == BLOCKED for seed in group.seeds)
+
     def ordered(self) -> list[tuple[str, Group]]:
-        """The groups: violations first, frequent ones before rare ones."""
+        """The groups of failed and vacuous runs: violations first, frequent ones before rare ones."""
         return sorted(
-            self.groups.items(),
+            ((name, group) for name, group in self.groups.items() if group.verdict != BLOCKED),
             key=lambda item: (item[1].verdict != FAILED, -len(item[1].seeds), min(item[1].seeds)),
         )
 

@@ -16,7 +16,7 @@ from raftsim.experiments.mutants.mutant import flag
 from raftsim.experiments.mutants.run_with_mutant import Planted, package, player
 from raftsim.experiments.swarm.coverage import FACTS, Coverage
 from raftsim.experiments.swarm.swarm_run import STORM_S
-from raftsim.experiments.sweep.seed_result import FAILED, PASS, VACUOUS, Result
+from raftsim.experiments.sweep.seed_result import BLOCKED, FAILED, PASS, VACUOUS, Result
 from raftsim.machine.base import Machine
 from raftsim.scenario.language.load import PROGRAM, parse
 from raftsim.scenario.library import shell_word
@@ -68,7 +68,7 @@ class Swarm:
         ending = there.module("experiments.swarm.swarm_run").play(
             seed, self.storm_s, machine=machine_in(there, self.machine)
         )
-        verdict = {"pass": PASS, "violated": FAILED}.get(ending.verdict, VACUOUS)
+        verdict = {"pass": PASS, "violated": FAILED, "blocked": BLOCKED}.get(ending.verdict, VACUOUS)
         return Result(
             seed, verdict, ending.judge, ending.text, ending.facts, ending.drawn, ending.events, ending.virtual_s,
             ending.digest,

@@ -10,18 +10,19 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from raftsim import __version__
-from raftsim.experiments.sweep.seed_result import FAILED, VACUOUS, Result, Tally
+from raftsim.experiments.sweep.seed_result import BLOCKED, FAILED, VACUOUS, Result, Tally
 from raftsim.experiments.sweep.subjects import Subject
 
 # Results as a JUnit XML file, which CI servers read.
 
 FAILURE: Final = "failure"
 ERROR: Final = "error"
+SKIPPED: Final = "skipped"
 _NO_XML: Final = re.compile("[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
 
 class Case(NamedTuple):
-    """One run. `kind`: FAILURE, ERROR, or empty for a pass; the last three fields explain a failure or error."""
+    """One run. `kind`: FAILURE, ERROR, SKIPPED, or empty for a pass. The last three fields give the reason."""
 
     group: str
     name: str
@@ -35,6 +36,8 @@ def document(name: str, cases: Sequence[Case], wall_s: float) -> str:
     """The whole file."""
     kinds = [case.kind for case in cases]
     totals = {"tests": str(len(cases)), "failures": str(kinds.count(FAILURE)), "errors": str(kinds.count(ERROR))}
+    if SKIPPED in kinds:
+        totals["skipped"] = str(kinds.count(SKIPPED))
     suite = ET.Element("testsuite", {"name": name, **totals, "time": f"{wall_s:.3f}"})
     for case in cases:
         element = ET.SubElement(suite, "testcase", {"classname": case.group, "name": case.name})
@@ -122,6 +125,8 @@ def plain(subject: Subject, seeds: range, tally: Tally, wall_s: float) -> dict[s
         "passed": tally.passed,
         "failed": tally.count(FAILED),
         "vacuous": tally.count(VACUOUS),
+        "blocked": tally.count(BLOCKED),
+        "blocked_seeds": tally.blocked_seeds(),
         "failures": [
             {
                 "signature": name,
@@ -144,14 +149,14 @@ def plain(subject: Subject, seeds: range, tally: Tally, wall_s: float) -> dict[s
 
 
 def junit(subject: Subject, tally: Tally, wall_s: float) -> str:
-    """One test case for each seed that was run; a vacuous run is an error."""
+    """One test case for each seed that was run; a vacuous run is an error, and a blocked one is skipped."""
     group_of = {seed: (name, group) for name, group in tally.groups.items() for seed in group.seeds}
     cases = []
     for seed in sorted(tally.done):
         case = Case(subject.name, f"seed {seed}")
         if seed in group_of:
             name, group = group_of[seed]
-            kind = FAILURE if group.verdict == FAILED else ERROR
+            kind = {FAILED: FAILURE, BLOCKED: SKIPPED}.get(group.verdict, ERROR)
             case = case._replace(
                 kind=kind, judge=group.judge, message=name, text=f"{group.text}\nReplay: {subject.replay(seed)}"
             )

@@ -263,10 +263,16 @@ def index(sweep: Mapping[str, Any], reports: Mapping[int, str]) -> str:
 
 def _counts(sweep: Mapping[str, Any]) -> str:
     rest = _rest(sweep)
-    return (
-        f"{sweep['passed']:,} of {count(sweep['done'], 'seed')} passed, {sweep['failed']:,} failed, "
-        f"{sweep['vacuous']:,} prove nothing" + (f", {rest:,} not done." if rest else ".")
-    )
+    counts = [
+        f"{sweep['passed']:,} of {count(sweep['done'], 'seed')} passed",
+        f"{sweep['failed']:,} failed",
+        f"{sweep['vacuous']:,} prove nothing",
+    ]
+    if sweep.get("blocked"):
+        counts.append(f"{sweep['blocked']:,} unavoidably blocked")
+    if rest:
+        counts.append(f"{rest:,} not done")
+    return ", ".join(counts) + "."
 
 
 def _rest(sweep: Mapping[str, Any]) -> int:

@@ -46,6 +46,10 @@ def test_the_swarm_finds_it(id: str, judges: set[str], seed: int) -> None:
     [
         ("single-voter-without-patience", 3, 10),
         ("change-never-taken-back", 3, 21),
+        ("rollback-needs-quorum", 5, 21),
+        ("removal-unchecked-without-quorum", 5, 10),
+        ("not-found-before-commit", 5, 30),
+        ("failover-window-fixed", 5, 83),
         ("loss-told-without-end", 3, 21),
         ("refused-demotion-raises", 3, 2),
         ("refused-transfer-happens", 10, 26),

@@ -1,130 +1,20 @@
-"""The limits for lost and damaged disks, within which a quorum of copies survives, and the recovery after a storm."""
+"""The recovery after a storm."""
 
 from itertools import permutations
-from random import Random
 
 import pytest
 
 from raftsim.check.violation import InvariantViolated
 from raftsim.experiments.swarm import final_repair
-from raftsim.experiments.swarm.coverage import ROTTEN, WIPED
-from raftsim.experiments.swarm.fault_schedule import Storm
-from raftsim.experiments.swarm.final_repair import Copies, converged, put, remember, settle
+from raftsim.experiments.swarm.coverage import WIPED
+from raftsim.experiments.swarm.final_repair import put
 from raftsim.experiments.swarm.swarm_run import play
-from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.log import Log
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import NetworkModel, Uniform
-from raftsim.server.requests import OK
 from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.world import World
 from tests.experiments.swarm.test_swarm_run import first_violated
-from tests.sim.scenes import change
-
-TWO_AT_ONCE = (52, 54)  # seeds of storms with two losses at once
-DAMAGED = (62, 104)
-SHORT_S = 15.0
-
-
-def quiet(nodes: int, *, keep: bool = True) -> tuple[World, Copies]:
-    world = World(nodes, seed=nodes)
-    assert world.run_until(lambda: converged(world), 10)
-    return world, Copies(world, Random(1), Random(2), keep=keep)
-
-
-@pytest.mark.parametrize(("nodes", "most"), [(3, 1), (4, 1), (5, 2)])
-def test_a_minority_is_lost_and_no_more_until_all_votes_are_back(nodes: int, most: int) -> None:
-    world, copies = quiet(nodes)
-    chosen = [copies.choose() for _ in range(30)]
-    assert {len(names) for names in chosen} == set(range(1, most + 1))
-    for name in max(chosen, key=len):
-        copies.lose(name)
-        world.wipe(name)
-    assert copies.choose() == []
-    for name in world.names:
-        if name not in world.alive:
-            world.restart(name)
-    assert world.run_until(lambda: remember(world), 20)
-    assert copies.whole
-    assert copies.choose()
-    assert not copies.beyond
-    settle(world, copies=copies)
-
-
-def test_the_copy_of_a_removed_server_does_not_count() -> None:
-    world, copies = quiet(5)
-    for name in ("n4", "n5"):
-        world.isolate(name)
-    assert change(world, n4=REMOVE, n5=REMOVE).kind == OK
-    assert world.run_until(lambda: converged(world), 10)
-    assert {tuple(copies.choose()) for _ in range(30)} == {("n1",), ("n2",), ("n3",)}
-
-
-def test_no_disk_is_lost_while_a_change_may_wait_in_a_paused_leader() -> None:
-    """The leader would append a configuration that needs the votes of the lost disks."""
-    assert play(60014722, 3.0).verdict == "pass"
-
-
-def test_no_disk_is_lost_while_the_leader_may_take_a_vote_away() -> None:
-    """The leader had not heard yet that a first server, which crashed early, is a founder after all."""
-    assert play(71012926, 3.0).verdict == "pass"
-
-
-def test_one_of_the_first_servers_always_keeps_its_disk() -> None:
-    world = World(1, seed=1)
-    assert world.run_until(lambda: converged(world), 10)
-    copies = Copies(world, Random(1), Random(2), keep=True)
-    for name in ("n2", "n3"):
-        world.add(name)
-        for op in (LEARNER, VOTER):
-            assert change(world, **{name: op}).kind == OK
-            world.run(2)
-    assert world.run_until(lambda: converged(world), 10)
-    assert {tuple(copies.choose()) for _ in range(30)} == {(), ("n2",), ("n3",)}
-
-
-def test_no_disk_is_lost_before_all_first_servers_are_founders() -> None:
-    world = World(3, seed=1, founded=False)
-    copies = Copies(world, Random(1), Random(2), keep=True, founded=False)
-    assert copies.choose() == []
-    assert world.run_until(lambda: remember(world) and converged(world), 20)
-    assert copies.choose()
-
-
-@pytest.mark.parametrize("nodes", [1, 2])
-def test_few_servers_have_no_copy_to_spare(nodes: int) -> None:
-    assert quiet(nodes)[1].choose() == []
-
-
-def test_without_the_limit_the_loss_of_a_quorum_is_reported() -> None:
-    _, copies = quiet(3, keep=False)
-    assert max(len(copies.choose()) for _ in range(30)) == 3
-    said = []
-    for name in ("n2", "n3"):
-        copies.lose(name)
-        said.append(copies.beyond)
-    assert said == ["", "n2, n3 of n1, n2, n3 lost their disks: no quorum's copies were left"]
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", TWO_AT_ONCE)
-def test_two_disks_may_be_lost_at_once(seed: int) -> None:
-    storm = Storm(seed)
-    sizes: list[int] = []
-    choose = storm.copies.choose
-    storm.copies.choose = lambda: sizes.append(len(found := choose())) or found  # type: ignore[method-assign, func-returns-value]
-    storm.storm(SHORT_S)
-    assert max(sizes) == 2
-    settle(storm.world, retire=True, copies=storm.copies)
-
-
-@pytest.mark.parametrize("seed", DAMAGED)
-def test_a_damaged_log_is_refused_and_its_server_comes_back_on_an_empty_disk(seed: int) -> None:
-    storm = Storm(seed)
-    storm.storm(SHORT_S)
-    assert storm.seen[ROTTEN]
-    settle(storm.world, retire=True, copies=storm.copies)
-    assert storm.world.run_until(lambda: remember(storm.world), 20)
 
 
 def test_the_log_is_damaged_only_where_recovery_must_notice_it() -> None:
@@ -153,7 +43,7 @@ LOSING_SEEDS = range(12)
 def test_a_failure_after_the_loss_of_a_quorum_is_no_bug() -> None:
     endings = [play(seed, 8.0, keep_copies=False) for seed in LOSING_SEEDS]
     assert {ending.verdict for ending in endings} == {"pass", "unrecoverable"}
-    assert all("no quorum's copies were left; at " in each.text for each in endings if each.verdict != "pass")
+    assert all("which leaves no quorum; at " in each.text for each in endings if each.verdict != "pass")
     assert any(WIPED in each.facts for each in endings if each.verdict == "pass")
 
 

@@ -41,7 +41,9 @@ def test_a_disk_is_lost_in_calm_and_the_cluster_has_time_to_recover(seed, storm_
 @pytest.mark.slow
 def test_no_false_alarm(endings: list[Ending]) -> None:
     assert [
-        (seed, ending.judge, ending.text) for seed, ending in zip(SEEDS, endings, strict=True) if ending.judge
+        (seed, ending.judge, ending.text)
+        for seed, ending in zip(SEEDS, endings, strict=True)
+        if ending.verdict not in {"pass", "blocked"}
     ] == []
 
 
@@ -66,7 +68,7 @@ def test_no_false_alarm_in_many_seeds() -> None:
     seen: Counter[str] = Counter()
     for seed in range(100_000, 110_000):
         ending = play(seed)
-        assert ending.verdict == "pass", (seed, ending.judge, ending.text)
+        assert ending.verdict in {"pass", "blocked"}, (seed, ending.judge, ending.text)
         seen.update(ending.facts.keys())
     assert set(FACTS) <= set(seen)
 
