@@ -15,7 +15,7 @@ import pytest
 from ruamel.yaml import YAML
 
 from raftsim.agent.config import load
-from raftsim.agent.identity import establish
+from raftsim.agent.identity import plan_without_cluster_id
 from raftsim.cli.arguments.go_style_options import GoOption
 from raftsim.cli.commands.agent import agent
 from raftsim.cli.main import main
@@ -57,9 +57,10 @@ def check(tmp_path: Path, text: str, names: list[str], addresses: list[str]) -> 
         assert not config.warnings
         assert sorted(config.retry_join) == sorted(addresses)
         (tmp_path / name).mkdir()
-        identity = establish(config, tmp_path / name)
-        assert identity.address == address
-        found.append((identity.cluster_id, identity.first))
+        plan = plan_without_cluster_id(config, tmp_path / name)
+        assert plan is not None
+        assert plan.address == address
+        found.append(plan.first)
     assert found == [found[0]] * len(names)
 
 
