@@ -15,7 +15,7 @@ import pytest
 from ruamel.yaml import YAML
 
 from raftsim.agent.config import load
-from raftsim.agent.identity import plan_without_cluster_id
+from raftsim.agent.identity import establish, plan_without_cluster_id
 from raftsim.cli.arguments.go_style_options import GoOption
 from raftsim.cli.commands.agent import agent
 from raftsim.cli.main import main
