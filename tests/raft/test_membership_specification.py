@@ -19,7 +19,8 @@ def checked(folder: Path, config: str) -> str:
     lay_out(folder)
     shutil.copy(SPECIFICATION, folder)
     (folder / "bounds.cfg").write_text(config)
-    command = [*JAVA, "tlc2.TLC", "-noGenerateSpecTE", "-config", "bounds.cfg", "membership.tla"]
+    java = [option for option in JAVA if "TieredStopAtLevel" not in option]  # these runs are long enough to optimize
+    command = [*java, "tlc2.TLC", "-noGenerateSpecTE", "-config", "bounds.cfg", "membership.tla"]
     done = subprocess.run(command, cwd=folder, env=environment(folder), capture_output=True, text=True, check=False)
     return done.stdout
 

@@ -2,6 +2,7 @@
 
 import pytest
 
+from raftsim.experiments.mutants.membership import stall_during_a_removal, transfer_during_a_removal
 from raftsim.experiments.swarm.final_repair import elected, members, put
 from raftsim.http.request_response import failure
 from raftsim.server.requests import NOT_FOUND, OK, REFUSED, UNKNOWN, RemovePeer
@@ -50,6 +51,12 @@ def test_an_isolated_leader_does_not_resign_with_a_configuration_that_needs_a_lo
     world.heal()
     world.restart(wiped)
     assert world.ask(elected(world), put("key", "later")).kind == OK
+
+
+@pytest.mark.parametrize("situation", [stall_during_a_removal, transfer_during_a_removal])
+@pytest.mark.parametrize("seed", range(3))
+def test_a_leader_rolls_its_change_back_before_it_gives_up_leadership(situation, seed):
+    situation(seed)  # raises InvariantViolated if the cluster ends up without a leader
 
 
 @pytest.mark.parametrize("forwarded", [False, True])

@@ -19,7 +19,7 @@ from raftsim.server.compaction import Compaction
 from raftsim.server.faults.link_model import Match
 from raftsim.server.membership import MembershipRequests
 from raftsim.server.ports import NodeSettings
-from raftsim.server.requests import OK, ChangeMembership, RemovePeer
+from raftsim.server.requests import OK, ChangeMembership, RemovePeer, TransferLeadership
 from raftsim.sim.network import Hold
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
@@ -384,6 +384,63 @@ def removal_unchecked_without_quorum() -> None:
     """
     skip_check = "if not election.has_quorum(raft, raft.config, now):\n        return\n    silent = "
     edit(membership, "_check_quorum", ("silent = ", skip_check))
+
+
+def transfer_during_a_removal(seed: int) -> None:
+    """A follower has just crashed. The leader starts its own removal and is asked to hand over."""
+    world = World(3, seed=seed)
+    leader = elected(world)
+    dead, healthy = others(world, leader)
+    world.run(1)
+    world.crash(dead)
+    submit(world, leader, **{leader: REMOVE})
+    world.submit(leader, TransferLeadership(id=world.ids[healthy]))
+    world.run(SOON_S)
+    demand(world, world.leader() is not None, CONVERGENCE, f"{leader} and {healthy} elect no leader without {dead}")
+
+
+@with_trap(transfer_during_a_removal)
+@mutant(
+    "B21", "a transfer before a change is committed", needs=("membership", "crash", "transfer"), judge="convergence"
+)
+def transfer_before_rollback() -> None:
+    """A leader hands over while its membership change is uncommitted. If the change needs a server that has just
+    failed, the target can't be elected, and no leader is left to roll the change back.
+
+    Source: Raft dissertation sections 3.10 and 4.1
+    """
+    edit(membership, "send_timeout_now", (" or _may_need_rollback(raft)", ""))
+
+
+def stall_during_a_removal(seed: int) -> None:
+    """The leader's disk stalls for a while. A follower crashes, and the leader starts to remove the other one."""
+    world = World(3, seed=seed)
+    leader = elected(world)
+    dead, healthy = others(world, leader)
+    world.run(1)
+    world.disk(leader).stall(1.5)
+    world.submit(leader, put("key", "value"))
+    world.run(0.5)
+    world.crash(dead)
+    submit(world, leader, **{healthy: REMOVE})
+    world.run(SOON_S)
+    demand(world, world.leader() is not None, CONVERGENCE, f"{leader} and {healthy} elect no leader without {dead}")
+
+
+@with_trap(stall_during_a_removal)
+@mutant(
+    "B17",
+    "a leader with a stalled disk keeps its change",
+    needs=("membership", "crash", "disk stall"),
+    judge="convergence",
+)
+def stall_without_rollback() -> None:
+    """A leader resigns because its disk has stalled, and leaves its uncommitted membership change in the log. If the
+    change needs a server that has just failed, no server can be elected, even after the disk has recovered.
+
+    Source: Raft dissertation chapter 4 (a server uses the latest configuration in its log, committed or not)
+    """
+    edit(membership, "roll_back_change", ("election.disk_is_stalled(raft, now)", "False"))
 
 
 def removal_repeated(seed: int) -> None:

@@ -112,8 +112,8 @@ def rollback_needs_quorum() -> None:
 
     Source: Raft dissertation chapter 4 (a server uses the latest configuration in its log, committed or not)
     """
-    needs_old_quorum = "if not election.has_quorum(raft, committed, now) or not _narrows_quorum"
-    edit(membership, "roll_back_change", ("if not _narrows_quorum", needs_old_quorum))
+    needs_old_quorum = "if not election.has_quorum(raft, committed, now) or election.has_quorum"
+    edit(membership, "roll_back_change", ("if election.has_quorum", needs_old_quorum))
 
 
 @with_trap(majority_lost)

@@ -4,7 +4,7 @@
 - `fault_schedule.py`: the settings of a run and its random faults, some of them aimed at the leader
 - `losses.py`: servers that crash for good and disks that are lost, and how many of them the cluster must tolerate
 - `change_faults.py`: faults in the middle of a membership change
-- `change_history.py`: when each membership change started
+- `change_history.py`: when each membership change started, and whether its leader abandoned it
 - `blocks.py`: whether a membership change has blocked the cluster, and whether the leader could have avoided that
 - `final_repair.py`: the state that the cluster must reach after the faults
 - `slow_network.py`: a failover on a slow network

@@ -4,7 +4,8 @@ A server uses the latest configuration in its log, committed or not. If that con
 for good, and the leader fails before it rolls the change back, no server can be elected and only peers.json helps.
 
 A leader needs an election timeout to notice a failure. So a block is unavoidable only if the change started within an
-election timeout of a failure that it needed. Any other block is a bug.
+election timeout of a failure that it needed. Even then, a leader that could have rolled the change back must not have
+resigned, handed over, or stayed leader without doing so. Any other block is a bug.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from math import inf
 
+from raftsim.check.expected_state import ReferenceLog
 from raftsim.experiments.swarm.change_history import expected_state
 from raftsim.experiments.swarm.final_repair import raft_of
 from raftsim.experiments.swarm.losses import Losses, has_quorum
@@ -42,22 +44,33 @@ def find_block(world: World, losses: Losses) -> Block | None:
     survivors = [raft for name in world.names if (raft := raft_of(world, name)) is not None]
     if any(_is_electable(candidate, survivors) for candidate in survivors):
         return None
-    # The most up-to-date logs decide: their servers refuse to vote for any other candidate.
-    for raft in sorted(survivors, key=lambda raft: (raft.log.last_term, raft.log.last_index), reverse=True):
-        if not losses.keeps_quorum(raft.config):
-            return _classify(world, losses, raft)
+    # The most up-to-date log decides, because its server votes for no other candidate. It may be a non-voter's, though.
+    candidates = [raft for raft in survivors if _campaigns(raft)]
+    for group in (survivors, candidates):
+        newest = max(group, key=lambda raft: (raft.log.last_term, raft.log.last_index), default=None)
+        if newest is not None and not losses.keeps_quorum(newest.config):
+            return _classify(world, losses, newest)
     return None
 
 
+def holds_committed_log(world: World) -> bool:
+    """Return whether some server that is up has every committed entry, so that peers.json would lose nothing."""
+    expected = expected_state(world)
+    return any(expected.node(name).log.agrees(expected.committed, expected.committed.last) for name in world.alive)
+
+
+def _campaigns(raft: Raft) -> bool:
+    return any(config.has_vote(raft.id, raft.founding.incarnation) for _, config in raft.configs)
+
+
 def _is_electable(candidate: Raft, survivors: list[Raft]) -> bool:
-    campaigns = any(config.has_vote(candidate.id, candidate.founding.incarnation) for _, config in candidate.configs)
     votes = [
         voter.id
         for voter in survivors
         if candidate.config.has_vote(voter.id, voter.founding.incarnation)
         and voter.log.is_up_to_date(candidate.log.last_index, candidate.log.last_term)
     ]
-    return campaigns and has_quorum(candidate.config, votes)
+    return _campaigns(candidate) and has_quorum(candidate.config, votes)
 
 
 def _classify(world: World, losses: Losses, raft: Raft) -> Block:
@@ -68,4 +81,14 @@ def _classify(world: World, losses: Losses, raft: Raft) -> Block:
     had_quorum_before = losses.keeps_quorum(config, until=started - losses.timeout_s)
     has_quorum_after = losses.keeps_quorum(config, until=started + losses.timeout_s)
     lost_voters = {name: time for name, time in lost_at.items() if time < inf}
-    return Block(started, lost_voters, unavoidable=had_quorum_before and not has_quorum_after)
+    raced = had_quorum_before and not has_quorum_after
+    return Block(started, lost_voters, unavoidable=raced and not _missed_rollback(losses, raft, log))
+
+
+def _missed_rollback(losses: Losses, raft: Raft, log: ReferenceLog) -> bool:
+    """Return whether the leader had the chance to restore a configuration that still has a quorum."""
+    entry = losses.history.entry_at(log, log.last)
+    if entry is None or not losses.keeps_quorum(entry.previous):
+        return False
+    still_leader = raft.ready and raft.config_index > raft.commit
+    return entry.abandoned or still_leader

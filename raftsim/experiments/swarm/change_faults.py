@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from random import Random
 from typing import Final
 
@@ -48,9 +48,15 @@ class ChangeFaults:
     def strike(self) -> None:
         """Inject each fault that the settings and the membership allow."""
         for fault in (self.hand_over_twice, self.lose_disks, self.remove_healthy_voters, self.leave_one_voter):
-            mend(self._world, self._losses.dead)
-            if self._world.run_until(lambda: settled(self._world), ELECT_S):
-                fault(self._world.leader() or "")
+            self.inject(fault)
+
+    def inject(self, fault: Callable[[str], None]) -> None:
+        """Clear other faults, wait until lost votes are back, and call `fault` with the leader if there is one."""
+        world, dead = self._world, self._losses.dead
+        mend(world, dead)
+        world.run_until(lambda: remember(world, dead), ELECT_S)
+        if settled(world):
+            fault(world.leader() or "")
 
     def leave_one_voter(self, leader: str) -> None:
         """The leader removes all voters but one, and does not hear that this one has agreed and restarts. It may hold a
@@ -128,27 +134,47 @@ class ChangeFaults:
     def remove_healthy_voters(self, leader: str) -> None:
         """Ask the leader to remove all healthy followers while another follower is dead, and repeat a removal.
 
-        The leader may or may not have noticed the failure. It is then isolated, and restarts if its configuration
-        changes. The end of the run classifies a block (blocks.py).
+        The leader may or may not have noticed the failure. It is then isolated, has to hand over, or has a stalled
+        disk. The end of the run classifies a block (blocks.py).
         """
         world, rng, losses = self._world, self._rng, self._losses
         timeout_s = self._settings.election_timeout_max_s
         healthy = self._others(leader)
-        if healthy and losses.tolerates(healthy[-1:]):
-            losses.kill_for_good(healthy.pop())
+        victim = healthy.pop() if healthy and losses.tolerates(healthy[-1:]) else None
         has_dead_voter = any(world.name_of(id) in losses.dead for id in leading(world).config.voters)
-        if not healthy or not has_dead_voter:
+        if not healthy or (victim is None and not has_dead_voter):
             return
-        raft = leading(world)
-        world.run(rng.choice([0, 2 * timeout_s]))
-        self._change(leader, REMOVE, healthy)
+        trouble = rng.choice(["isolation", "isolation", "transfer", "stall"])
+        if trouble == "stall":  # the stall begins first, so that the leader notices it before the dead follower
+            world.disk(leader).stall(2 * timeout_s)
+            world.submit(leader, write(world, "removal", ""))
+            world.run(timeout_s / 2)
+        if victim is not None and losses.tolerates([victim]):
+            losses.kill_for_good(victim)
+        if trouble == "isolation":
+            world.run(rng.choice([0, 2 * timeout_s]))
+        # A transfer needs a healthy target that keeps its vote, so the leader leaves instead of it.
+        removed = [leader, *healthy[1:]] if trouble == "transfer" else healthy
+        self._change(leader, REMOVE, removed)
         world.run(rng.uniform(0, timeout_s / 2))
-        remove_peer(world, leader, healthy[0])
+        remove_peer(world, leader, removed[0])
+        if trouble == "transfer":
+            world.submit(leader, TransferLeadership(id=world.ids[healthy[0]]))
+        if trouble == "isolation":
+            self._isolate_and_restart_on_change(leader)
+        else:
+            world.run(2 * timeout_s)
+
+    def _isolate_and_restart_on_change(self, leader: str) -> None:
+        """Isolate the leader for two election timeouts, and restart it as soon as its configuration changes."""
+        world, raft = self._world, raft_of(self._world, leader)
+        if raft is None:
+            return
         world.isolate(leader)
         config_index = raft.config_index
         for _ in range(2 * STEPS_PER_TIMEOUT):
             world.submit(leader, read(world, "removal"))  # every request makes the leader retry a waiting change
-            world.run(timeout_s / STEPS_PER_TIMEOUT)
+            world.run(self._settings.election_timeout_max_s / STEPS_PER_TIMEOUT)
             if raft.config_index != config_index:
                 world.crash(leader)
                 world.restart(leader)

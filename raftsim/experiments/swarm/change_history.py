@@ -1,4 +1,4 @@
-"""Records when each membership change of a simulated run started."""
+"""Records when each membership change of a simulated run started, and whether its leader abandoned it."""
 
 from __future__ import annotations
 
@@ -7,8 +7,9 @@ from math import inf
 
 from raftsim.check.expected_state import LEADER, ExpectedState, ReferenceLog
 from raftsim.raft.config import Config
+from raftsim.raft.messages import TimeoutNow
 from raftsim.sim.world import World
-from raftsim.trace.events import CONFIG, Event
+from raftsim.trace.events import CONFIG, ROLE, SEND, START, Event
 
 
 def expected_state(world: World) -> ExpectedState:
@@ -17,26 +18,40 @@ def expected_state(world: World) -> ExpectedState:
     return world.judges.expected
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class ConfigEntry:
-    """A configuration that a leader appended. `started` is when the change that chose its voters started."""
+    """A configuration that a leader appended after `previous`.
+
+    `started` is when the change that chose its voters started. `abandoned` means that the leader resigned or handed
+    over leadership while this was its latest configuration and uncommitted.
+    """
 
     index: int
     term: int
     config: Config
+    previous: Config
     started: float
+    abandoned: bool = False
 
 
 class ChangeHistory:
     def __init__(self, world: World) -> None:
         self._world = world
         self._entries: dict[tuple[int, int], ConfigEntry] = {}  # by index and term
+        self._latest: dict[str, ConfigEntry] = {}  # of each current leader, by its name
         world.listeners[CONFIG].append(self._record)
+        world.listeners[ROLE].append(self._on_role)
+        world.listeners[SEND].append(self._on_send)
+        world.listeners[START].append(self._on_start)
+
+    def entry_at(self, log: ReferenceLog, index: int) -> ConfigEntry | None:
+        """Return the configuration in effect at `index`, or None for the initial one."""
+        config_index, _ = log.config_at(index)
+        return self._entries.get((config_index, log.terms[config_index]))
 
     def started(self, log: ReferenceLog, index: int) -> float:
         """Return the start of the change that chose the voters in effect at `index`, or -inf for the initial voters."""
-        config_index, _ = log.config_at(index)
-        entry = self._entries.get((config_index, log.terms[config_index]))
+        entry = self.entry_at(log, index)
         return -inf if entry is None else entry.started
 
     def pending(self) -> list[ConfigEntry]:
@@ -57,4 +72,22 @@ class ChangeHistory:
             started = self.started(server.log, previous_index)
         else:
             started = event.time
-        self._entries[index, server.term] = ConfigEntry(index, server.term, config, started)
+        entry = ConfigEntry(index, server.term, config, previous, started)
+        self._entries[index, server.term] = entry
+        self._latest[event.node] = entry
+
+    def _on_role(self, event: Event) -> None:
+        entry = self._latest.pop(event.node, None)
+        if entry is not None and event.subject.term == entry.term:  # a higher term would have deposed it
+            self._abandon(event.node, entry)
+
+    def _on_send(self, event: Event) -> None:
+        if type(event.subject) is TimeoutNow and event.node in self._latest:
+            self._abandon(event.node, self._latest[event.node])
+
+    def _on_start(self, event: Event) -> None:
+        self._latest.pop(event.node, None)
+
+    def _abandon(self, leader: str, entry: ConfigEntry) -> None:
+        if entry.index > expected_state(self._world).node(leader).commit:
+            entry.abandoned = True

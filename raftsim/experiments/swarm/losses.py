@@ -114,8 +114,10 @@ class Losses:
         incarnation = expected_state(self._world).node(name).incarnation
         for lost in (0, incarnation):  # 0 is a founder's vote, which a server may have had without knowing it
             self._lost_disks.setdefault((name, lost), self._world.now)
+        if self._keep_quorum or self.beyond:
+            return
         config = self._committed_config()
-        if not self.beyond and config is not None and not self.keeps_quorum(config):
+        if config is not None and not self.keeps_quorum(config):
             voters = sorted({*config.voters, *config.outgoing})
             gone = [id for id in voters if self.lost_at(config, id) < inf]
             self.beyond = f"{self._names(gone)} of {self._names(voters)} lost their disks, which leaves no quorum"

@@ -18,7 +18,7 @@ from raftsim.check import UNKNOWN, Map, linearizable
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, freshness, lost_writes
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.experiments.swarm import final_repair
-from raftsim.experiments.swarm.blocks import Block, find_block
+from raftsim.experiments.swarm.blocks import Block, find_block, holds_committed_log
 from raftsim.experiments.swarm.change_faults import ChangeFaults
 from raftsim.experiments.swarm.coverage import KILLED_FOR_GOOD, SLOW_FAILOVER
 from raftsim.experiments.swarm.fault_schedule import Steadiness, Storm
@@ -163,6 +163,8 @@ class Run:
         faults = ChangeFaults(world, storm.weather.settings, storm.losses, self._seed)
         if storm.changing:
             faults.strike()
+        elif storm.weather.change and self._rng.random() < 0.5:
+            faults.inject(faults.remove_healthy_voters)
         if storm.losses.dead:
             storm.seen[KILLED_FOR_GOOD] = len(storm.losses.dead)
         self.clients.stop()
@@ -205,6 +207,7 @@ class Run:
         block = find_block(world, losses)
         if block is not None:
             demand(world, block.unavoidable, final_repair.CONVERGENCE, f"avoidable block: {block}")
+            demand(world, holds_committed_log(world), final_repair.DURABILITY, "no server has all committed entries")
             return block
         # A wiped server has heard of no leader yet, so a removed one can disturb the others through it.
         through_wiped = weather.wipe > 0 and not weather.settings.pre_vote

@@ -50,6 +50,8 @@ def test_the_swarm_finds_it(id: str, judges: set[str], seed: int) -> None:
         ("removal-unchecked-without-quorum", 5, 10),
         ("not-found-before-commit", 5, 30),
         ("failover-window-fixed", 5, 83),
+        ("transfer-before-rollback", 5, 21),
+        ("stall-without-rollback", 5, 72),
         ("loss-told-without-end", 3, 21),
         ("refused-demotion-raises", 3, 2),
         ("refused-transfer-happens", 10, 26),

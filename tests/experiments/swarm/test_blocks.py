@@ -14,12 +14,14 @@ from raftsim.experiments.sweep.seed_result import Tally
 from raftsim.experiments.sweep.subjects import Swarm
 from raftsim.raft import membership
 from raftsim.raft.config import REMOVE
+from raftsim.raft.settings import Settings
+from raftsim.server.requests import TransferLeadership
 from raftsim.sim.world import World
 from tests.sim.scenes import changes, followers
 
 
-def three_servers():
-    world = World(3, seed=1)
+def three_servers(settings=None):
+    world = World(3, seed=1, settings=settings)
     losses = Losses(world, Random(1), 1.0)
     assert world.run_until(lambda: converged(world), 10)
     return world, losses, elected(world), *followers(world)
@@ -57,6 +59,25 @@ def test_a_change_after_a_failure_that_the_leader_could_see_blocks_avoidably(los
     lose(losses, lost)
     world.run(1.1)
     start_removal_and_crash(world, leader, healthy)
+    assert not block_after_repair(world, losses).unavoidable
+
+
+@pytest.mark.parametrize("check_quorum", [True, False])
+def test_a_leader_that_survives_and_does_not_roll_back_is_not_excused(check_quorum, monkeypatch):
+    monkeypatch.setattr(membership, "roll_back_change", lambda *_: None)
+    world, losses, leader, dead, healthy = three_servers(Settings(check_quorum=check_quorum))
+    losses.kill_for_good(dead)
+    world.submit(leader, changes(world, **{healthy: REMOVE}))
+    repair(world, losses.dead, losses.corrupt)
+    assert not find_block(world, losses).unavoidable
+
+
+def test_a_leader_that_hands_over_instead_of_rolling_back_is_not_excused(monkeypatch):
+    monkeypatch.setattr(membership, "_may_need_rollback", lambda _: False)
+    world, losses, leader, dead, healthy = three_servers()
+    losses.kill_for_good(dead)
+    world.submit(leader, changes(world, **{leader: REMOVE}))
+    world.submit(leader, TransferLeadership(id=world.ids[healthy]))
     assert not block_after_repair(world, losses).unavoidable
 
 
