@@ -214,16 +214,20 @@ class DiscoveryPort:
         self._warnings = ConnectionWarnings(_logger)
         self._next_try = -inf
         self._tries = 0
+        self._out_of_tries_at = inf
         self._news = asyncio.Event()
         self._decided = asyncio.Event()
         self._answering: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
         self._over = False
 
     async def run(self, place: tuple[str, int], max_tries: int) -> Decision | None:
-        """Listen at `place` until there is a decision. None after `max_tries` tries (0: no limit). Raises OSError."""
+        """Listen at `place` until there is a decision, and return it. Raises OSError.
+
+        Returns None after `max_tries` tries (0: no limit) and the assembly's grace period.
+        """
         server = await peer_streams.listen(self._connect, *place, self._tls, self._warnings.tell, self._api_url)
         try:
-            while self._assembly.decision is None and not 0 < max_tries <= self._tries:
+            while self._assembly.decision is None and not self._gives_up(max_tries):
                 await self._round_until_decided()
             return self._assembly.decision
         finally:
@@ -234,6 +238,13 @@ class DiscoveryPort:
                 writer.transport.abort()
             await asyncio.gather(*self._answering, return_exceptions=True)
             await server.wait_closed()
+
+    def _gives_up(self, max_tries: int) -> bool:
+        if not 0 < max_tries <= self._tries:
+            return False
+        now = asyncio.get_running_loop().time()
+        self._out_of_tries_at = min(self._out_of_tries_at, now)
+        return now >= self._out_of_tries_at + self._assembly.grace_s
 
     async def _round_until_decided(self) -> None:
         """Run one round, but don't wait for slow or paused servers once there's a decision."""
@@ -252,11 +263,13 @@ class DiscoveryPort:
         assembly, loop = self._assembly, asyncio.get_running_loop()
         self._news.clear()
         trying = loop.time() >= self._next_try
+        if trying:
+            self._next_try = inf  # a member that dials this server during the round resets it
         tried = await asyncio.gather(*map(self._resolve, assembly.to_try if trying else ()))
         problems = await asyncio.gather(*map(self._ask, sorted(set(assembly.others).union(*tried))))
         if trying:
             self._tries += 1
-            self._next_try = loop.time() + self._retry_interval_s
+            self._next_try = min(self._next_try, loop.time() + self._retry_interval_s)
         if assembly.decision is not None:
             return
         if trying:

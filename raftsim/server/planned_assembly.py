@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from math import inf
 
 from raftsim.raft.config import Config
-from raftsim.server.cluster_id import new_cluster_id
+from raftsim.server.cluster_id import legacy_cluster_id, new_cluster_id
 from raftsim.server.discovery import Assembly, Decision, RegionServer, View, have_met
 from raftsim.server.ports import PeerInfo
 
@@ -25,6 +26,7 @@ class PlannedAssembly(Assembly):
         super().__init__(mine, len(plan.servers), other_addresses, regional, process)
         self._plan = plan
         self._planned = tuple((server.id, server.address) for server in plan.servers)
+        self._has_contact = False
 
     @property
     def view(self) -> View:
@@ -36,29 +38,64 @@ class PlannedAssembly(Assembly):
         """The addresses to query in every round. This includes missing servers, because all of them are required."""
         return sorted((self._views.keys() | self._listed) - {self._mine.address})
 
+    @property
+    def grace_s(self) -> float:
+        """Unlimited after contact with any other server, because the rest of the initial servers may start late."""
+        return inf if self._has_contact or self._unanswered_members else 0.0
+
+    def hear(self, view: View, asked: str = "") -> None:
+        self._has_contact = True
+        super().hear(view, asked)
+
     def _progress(self) -> str:
         met_ids = {view.info.id for view in self._planned_views()} | {self._mine.id}
         missing = [server.address for server in self._plan.servers if server.id not in met_ids]
         late = [address for address in missing if address not in self.unresolved]
         rejections = [f"{address}: {self.rejections[address]}" for address in missing if address in self.rejections]
-        return "; ".join([have_met(len(met_ids), len(self._planned), late), *rejections])
+        parts = [have_met(len(met_ids), len(self._planned), late), *rejections]
+        if unanswered := sorted(self._unanswered_members.difference(missing)):
+            parts.append(
+                f"waiting for a response from {', '.join(unanswered)}, which contacted this server from an existing "
+                "cluster. To rejoin that cluster, make its servers reachable. To bootstrap a new cluster, stop them "
+                "and restart this server"
+            )
+        elif not missing and self._coordinator() != self._mine.address:
+            parts.append(f"waiting for {self._coordinator()} to generate the cluster ID. If this lasts, check its logs")
+        return "; ".join(parts)
 
     def _obstacle(self, view: View, asked: str) -> str:
         if view.first and sorted(view.first) != sorted(self._planned):
             addresses = ", ".join(address for _, address in view.first)
             return f"{view.info.name} has different initial servers: {addresses}"
-        return super()._obstacle(view, asked)
+        if obstacle := super()._obstacle(view, asked):
+            return obstacle
+        # Without `has_term`, a compacted log looks like the empty log of a server that joins during the bootstrap.
+        if view.cluster_id and not view.has_term and not self._confirms_plan(view):
+            return (
+                f"{view.info.name} runs a release before 0.3.0 and doesn't report the initial servers of cluster "
+                f"{view.cluster_id!r}. If that cluster is running, upgrade that server"
+            )
+        return ""
+
+    def _confirms_plan(self, view: View) -> bool:
+        """Return whether that server's cluster is known to have started from this plan."""
+        return sorted(view.first) == sorted(self._planned) or view.cluster_id == legacy_cluster_id(self._plan.servers)
 
     def _adopt(self, view: View) -> Decision:
-        return Decision(view.cluster_id, self._plan, view.shows_running_cluster)
+        # Without the confirmation, the cluster has a term (see `_obstacle`). So its bootstrap is complete, and doesn't
+        # depend on this server.
+        first = self._plan if self._confirms_plan(view) else None
+        return Decision(view.cluster_id, first, view.shows_running_cluster)
 
     def _agree(self) -> None:
         views = self._planned_views()
         if len({view.info.id for view in views}) < len(self._planned) - 1 or self._unanswered_members:
             return
-        candidates = [view.info.address for view in views if view.first]
-        if all(self._mine.address < address for address in candidates):
+        if self._coordinator() == self._mine.address:
             self.decision = Decision(new_cluster_id(self._plan.servers, self._process), self._plan)
+
+    def _coordinator(self) -> str:
+        return min([self._mine.address, *(view.info.address for view in self._planned_views() if view.first)])
 
     def _planned_views(self) -> list[View]:
         return [view for view in self._views.values() if self._plan.is_voter(view.info.id)]

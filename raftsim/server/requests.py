@@ -247,6 +247,13 @@ class Outcome:
     forwarded: bool = False
 
 
+def join_failure(outcome: Outcome) -> str:
+    """Return the message for the outcome of a `Join`, or "" if it succeeded."""
+    if outcome.kind == UNKNOWN:
+        return f"the outcome is unknown, so the server may have been added: {outcome.reason}"
+    return "" if outcome.kind == OK else f"nothing was done: {outcome.reason}"
+
+
 def rollback_of(outcome: Outcome) -> dict[str, Any] | None:
     """Return the `rolled_back` detail of an outcome, or None if it has none."""
     if outcome.kind == UNKNOWN and isinstance(outcome.detail, dict):

@@ -28,7 +28,7 @@ from raftsim.server.compaction import restore_steps
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.known_servers import PING_INTERVAL_S
 from raftsim.server.ports import PEER_PROTOCOL, NodeSettings
-from raftsim.server.requests import OK, ContactServers, Join, Outcome, Request
+from raftsim.server.requests import OK, ContactServers, Join, Outcome, Request, join_failure
 from raftsim.sim.disk import DiskFaults, DiskModel
 from raftsim.sim.host import Host
 from raftsim.sim.network import Network
@@ -89,9 +89,10 @@ class Contacts:
             self._network.learn_addresses(host, {peer.id: address})
             # A server in no cluster waits to be added, and the other one can do it.
             asked, joining = (peer, host) if peer.node.raft.config.servers else (host, peer)
-            refused = f"{given}: nothing was done: "
             request = Join(joining.id, joining.info.address)
-            self._submit(asked.name, request, lambda end: done("" if end.kind == OK else f"{refused}{end.reason}"))
+            self._submit(
+                asked.name, request, lambda end: done("" if end.kind == OK else f"{given}: {join_failure(end)}")
+            )
 
 
 class World(Simulation[Host]):

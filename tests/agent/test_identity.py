@@ -334,3 +334,16 @@ def test_a_copy_stops_and_a_server_that_returns_or_moves_does_not(tmp_path: Path
         wait_until(lambda: f"127.0.0.1:{ports[1]}" in machines.addresses(1))
         assert all(agent.process.poll() is None for agent in agents.values())
         assert "two servers" not in agents[2].output + agents[3].output
+
+
+def test_a_listed_server_that_joins_without_its_plan_keeps_its_identity(tmp_path: Path) -> None:
+    listed = [{"name": "n1", "address": C}, {"address": B}]
+    planned = identity_of(tmp_path, {"raftsim": {"servers": listed}})
+    config = load([tmp_path / "agent.json"], {}, dev=False)
+    identity.record_decision(config, tmp_path, Decision("running", None))
+    assert establish(config, tmp_path) == Identity(C, C, "running", None)
+
+    # Without a log, it can take part in another bootstrap.
+    assert identity.plan_without_cluster_id(config, tmp_path) is not None
+    identity.record_decision(config, tmp_path, Decision("new", planned.first))
+    assert establish(config, tmp_path, "new") == Identity(C, C, "new", planned.first)

@@ -183,7 +183,7 @@ async def test_strangers_are_turned_away_from_a_server_without_a_cluster(ports: 
         writer.close()
     answer = await ask_server(f"127.0.0.1:{ports[0]}", DiscoveryRequest(View(info_of("n2", ports[1]), "c")), None)
     assert answer.view.cluster_id == ""
-    assert await asyncio.wait_for(deciding, 30) == Decision("c", None)
+    assert await asyncio.wait_for(deciding, 30) == Decision("c", None, running=True)
 
 
 async def test_who_is_dialled_by_a_cluster_asks_it(ports: list[int]) -> None:
@@ -201,7 +201,7 @@ async def test_who_is_dialled_by_a_cluster_asks_it(ports: list[int]) -> None:
     await eventually(lambda: _listening(ports[1]))
     _, writer = await asyncio.open_connection("127.0.0.1", ports[1])
     writer.write(encode_hello(Hello("c", member)))
-    assert await asyncio.wait_for(deciding, 30) == Decision("c", None)
+    assert await asyncio.wait_for(deciding, 30) == Decision("c", None, running=True)
     writer.close()
     stop_listening(server)
     await server.wait_closed()

@@ -13,9 +13,11 @@ import pytest
 
 from raftsim.machine.standard import standard_machine
 from raftsim.machine.variables import put_command
+from raftsim.network.discovery import DiscoveryRequest, ask_server
 from raftsim.network.event_loop import loop_factory, run
 from raftsim.raft.messages import FOLLOWER, Write
 from raftsim.server.compaction import restore_steps
+from raftsim.server.discovery import View
 from raftsim.server.requests import (
     LEADERSHIP_LOST,
     LINK_LOST,
@@ -30,7 +32,7 @@ from raftsim.server.requests import (
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.files import StorageError
 from tests.network.cluster import SETTINGS, Cluster, read
-from tests.network.helpers import BOUND_S, eventually, reserved_ports
+from tests.network.helpers import BOUND_S, eventually, info_of, reserved_ports
 
 LOOPS = [pytest.param(asyncio.new_event_loop, id="asyncio"), pytest.param(loop_factory(), id="installed")]
 
@@ -350,3 +352,23 @@ async def test_a_leader_with_a_lease_reads_without_a_round(cluster: Cluster) -> 
         if raft.round == round:
             return
     raise AssertionError("every read has cost a round")
+
+
+@pytest.mark.parametrize(
+    ("outcome", "message"),
+    [
+        (Outcome(REFUSED, reason=STOPPED), "nothing was done: stopped"),
+        (Outcome(UNKNOWN, reason=STOPPED), "the outcome is unknown, so the server may have been added: stopped"),
+    ],
+)
+async def test_a_failed_join_reports_whether_it_may_have_taken_effect(
+    tmp_path: Path, ports: list[int], monkeypatch: pytest.MonkeyPatch, outcome: Outcome, message: str
+) -> None:
+    cluster = Cluster(tmp_path, ports[:1])
+    await cluster.start()
+    try:
+        monkeypatch.setattr(cluster.servers["n1"], "client_request", lambda _, done: done(outcome))
+        request = DiscoveryRequest(View(info_of("n2", ports[1]), "c"), joins=True)
+        assert (await ask_server(f"127.0.0.1:{ports[0]}", request, None)).refusal == message
+    finally:
+        await cluster.stop()

@@ -229,7 +229,7 @@ def test_whom_a_cluster_dials_begins_nothing_without_it() -> None:
     server.hear(View(info("d"), "", 2, ("c:1", "d:1"), complete=True), "")
     assert server.decision is None
     server.hear(View(info("a"), "x"), "a:1")
-    assert server.decision == Decision("x", None)
+    assert server.decision == Decision("x", None, running=True)
 
 
 def test_a_name_that_dials_must_answer_again() -> None:

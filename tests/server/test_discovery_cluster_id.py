@@ -92,7 +92,7 @@ def test_an_initial_server_learns_whether_the_cluster_is_already_running(
 def test_a_wiped_sole_initial_server_waits_to_be_added() -> None:
     server = Assembly(info("a"), 3, ["b:1"])
     server.hear(View(info("b"), "x", first=FIRST[:1], coordinated=True, has_term=True), "b:1")
-    assert server.decision == Decision("x", None)
+    assert server.decision == Decision("x", None, running=True)
 
 
 @pytest.mark.parametrize("planned", ["", "b"])
@@ -121,6 +121,45 @@ def test_a_planned_server_waits_for_a_cluster_member_that_dialed_it() -> None:
     server.hear(PlannedAssembly(info("b"), plan_of("ab")).view, "b:1")
     assert server.decision is None
     assert "d:1" in server.others
+    assert server.waits_for.startswith("2 of 2 servers have met; waiting for a response from d:1, ")
+    assert server.waits_for.endswith("stop them and restart this server")
+
+
+def test_a_planned_server_reports_that_it_waits_for_the_coordinator() -> None:
+    server = PlannedAssembly(info("b"), plan_of("ab"))
+    server.hear(PlannedAssembly(info("a"), plan_of("ab")).view, "a:1")
+    assert "waiting for a:1 to generate the cluster ID" in server.waits_for
+
+
+@pytest.mark.parametrize("first", [FIRST, ()], ids=["new node ID", "compacted log"])
+@pytest.mark.parametrize("expect", [0, 3])
+def test_a_server_that_expects_a_bootstrap_notices_a_running_cluster(
+    first: tuple[tuple[str, str], ...], expect: int
+) -> None:
+    server = Assembly(replace(info("a"), id="new"), expect, ["b:1"])
+    server.hear(View(info("b"), "x", first=first, coordinated=True, has_term=True), "b:1")
+    assert server.decision == Decision("x", None, running=expect == 3)
+
+
+def test_a_planned_server_drops_a_plan_that_a_running_cluster_cannot_confirm() -> None:
+    server = PlannedAssembly(info("d"), plan_of("abcd"))
+    server.hear(View(info("a"), "x", coordinated=True, has_term=True), "a:1")
+    assert server.decision == Decision("x", None, running=True)
+
+
+def test_an_earlier_release_without_a_log_cannot_make_an_initial_server_drop_its_plan() -> None:
+    server = PlannedAssembly(info("b"), plan_of("abc"))
+    server.hear(View(info("d"), "x"))
+    assert "d.global runs a release before 0.3.0" in server.waits_for
+    server.hear(View(info("a"), "x", first=FIRST, coordinated=True), "a:1")
+    assert server.decision == Decision("x", plan_of("abc"))
+
+
+def test_a_legacy_cluster_id_confirms_the_plan() -> None:
+    server = PlannedAssembly(info("b"), plan_of("abc"))
+    cluster_id = legacy_cluster_id(plan_of("abc").servers)
+    server.hear(View(info("a"), cluster_id), "a:1")
+    assert server.decision == Decision(cluster_id, plan_of("abc"), running=True)
 
 
 def test_a_peer_name_cannot_forge_log_lines() -> None:

@@ -10,6 +10,8 @@ from raftsim.agent.cluster import plan as plan_module
 from raftsim.agent.cluster.local_cluster import LocalCluster
 from raftsim.agent.cluster.plan import ClusterSpec, load_plan
 from raftsim.agent.cluster.state_folder import ClusterError, cluster_dir
+from raftsim.raft.config import of
+from raftsim.raft.log import bootstrapped
 from raftsim.server.storage.data_dir import DataDir
 from tests.agent.processes import PATIENCE_S
 
@@ -25,6 +27,39 @@ def test_a_cluster_in_existing_data_directories_keeps_the_id_that_most_of_them_h
         DataDir.open(tmp_path / "data" / name / "server", cluster_id=cluster_id, server_id=name).close()
     spec = ClusterSpec(data_dir=str(tmp_path / "data"))
     assert LocalCluster.create(tmp_path / "c", spec).plan.cluster_id == "kept"
+
+
+def leave_data(root: Path, names: list[str], members: list[str]) -> None:
+    for name in names:
+        data = DataDir.open(root / name / "server", cluster_id="earlier", server_id=name)
+        data.bootstrap(bootstrapped(of(*members)))
+        data.close()
+
+
+@pytest.mark.parametrize("nodes", [2, 3, 5])
+def test_a_minority_of_leftover_directories_is_rejected(tmp_path: Path, nodes: int) -> None:
+    leave_data(tmp_path, ["n2"], ["n1", "n2", "n3"])
+    with pytest.raises(ClusterError, match=r"earlier cluster .* no majority .* move that data away") as error:
+        LocalCluster.create(tmp_path / "c", ClusterSpec(nodes=nodes, data_dir=str(tmp_path)))
+    assert str(tmp_path / "n2") in str(error.value)
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "cluster_id"), [(3, 5, "earlier"), (5, 3, "earlier"), (1, 3, ""), (2, 4, ""), (3, 7, "")]
+)
+def test_a_whole_cluster_restarts_with_another_number_of_nodes(
+    tmp_path: Path, before: int, after: int, cluster_id: str
+) -> None:
+    names = [f"n{number}" for number in range(1, before + 1)]
+    leave_data(tmp_path, names, names)
+    spec = ClusterSpec(nodes=after, data_dir=str(tmp_path))
+    assert LocalCluster.create(tmp_path / "c", spec).plan.cluster_id == cluster_id
+
+
+def test_a_minority_can_be_recovered_with_peers_json(tmp_path: Path) -> None:
+    leave_data(tmp_path, ["n2"], ["n1", "n2", "n3"])
+    (tmp_path / "n2" / "server" / "raft" / "peers.json").write_text("[]")
+    assert LocalCluster.create(tmp_path / "c", ClusterSpec(data_dir=str(tmp_path))).plan.cluster_id == ""
 
 
 def test_a_sole_server_generates_its_own_id(tmp_path: Path) -> None:

@@ -60,7 +60,7 @@ async def test_so_does_a_server_without_a_cluster(pki: Pki, ports: list[int], mo
     assert not deciding.done()
     answer = await ask_server(address, DiscoveryRequest(View(info_of("n2", ports[1]), "c")), knocking(pki))
     assert answer.view.cluster_id == ""
-    assert await asyncio.wait_for(deciding, 20) == Decision("c", None)
+    assert await asyncio.wait_for(deciding, 20) == Decision("c", None, running=True)
 
 
 # Certificates of servers of different regions: each is good for its own region only.
