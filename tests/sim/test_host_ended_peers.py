@@ -95,8 +95,8 @@ def terms_until_replaced(seed: int) -> int:
     return leading(world).term - term
 
 
-def test_followers_of_a_dead_leader_that_split_their_votes_ask_again_soon() -> None:
-    assert max(terms_until_replaced(seed) for seed in range(100)) > 1
+def test_followers_of_a_dead_leader_do_not_split_their_votes() -> None:
+    assert {terms_until_replaced(seed) for seed in range(100)} == {1}
 
 
 @pytest.mark.parametrize("fault", ["isolate", "pause"])

@@ -27,7 +27,7 @@ REQUESTS = (
     "ChangeMembership Command Depart ForceLeave Join Meet Query ReadIndex ReadMembership ReadState ReadStatus "
     "RemovePeer RenewLock RestoreStep SetCompaction TransferLeadership"
 )
-EVENTS = "Committed ConfigChanged MemoryLost RoleChanged"
+EVENTS = "Committed ConfigChanged MemoryLost RoleChanged RolledBack"
 
 
 def test_a_line_holds_everything() -> None:
