@@ -7,6 +7,7 @@ from typing import Final
 from raftsim.experiments.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.experiments.swarm.final_repair import demand, elected, leading, put
 from raftsim.machine.replicated_config import AutopilotConfig, set_command
+from raftsim.raft import membership
 from raftsim.raft.settings import Settings
 from raftsim.scenario.steps.run_report import LIVENESS
 from raftsim.server import autopilot
@@ -24,10 +25,7 @@ _SEEN_S: Final = _ACTS.dead_after_s + 3 * EVERY_S  # the autopilot removes a dea
 
 
 def one_of_two_dead_comes_back(seed: int) -> None:
-    """Two of three servers crash and stay down, while the third goes on leading. Then it restarts with one of them.
-
-    A leader that did not restart would take the removal back.
-    """
+    """Two of three servers crash and stay down, while the third goes on leading. Then it restarts with one of them."""
     world = World(3, seed=seed, settings=Settings(check_quorum=False), node_settings=_ACTS)
     leader = elected(world)
     world.run(1)
@@ -60,12 +58,15 @@ def servers_die_one_by_one(seed: int) -> None:
 @mutant("B65", "more servers removed than the quorum can bear", needs=("crash",), judge="convergence")
 def dead_majority_removed() -> None:
     """The autopilot removes a dead server although most of the other servers are dead, too. The new configuration
-    applies at once, but it cannot be committed. If the leader restarts, too, the change is never taken back. When the
-    removed server comes back, it has no vote, and the live servers are still no majority of the remaining members.
+    applies at once, but it cannot be committed. When the removed server comes back, it has no vote, and the live
+    servers are still no majority of the remaining members.
 
     Source: Raft section 6; consul#4017 and #8118, raft-autopilot#55
     """
     replace(autopilot, "_quorum_at_risk", lambda _: "")
+    # The implementations that had this bug lack raftsim's two other safeguards.
+    replace(membership, "_check_quorum", lambda *_: None)
+    replace(membership, "roll_back_change", lambda *_: None)
 
 
 @with_trap(servers_die_one_by_one)

@@ -182,6 +182,11 @@ def appends(world: World, leader: str, followers: list[str]) -> Hold:
     return world.hold(Match(kinds={"append"}, src={world.ids[leader]}, dst=ids))
 
 
+def _queue_changes_only_if(condition: str) -> None:
+    """Weaken the server's check, which keeps a membership request from the protocol until a change may start."""
+    edit(MembershipRequests, "change", ("not self._raft.open_to_change", f"self._raft.transfer_target or {condition}"))
+
+
 def others(world: World, leader: str) -> list[str]:
     return [name for name in world.names if name != leader]
 
@@ -212,6 +217,7 @@ def early_change() -> None:
     """
     edit(membership, "_require_no_change_in_flight", ("if not raft.ready:", "if False:"))
     edit(membership, "_silent", ("progress.incarnation is None or ", ""))
+    _queue_changes_only_if("self._raft.config_index > self._raft.commit or self._raft.config.joint")
 
 
 @with_trap(two_at_once)
@@ -227,6 +233,7 @@ def two_changes() -> None:
         "_require_no_change_in_flight",
         ("if raft.config_index > raft.commit or raft.config.joint:", "if False:"),
     )
+    _queue_changes_only_if("not self._raft.ready")
 
 
 @with_trap(the_new_half_alone_follows)

@@ -189,9 +189,7 @@ class Run:
             fail_over_on_slow_network(world, storm.weather.settings, self._rng, self._unavailable)
         if not self.broken:
             maybe_restart_with_stale_data(world, storm.losses, self._servers, self._seed)
-        if storm.changing:
             faults.refuse_for_ever()
-        if not self.broken:
             faults.lose_majority()
         return "pass", "", ""
 

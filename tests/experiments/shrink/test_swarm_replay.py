@@ -33,7 +33,7 @@ def test_a_recording_is_complete_and_does_not_change_the_run() -> None:
 def test_a_replay_follows_the_servers_that_win_its_elections() -> None:
     """The faults of this run must hit two leaders, each at the moment of its election."""
     runner = CandidateRunner("joint-left-after-failed-transfer")
-    recording = runner.record(30, 3.0)
+    recording = runner.record(633, 3.0)
     assert recording.judge == "configuration safety"
     found = [runner.replay(recording.head, recording.acts, seed, recording.judge) for seed in range(10)]
     assert sum(run.judge == recording.judge for run in found) >= 3

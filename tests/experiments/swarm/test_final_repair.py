@@ -9,12 +9,15 @@ from raftsim.experiments.swarm import final_repair
 from raftsim.experiments.swarm.coverage import WIPED
 from raftsim.experiments.swarm.final_repair import put
 from raftsim.experiments.swarm.swarm_run import play
+from raftsim.raft.config import REMOVE
 from raftsim.raft.log import Log
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.server.requests import OK
 from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.world import World
 from tests.experiments.swarm.test_swarm_run import first_violated
+from tests.sim.scenes import change, followers
 
 
 def test_the_log_is_damaged_only_where_recovery_must_notice_it() -> None:
@@ -57,6 +60,27 @@ def test_a_cluster_that_does_not_recover_is_a_violation(monkeypatch: pytest.Monk
     monkeypatch.setattr(World, "heal", lambda _: None)
     monkeypatch.setattr(final_repair, "CONVERGE_S", 5.0)
     assert first_violated().judge in {final_repair.CONVERGENCE, final_repair.SERVICE}
+
+
+@pytest.mark.parametrize("looks", [1, 2])
+def test_removed_servers_are_stopped_if_they_prevent_every_election(looks, monkeypatch):
+    """The removed server campaigns so often that no other election finishes."""
+    world = World(4, settings=Settings(pre_vote=False, stickiness=False), network=NetworkModel(Uniform(0.01, 0.02)))
+    removed = followers(world)[0]
+    world.run(1)
+    world.isolate(removed)
+    assert change(world, **{removed: REMOVE}).kind == OK
+    world.set_clock(removed, rate=100)
+    world.heal()
+    world.run(1)
+    monkeypatch.setattr(final_repair, "AGREE_S", 3.0)
+    monkeypatch.setattr(final_repair, "LOOKS", looks)
+    if looks == 1:
+        with pytest.raises(InvariantViolated, match="no agreed members"):
+            final_repair.recover(world, retire=True, dead=())
+    else:
+        final_repair.recover(world, retire=True, dead=())
+    assert removed not in world.alive
 
 
 def test_an_unmet_demand_names_its_judge() -> None:

@@ -48,16 +48,6 @@ def test_no_false_alarm(endings: list[Ending]) -> None:
 
 
 @pytest.mark.slow
-def test_removed_servers_are_shut_down_if_they_could_disturb_the_others(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    """They prevent the election of a leader for as long as they run."""
-    assert play(2168, 6.0).verdict == "pass"
-    monkeypatch.setattr(final_repair, "LOOKS", 1)
-    assert play(2168, 6.0).text.endswith("there are no agreed members")
-
-
-@pytest.mark.slow
 def test_a_server_may_refuse_a_read_while_it_receives_a_snapshot_in_tiny_chunks() -> None:
     assert play(51000141).verdict == "pass"
 
