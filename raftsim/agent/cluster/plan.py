@@ -3,11 +3,8 @@
 from __future__ import annotations
 
 import json
-import secrets
 import uuid
-from collections import Counter
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -19,11 +16,8 @@ from raftsim.agent.cluster.state_folder import ClusterError
 from raftsim.agent.config_values import MAX_SERVERS, format_duration
 from raftsim.agent.startup import NODE_ID, read_node_id
 from raftsim.network.wire.frames import RPC_PORT
-from raftsim.raft.config import Config, Server
+from raftsim.raft.config import Server
 from raftsim.raft.settings import Settings
-from raftsim.server.cluster_id import new_cluster_id
-from raftsim.server.storage.data_dir import Identity, inspect, read_identity
-from raftsim.server.storage.files import OsDirectory, StorageError
 
 PORT_STEP = 10  # node i listens on the base ports + 10 * (i - 1)
 MACHINE = "raftsim.machine"  # the key of an agent's configuration
@@ -162,53 +156,14 @@ def make_plan(spec: ClusterSpec, directory: Path) -> Plan:
 
 
 def _cluster_id(spec: ClusterSpec, nodes: Sequence[NodePlan]) -> str:
-    """Return the ID for the servers' configuration: a new one, unless their data directories already hold a cluster.
-
-    Raises ClusterError if the directories hold too little of an earlier cluster to restart it.
-    """
+    """Return the ID for the servers' configuration: a new one, unless their data directories already hold a cluster."""
     # A sole server must generate a new ID whenever it's wiped, because it then bootstraps a new cluster.
     if spec.program or len(nodes) == 1:
         return ""
-    stored = _stored_identities(nodes)
-    if not stored:
-        return new_cluster_id((Server(node.id, node.rpc_address) for node in nodes), secrets.token_hex(8))
-    cluster_id, count = Counter(identity.cluster_id for identity in stored.values()).most_common(1)[0]
-    if count > len(nodes) // 2:
-        return cluster_id
-    if any(_can_elect_leader(data_dir, stored) for data_dir in stored):
-        return ""  # the earlier cluster continues, and the empty servers query it instead of assuming its ID
-    raise ClusterError(
-        f"can't start a cluster in {spec.data_dir}: found data from an earlier cluster in "
-        f"{', '.join(map(str, stored))}, but no majority of the {len(nodes)} servers has the same cluster's data. To "
-        "start a new cluster, move that data away or choose another -data-dir. To restart the earlier cluster, restore "
-        "its other data directories or recover it with peers.json"
-    )
+    from raftsim.agent.cluster.choose_cluster_id import choose_cluster_id  # it loads the server's storage modules
 
-
-def _stored_identities(nodes: Sequence[NodePlan]) -> dict[Path, Identity]:
-    """Return the identity in each data directory that has one."""
-    stored = {}
-    for data_dir in (Path(node.data_dir) for node in nodes):
-        with suppress(StorageError, OSError):  # there's no data, or the server reports the problem when it starts
-            identity = read_identity(OsDirectory(data_dir / "server" / "raft", make=False))
-            if identity is not None:
-                stored[data_dir] = identity
-    return stored
-
-
-def _can_elect_leader(data_dir: Path, stored: Mapping[Path, Identity]) -> bool:
-    """Return whether `stored` has a quorum of the cluster in `data_dir`, or an operator is recovering that cluster."""
-    if (data_dir / "server" / "raft" / "peers.json").exists():
-        return True
-    try:
-        log = inspect(data_dir / "server").restored
-    except (StorageError, OSError):
-        return False
-    configs = [log.snapshot.config] if log.snapshot else []
-    configs += [entry.data for entry in log.entries if isinstance(entry.data, Config)]
-    voters = configs[-1].voters if configs else ()
-    present = {identity.server_id for identity in stored.values() if identity.cluster_id == stored[data_dir].cluster_id}
-    return len(present.intersection(voters)) > len(voters) // 2
+    servers = [Server(node.id, node.rpc_address) for node in nodes]
+    return choose_cluster_id(servers, [Path(node.data_dir) for node in nodes])
 
 
 def _node(spec: ClusterSpec, directory: Path, name: str, ports: tuple[int, int]) -> NodePlan:
