@@ -21,11 +21,11 @@ from benchmarks.processes import forget_peak, memory_mb
 from benchmarks.raftsim_system import DEFAULTS
 from benchmarks.report import Cells, Row, progress
 from benchmarks.systems import START_TIMEOUT_S, BenchmarkError
-from raftsim.agent.cluster.cluster_status import NodeStatus
-from raftsim.agent.cluster.credentials import NO_CREDENTIALS
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.local_node import ClusterNode
-from raftsim.agent.cluster.state_folder import ClusterError
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_status import NodeStatus
+from raftsim.local_cluster.credentials import NO_CREDENTIALS
+from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.machine.standard import standard_machine
 from raftsim.raft.log import HardState, SnapshotMeta
 from raftsim.raft.messages import Chunk, Write

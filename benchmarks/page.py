@@ -25,8 +25,8 @@ from benchmarks.pagetraces import CROWDED, crowded, long
 from benchmarks.raftsim_system import DEFAULTS
 from benchmarks.report import Cells, Row, progress, publish
 from benchmarks.systems import BenchmarkError
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.merged_events import MergedEvents
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.merged_events import MergedEvents
 from raftsim.trace.state_so_far import parts_file
 from raftsim.web.page_server import PageServer
 

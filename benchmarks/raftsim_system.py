@@ -10,10 +10,10 @@ from pathlib import Path
 from typing import Any
 
 from benchmarks.systems import FRAMES, HTTP, SERVERS, START_TIMEOUT_S, BenchmarkError, Server, http_request, value
-from raftsim.agent.cluster.local_cluster import LEADER, LocalCluster
-from raftsim.agent.cluster.plan import ClusterSpec, NodePlan
-from raftsim.agent.cluster.state_folder import ClusterError
 from raftsim.agent.config_sources import check_layer
+from raftsim.local_cluster.cluster import LEADER, LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
+from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.machine.variables import put_command
 from raftsim.network.wire.client_protocol import encode_request
 from raftsim.server.requests import Command

@@ -23,8 +23,8 @@ from benchmarks.processes import memory_mb
 from benchmarks.raftsim_system import DEFAULTS
 from benchmarks.report import Cells, Row, progress, publish
 from benchmarks.systems import START_TIMEOUT_S, BenchmarkError
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.state_folder import ClusterError
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.raft.log import COMMAND, Entry, HardState
 from raftsim.raft.messages import Write
 

@@ -9,9 +9,9 @@ from statistics import mean, median
 
 from benchmarks.report import Cells, Row, progress
 from benchmarks.systems import BenchmarkError
-from raftsim.experiments.sweep.process_pool import processes, spread
-from raftsim.experiments.sweep.seed_result import FAILED, Result
-from raftsim.experiments.sweep.subjects import Swarm
+from raftsim.bughunt.sweep.process_pool import processes, spread
+from raftsim.bughunt.sweep.seed_result import FAILED, Result
+from raftsim.bughunt.sweep.subjects import Swarm
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,11 +16,11 @@ from pathlib import Path
 from benchmarks.options import count, parser, run
 from benchmarks.report import Row, progress, publish
 from benchmarks.systems import BenchmarkError
-from raftsim.experiments.user_raft.implementation import Implementation
-from raftsim.experiments.user_raft.judgement import UserRaft
-from raftsim.experiments.user_raft.user_run import Options, Run
-from tests.experiments.user_raft.javascript import javascript_program
-from tests.experiments.user_raft.planted_bugs import MY_RAFT
+from raftsim.grader.implementation import Implementation
+from raftsim.grader.judgement import UserRaft
+from raftsim.grader.user_run import Options, Run
+from tests.grader.javascript import javascript_program
+from tests.grader.planted_bugs import MY_RAFT
 
 
 def main(args: Sequence[str]) -> None:

@@ -6,5 +6,5 @@ from raftsim.moved_modules import MOVED, MovedModules
 
 __version__ = "0.3.0.dev1"
 
-if __name__ == "raftsim":  # and no copy of it (experiments/mutants/run_with_mutant.py)
+if __name__ == "raftsim":  # and no copy of it (bughunt/mutants/run_with_mutant.py)
     sys.meta_path.append(MovedModules(MOVED))

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final
 import pytest
 
 if TYPE_CHECKING:
-    from raftsim.agent.cluster.plan import ClusterSpec
+    from raftsim.local_cluster.cluster_spec import ClusterSpec
     from raftsim.testing.cluster import RaftsimCluster
     from raftsim.testing.cluster_reuse import Pool
     from raftsim.testing.failure_report import FailureReport
@@ -71,7 +71,7 @@ def raftsim_cluster(
     During the test, NO_PROXY excludes the servers from the proxies of the environment.
     """
     from raftsim.agent.addresses import reach_loopback
-    from raftsim.agent.cluster.state_folder import ClusterError
+    from raftsim.local_cluster.state_folder import ClusterError
     from raftsim.testing.failure_report import recorded
 
     spec, how = _cluster_options(request.node.get_closest_marker("raftsim"), request.path.parent)
@@ -90,8 +90,8 @@ def raftsim_cluster(
 
 
 def _on_product(spec: ClusterSpec, on: str, *, in_process: bool) -> ClusterSpec:
-    from raftsim.agent.cluster.products import find_program
-    from raftsim.agent.cluster.state_folder import ClusterError
+    from raftsim.local_cluster.state_folder import ClusterError
+    from raftsim.products import find_program
 
     if spec.machine or in_process:
         pytest.skip(f"{'an own machine' if spec.machine else 'in_process'} needs raftsim's own servers, not {on}")
@@ -103,9 +103,9 @@ def _on_product(spec: ClusterSpec, on: str, *, in_process: bool) -> ClusterSpec:
 
 def _cluster_options(mark: pytest.Mark | None, folder: Path) -> tuple[ClusterSpec, dict[str, bool]]:
     """The cluster that a mark asks for, and the other arguments of `Pool.take`. `folder`: that of the test."""
-    from raftsim.agent.cluster.plan import MACHINE, ClusterSpec
     from raftsim.agent.config_values import MAX_SERVERS
     from raftsim.agent.import_state_machine import absolute, found_from, name_of
+    from raftsim.local_cluster.cluster_spec import MACHINE, ClusterSpec
 
     options = dict(mark.kwargs) if mark else {}
     if mark and (mark.args or not options.keys() <= _OPTIONS):

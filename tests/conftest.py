@@ -15,7 +15,7 @@ import hypothesis.strategies
 import pytest
 from hypothesis.internal.conjecture import providers
 
-from raftsim import system
+from raftsim.base import system
 
 # A slow machine must not fail a test, so neither profile limits how long an example takes to generate or run.
 _UNTIMED = hypothesis.settings(deadline=None, suppress_health_check=[hypothesis.HealthCheck.too_slow])
@@ -39,7 +39,7 @@ system.raise_open_files(10_000)
 
 # Files of long tests without shared fixtures. Their tests are spread over all workers, so that no worker runs such a
 # file alone at the end.
-_FILES_TO_SPREAD = {"docs/test_pages.py", "experiments/shrink/test_shrinker.py", "sim/test_crash_points.py"}
+_FILES_TO_SPREAD = {"docs/test_pages.py", "bughunt/shrink/test_shrinker.py", "sim/test_crash_points.py"}
 
 
 def pytest_sessionstart() -> None:

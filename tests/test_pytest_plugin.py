@@ -234,6 +234,6 @@ def test_a_wrong_mark_is_an_error(pytester: pytest.Pytester) -> None:
 
 def test_a_run_without_the_fixture_imports_nothing(pytester: pytest.Pytester) -> None:
     """Every pytest loads the plug-in once raftsim is installed."""
-    pytester.makepyfile("import sys\ndef test(): assert not {'raftsim.agent.cluster', 'msgpack'} & set(sys.modules)\n")
+    pytester.makepyfile("import sys\ndef test(): assert not {'raftsim.local_cluster', 'msgpack'} & set(sys.modules)\n")
     pytester.runpytest_subprocess(*OWN).assert_outcomes(passed=1)
     assert not list(Path(pytester.path).glob("raftsim*"))

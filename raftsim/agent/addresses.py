@@ -11,9 +11,9 @@ from ipaddress import IPv6Address, ip_address, ip_network
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from raftsim import system
+from raftsim.base import system
+from raftsim.base.system import SIOCGIFADDR, SIOCGIFFLAGS
 from raftsim.network.wire.frames import endpoint, host_of
-from raftsim.system import SIOCGIFADDR, SIOCGIFFLAGS
 
 LOOPBACK = "127.0.0.1"
 HTTP_PORT = 4646

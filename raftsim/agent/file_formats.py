@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
+from raftsim.base.text_files import QUOTES, SPACES, decode_text, lookalike, with_plain_line_ends
 from raftsim.machine.hcl import Block, SyntaxProblem, parse_hcl
-from raftsim.text_files import QUOTES, SPACES, decode_text, lookalike, with_plain_line_ends
 
 MAX_DEPTH: Final = 20
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from types import FrameType, TracebackType
 from typing import Any, Final, Self, TypeVar
 
-from raftsim import system
+from raftsim.base import system
 
 # Identifies a process by its pid and start time: the kernel reuses pids, so a pid alone can come to mean another one.
 

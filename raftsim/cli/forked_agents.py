@@ -1,4 +1,4 @@
-"""Forks servers for `agent/cluster/server_starters.py`, so that they share one import of their modules.
+"""Forks servers for `local_cluster/server_starters.py`, so that they share one import of their modules.
 
 stdin is a socket. Each request has the arguments of `raftsim agent` as JSON, with two files: the log and the -ready-fd.
 The reply is the pid. At the end of the requests this process ends, and the servers begin if the process that asked for
@@ -22,9 +22,9 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
-from raftsim import system
-from raftsim.agent.cluster.server_starters import RUN_MODULE
+from raftsim.base import system
 from raftsim.cli.main import main
+from raftsim.local_cluster.server_starters import RUN_MODULE
 from raftsim.network.event_loop import loop_factory
 
 _IMPORTED_LATE: Final = (

@@ -78,7 +78,7 @@ def _report_bug(error: Exception) -> None:
     """Write the traceback to a file, which keeps only the last one, and print its path."""
     import traceback
 
-    from raftsim.agent.cluster.state_folder import state_folder
+    from raftsim.local_cluster.state_folder import state_folder
 
     print(f"raftsim: internal error: {type(error).__name__}: {error}", file=sys.stderr)
     path = state_folder() / "last-crash.txt"

@@ -18,7 +18,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from raftsim import system
+from raftsim.base import system
 from raftsim.compiled.modules import PACKAGE, SOURCES, compiled_files, fingerprint, needed_files
 
 KEPT: Final = 3  # builds, for other checkouts and other versions of Python

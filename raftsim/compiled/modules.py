@@ -32,10 +32,10 @@ _COMPILED: Final = (
     "compiled/float_bisect.py",
     "check/client_history/operation.py",
     "trace/events.py",
-    "experiments/explore/cluster_states.py",
-    "experiments/explore/server_transitions.py",
-    "experiments/explore/state_search.py",
-    "experiments/swarm/*.py",
+    "bughunt/explore/cluster_states.py",
+    "bughunt/explore/server_transitions.py",
+    "bughunt/explore/state_search.py",
+    "bughunt/swarm/*.py",
 )
 _NOT_COMPILED: Final = {
     "raft/entry_serialization.py": "its patterns take unchecked data apart",
@@ -50,8 +50,8 @@ _NEEDED: Final = (
     "check",
     "server",
     "sim",
-    "experiments/explore",
-    "experiments/swarm",
+    "bughunt/explore",
+    "bughunt/swarm",
     "compiled",
 )
 

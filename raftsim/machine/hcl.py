@@ -14,7 +14,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
-from raftsim.text_files import QUOTES, lookalike
+from raftsim.base.text_files import QUOTES, lookalike
 
 _TOKEN: Final = re.compile(
     r"""(?P<space>\s+|\#[^\n]*|//[^\n]*|/\*.*?\*/)

@@ -9,7 +9,7 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import Final
 
-from raftsim.data_files import shipped
+from raftsim.base.data_files import shipped
 from raftsim.scenario.language.yaml_fields import BadScenario, Problem
 
 FOLDER: Final = "scenarios"

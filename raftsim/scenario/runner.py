@@ -22,7 +22,7 @@ from raftsim.trace.file import BadTrace, Comparison, Difference, Header, TraceRe
 from raftsim.trace.sentences import printable
 
 if TYPE_CHECKING:
-    from raftsim.scenario.live_target import LiveTarget
+    from raftsim.scenario.live.live_target import LiveTarget
 
 # Runs a whole scenario on a target, and reports how it ended.
 
@@ -147,7 +147,7 @@ def play_simulated(
     The `observers` receive every event. Without `digested` the report has no digest, which saves a third of the time.
     See `runner.run` for the other arguments.
     """
-    from raftsim.scenario.sim_target import SimTarget
+    from raftsim.scenario.simulated.sim_target import SimTarget
 
     scenario = drawn(scenario, seed)
     target = SimTarget(scenario, seed, observers, digested=digested)
@@ -170,8 +170,8 @@ def play_live(
     The seed draws the random selectors and the operations of clients. `at_end` is called while the servers still run.
     """
     from raftsim.agent.process import DeferredSignals
-    from raftsim.scenario.live_target import live_target
-    from raftsim.scenario.on_product import on_product, refusal
+    from raftsim.scenario.live.live_target import live_target
+    from raftsim.scenario.live.on_product import on_product, refusal
 
     scenario = on_product(drawn(scenario, seed), scenario.on)
     if reason := refusal(scenario):  # this seed may have drawn other values than those that were checked

@@ -8,10 +8,10 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Final
 
-from raftsim.agent.cluster.cluster_status import NodeStatus
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.merged_events import IDLE_WINDOW_S, MergedEvents
 from raftsim.agent.process import DEAD, RUNNING
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_status import NodeStatus
+from raftsim.local_cluster.merged_events import IDLE_WINDOW_S, MergedEvents
 from raftsim.raft.messages import LEADER
 from raftsim.testing.cluster import FaultHistory, RaftsimCluster
 from raftsim.trace.events import DELIVER, ERROR, FAULT, HALT, OUTCOME, ROLE, TOLD_BY_NODE

@@ -5,5 +5,5 @@ reads and writes trace files, with `state_so_far.py` and `highlights.py` for lon
 in words, and `export` converts traces for other tools.
 
 `kept_events.py` keeps the last minutes of a running cluster for pages. Each real server has its own events in
-`server_event_buffer.py`, and `agent/cluster/merged_events.py` collects them.
+`server_event_buffer.py`, and `local_cluster/merged_events.py` collects them.
 """

@@ -22,7 +22,7 @@ from operator import itemgetter
 from types import MappingProxyType
 from typing import IO, TYPE_CHECKING, Any, Final, NoReturn, cast
 
-from raftsim.text_files import UTF16
+from raftsim.base.text_files import UTF16
 from raftsim.trace.causes import Causes
 from raftsim.trace.event_schema import FIELDS, fits
 from raftsim.trace.events import TOLD_BY_NODE, TOLD_BY_WORLD, Digest, Event, as_json, compact, plain

@@ -8,9 +8,9 @@ from collections import Counter
 from collections.abc import Sequence
 from random import Random
 
-from raftsim.agent.cluster.credentials import NO_CREDENTIALS
-from raftsim.agent.cluster.local_cluster import LocalCluster, leader_of
 from raftsim.agent.process import DEAD, PAUSED
+from raftsim.local_cluster.cluster import LocalCluster, leader_of
+from raftsim.local_cluster.credentials import NO_CREDENTIALS
 
 KINDS = ("kill", "pause", "partition")
 TARGETS = ("leader", "follower", "two")

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
+from raftsim.local_cluster.cluster import LocalCluster
 
 pytestmark = pytest.mark.live
 PATIENCE_S = 60

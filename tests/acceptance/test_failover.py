@@ -6,8 +6,8 @@ import asyncio
 
 import pytest
 
-from raftsim.agent.cluster.cluster_status import NodeStatus
-from raftsim.agent.cluster.local_cluster import LocalCluster, leader_of
+from raftsim.local_cluster.cluster import LocalCluster, leader_of
+from raftsim.local_cluster.cluster_status import NodeStatus
 from tests.acceptance.load import until_acked, writers
 
 pytestmark = [pytest.mark.live, pytest.mark.timeout(300)]

@@ -10,8 +10,8 @@ from http.client import HTTPConnection
 
 import pytest
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
 from raftsim.client import Client
+from raftsim.local_cluster.cluster import LocalCluster
 
 VARIABLES = 20_000
 CLIENTS = 20

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
+from raftsim.local_cluster.cluster import LocalCluster
 from tests.docs.pages import REPOSITORY
 
 pytestmark = [

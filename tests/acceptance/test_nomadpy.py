@@ -11,7 +11,7 @@ from nomadpy.error_unexpected_response import UnexpectedResponseError
 from nomadpy.operator_autopilot import OperatorHealthReply
 from nomadpy.variables import ErrCASConflict
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
+from raftsim.local_cluster.cluster import LocalCluster
 
 pytestmark = pytest.mark.live
 UUID_CHARS = 36

@@ -13,10 +13,10 @@ from urllib.request import urlopen
 import pytest
 from openapi_spec_validator import validate
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
 from raftsim.http import routes
 from raftsim.http.endpoints import status
 from raftsim.http.endpoints.nomad_objects import absent_routes
+from raftsim.local_cluster.cluster import LocalCluster
 
 Document = dict[str, Any]
 CHECKS = "status_code_conformance,content_type_conformance,response_headers_conformance,response_schema_conformance"

@@ -14,7 +14,7 @@ from nomad.api.exceptions import (
     VariableConflict,
 )
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
+from raftsim.local_cluster.cluster import LocalCluster
 from tests.agent.processes import wait_until
 from tests.cli.terminal import run
 

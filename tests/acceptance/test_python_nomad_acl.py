@@ -16,8 +16,8 @@ from nomad.api.exceptions import (
     URLNotFoundNomadException,
 )
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
 from raftsim.client import Client, Refused
+from raftsim.local_cluster.cluster import LocalCluster
 from tests.cli.terminal import run
 
 pytestmark = pytest.mark.live

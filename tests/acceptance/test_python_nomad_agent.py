@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from nomad.api.exceptions import BaseNomadException
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
+from raftsim.local_cluster.cluster import LocalCluster
 from tests.acceptance.test_python_nomad import client
 
 pytestmark = pytest.mark.live

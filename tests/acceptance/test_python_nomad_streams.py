@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
+from raftsim.local_cluster.cluster import LocalCluster
 from tests.acceptance.test_python_nomad import client
 from tests.agent.processes import PATIENCE_S, running
 

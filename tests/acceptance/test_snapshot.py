@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
+from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.server.storage.snapshot_archive import META, STATE, SUMS
 from tests.server.storage.craft import members, meta, packed, sums
 

@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.cli.api_client.client import Client
-from raftsim.cli.runs.explain_status import look
-from raftsim.web.verdict import Verdict
+from raftsim.api_client.client import Client
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.ops.why.collect_status import look
+from raftsim.ops.why.status_verdict import Verdict
 from tests.acceptance.load import until_acked, writers
 from tests.agent.processes import raftsim, wait_until
 

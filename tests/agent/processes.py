@@ -13,8 +13,8 @@ from contextlib import contextmanager
 from http.client import HTTPConnection
 from typing import Any
 
-from raftsim import system
 from raftsim.agent.addresses import free_ports, reserve
+from raftsim.base import system
 from tests import forked
 
 PATIENCE_S = 60.0

@@ -12,10 +12,10 @@ from typing import Any
 
 import pytest
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.plan import ClusterSpec
 from raftsim.agent.config_values import new_gossip_key
 from raftsim.client import Client
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec
 from tests.agent.machines import Machines
 from tests.agent.processes import raftsim, running, wait_until
 

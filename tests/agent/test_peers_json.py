@@ -11,8 +11,6 @@ from typing import Any
 import pytest
 
 from raftsim.agent import ConfigError
-from raftsim.agent.cluster.merged_events import RECOVERY, moments
-from raftsim.agent.cluster.plan import ClusterSpec, NodePlan, Plan
 from raftsim.agent.identity import Identity
 from raftsim.agent.peers_json import (
     MAX_FILE_BYTES,
@@ -23,6 +21,8 @@ from raftsim.agent.peers_json import (
     recover,
     refuse_misplaced,
 )
+from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan
+from raftsim.local_cluster.merged_events import RECOVERY, moments
 from raftsim.raft.config import Config, Server, of
 from raftsim.raft.log import COMMAND, CONFIG, NOOP, Entry, HardState, Restored, SnapshotMeta, bootstrapped
 from raftsim.raft.messages import Write

@@ -125,7 +125,7 @@ def test_it_is_kept_as_text() -> None:
 
 PROGRAM = """
 import signal
-from raftsim.agent.cluster import cluster_status
+from raftsim.local_cluster import cluster_status
 
 class Nodes(list):
     def __iter__(self):

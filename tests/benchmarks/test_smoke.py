@@ -32,9 +32,9 @@ from benchmarks import (
 )
 from benchmarks.raftsim_system import DEFAULTS, Raftsim
 from benchmarks.systems import BenchmarkError
-from raftsim.agent.cluster.local_cluster import LocalCluster
 from raftsim.agent.config import load
-from raftsim.experiments.sweep.process_pool import Inline
+from raftsim.bughunt.sweep.process_pool import Inline
+from raftsim.local_cluster.cluster import LocalCluster
 
 pytestmark = [pytest.mark.live, pytest.mark.linux]
 
@@ -174,7 +174,7 @@ def test_a_seed_that_fails_is_no_measure_of_speed(monkeypatch: pytest.MonkeyPatc
     def fail(*_: object, **__: object) -> None:
         raise RuntimeError("the world broke")
 
-    monkeypatch.setattr("raftsim.experiments.swarm.swarm_run.play", fail)
+    monkeypatch.setattr("raftsim.bughunt.swarm.swarm_run.play", fail)
     monkeypatch.setattr(swarm, "processes", lambda _: Inline())  # others need not see what is patched here
     with pytest.raises(BenchmarkError, match="seed 0 of the swarm failed: RuntimeError: the world broke"):
         swarm.sweep(1, seeds=1, storm_s=1.0)

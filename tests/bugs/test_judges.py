@@ -19,21 +19,21 @@ from weakref import WeakSet
 import pytest
 
 from raftsim import __version__
+from raftsim.bughunt.explore import cluster_states
+from raftsim.bughunt.explore.cluster_states import History
+from raftsim.bughunt.explore.server_transitions import Step, View
+from raftsim.bughunt.explore.state_search import GOALS
+from raftsim.bughunt.swarm import final_repair
+from raftsim.bughunt.swarm.swarm_run import play_traced
 from raftsim.check import UNKNOWN, Judgement, Operation
 from raftsim.check.all_checkers import INVARIANTS, Judges
 from raftsim.check.client_history import client_guarantees
 from raftsim.check.client_history.client_guarantees import HISTORY_RULES
 from raftsim.check.expected_state import Limits
 from raftsim.cli.main import main
-from raftsim.experiments.explore import cluster_states
-from raftsim.experiments.explore.cluster_states import History
-from raftsim.experiments.explore.server_transitions import Step, View
-from raftsim.experiments.explore.state_search import GOALS
-from raftsim.experiments.swarm import final_repair
-from raftsim.experiments.swarm.swarm_run import play_traced
-from raftsim.experiments.user_raft.implementation import RULES, SAYS, SERVICE
-from raftsim.experiments.user_raft.judgement import UserRaft
-from raftsim.experiments.user_raft.user_run import Options
+from raftsim.grader.implementation import RULES, SAYS, SERVICE
+from raftsim.grader.judgement import UserRaft
+from raftsim.grader.user_run import Options
 from raftsim.server.requests import REFUSED, Outcome
 from raftsim.sim.clients import Clients
 from raftsim.sim.simulation import Simulation
@@ -44,7 +44,7 @@ from tests.check.story import BREAKING, Story, command
 from tests.check.test_all_checkers import MODULES
 from tests.check.test_logs import commit_index_falls, term_falls
 from tests.check.test_messages import leader_takes_more_when_some_is_committed
-from tests.experiments.user_raft.planted_bugs import MY_RAFT
+from tests.grader.planted_bugs import MY_RAFT
 
 ROOM, REQUESTS = 10, 2  # the limits in the traces of tests/check
 USER_RAFT = str(MY_RAFT)  # shows all that a rule may need
@@ -301,9 +301,9 @@ def test_the_history_in_a_trace_of_a_users_raft_is_judged(capsys):
     [
         ("run", "scenario.steps.final_checks"),
         ("sweep", "scenario.steps.final_checks"),
-        ("swarm", "experiments.swarm.swarm_run"),
-        ("judge", "web.report.requests"),
-        ("test", "experiments.user_raft.user_run"),
+        ("swarm", "bughunt.swarm.swarm_run"),
+        ("judge", "report.requests"),
+        ("test", "grader.user_run"),
     ],
 )
 def test_an_undecided_history_is_not_called_linearizable(name, module, monkeypatch, capsys):
@@ -339,7 +339,7 @@ def test_a_dead_end_fails(goal, broken, monkeypatch, capsys):
         return goal.holds(views) and not broken
 
     goals = [replace(one, holds=holds) if one is goal else one for one in GOALS]
-    monkeypatch.setattr("raftsim.experiments.explore.state_search.GOALS", goals)
+    monkeypatch.setattr("raftsim.bughunt.explore.state_search.GOALS", goals)
     judges("explore", capsys, "-terms=1 -entries=0 -reachable", broken=broken, rule=goal.name * broken)
     assert answers == {True, False}
 
@@ -360,7 +360,7 @@ def crash_all(world, *_):
 
 # For each rule of the swarm's end: a function that it calls, and a replacement that breaks the rule.
 ENDS = {
-    "convergence": ("raftsim.experiments.swarm.final_repair.mend", crash_all),
+    "convergence": ("raftsim.bughunt.swarm.final_repair.mend", crash_all),
     "service": ("raftsim.sim.world.World.ask", lambda *_: Outcome(REFUSED)),
     "durability": ("raftsim.check.commitment.Durability.lost", lambda *_: [b"a write"]),
 }

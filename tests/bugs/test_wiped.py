@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.experiments.swarm.final_repair import elected, put
+from raftsim.bughunt.swarm.final_repair import elected, put
 from raftsim.server.requests import OK
 from raftsim.sim.world import World
 

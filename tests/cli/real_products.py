@@ -24,9 +24,9 @@ from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 from uuid import NAMESPACE_DNS, uuid5
 
-from raftsim.agent.cluster.plan import ClusterSpec, NodePlan
-from raftsim.agent.cluster.products import ADAPTERS, ProductNode
-from raftsim.scenario.model.products import PRODUCTS as FACTS
+from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
+from raftsim.products import ADAPTERS, ProductNode
+from raftsim.products.facts import PRODUCTS as FACTS
 
 PATIENCE_S = 120.0
 _HTTP, _RPC, _GOSSIP = 5200, 5210, 5220  # the ports of server k are k higher

@@ -9,9 +9,9 @@ import pytest
 
 from raftsim.cli.commands.operator import operator
 from raftsim.cli.commands.operator_raft import raft
-from tests.cli.runs.test_explain_status import status
 from tests.cli.stub import Stub
 from tests.cli.terminal import TIMEOUT_S, environment
+from tests.ops.why.test_collect_status import status
 
 SERVERS_ONLY = ("aiohttp", "asyncio", "msgpack", "ruamel", "hypothesis", "uvloop", "logging")
 
@@ -51,7 +51,7 @@ def test_client_commands_load_nothing_heavy(stub: Stub, args: list[str]) -> None
     stub.on("GET", "/v1/raftsim/status", status())
     stub.on("GET", "/v1/agent/monitor", "{}")
     modules = imported(*args, NOMAD_ADDR=stub.address)
-    assert "raftsim.cli.api_client.http_connection" in modules
+    assert "raftsim.api_client.http_connection" in modules
     assert not heavy(modules)
     assert not modules & {"http.client", "email", "ssl", "cryptography"}
 
@@ -59,18 +59,18 @@ def test_client_commands_load_nothing_heavy(stub: Stub, args: list[str]) -> None
 def test_help_loads_no_command() -> None:
     modules = imported("-help")
     assert "raftsim.cli.arguments.go_style_options" in modules
-    assert not modules & {"raftsim.cli.api_client.client", "raftsim.agent.cluster", "raftsim.scenario", "raftsim.agent"}
+    assert not modules & {"raftsim.api_client.client", "raftsim.local_cluster", "raftsim.scenario", "raftsim.agent"}
 
 
 def test_a_command_loads_none_of_its_neighbours(stub: Stub) -> None:
     stub.on("GET", "/v1/operator/raft/configuration", {"Servers": []})
     modules = imported("operator", "raft", "list-peers", NOMAD_ADDR=stub.address)
     commands = {name: entry for name, entry in {**operator.lazy, **raft.lazy}.items() if name != "raft"}
-    assert "raftsim.cli.api_client.client" in modules
+    assert "raftsim.api_client.client" in modules
     assert not modules & {entry.target.partition(":")[0] for entry in commands.values()}
 
 
 def test_local_clusters_load_no_server_modules() -> None:
-    code = "import sys, raftsim.agent.cluster.local_cluster; print(*sys.modules)"
+    code = "import sys, raftsim.local_cluster.cluster; print(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=TIMEOUT_S, check=True)
     assert not {"asyncio", "aiohttp", "ruamel", "raftsim.server"} & set(done.stdout.split())

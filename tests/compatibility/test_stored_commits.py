@@ -10,11 +10,11 @@ from typing import Any
 
 import pytest
 
-from raftsim.agent.cluster.credentials import GOSSIP_KEY
-from raftsim.agent.cluster.plan import load_plan
 from raftsim.cli.commands.replay import DIFFERENT, SAME
 from raftsim.cli.main import main
-from raftsim.experiments.user_raft.cluster import READ
+from raftsim.grader.cluster import READ
+from raftsim.local_cluster.cluster_spec import load_plan
+from raftsim.local_cluster.credentials import GOSSIP_KEY
 from raftsim.server.storage import durable_end
 from raftsim.server.storage.files import OsDirectory
 from raftsim.trace.file import Record, TraceReader

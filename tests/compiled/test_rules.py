@@ -7,9 +7,9 @@ from collections.abc import Iterator
 
 import pytest
 
+from raftsim.bughunt.explore.cluster_states import History
+from raftsim.bughunt.explore.server_transitions import View
 from raftsim.compiled.modules import SOURCES, compiled_files
-from raftsim.experiments.explore.cluster_states import History
-from raftsim.experiments.explore.server_transitions import View
 from raftsim.raft.config import Config
 from raftsim.raft.log import Entry, HardState
 from raftsim.raft.progress import Progress

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from textwrap import fill
 
-from raftsim.experiments.mutants.catalogue import CATALOGUE
+from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from tests.docs.tables import REFERENCE
 
 PAGE = REFERENCE / "planted-bugs.md"

@@ -21,7 +21,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from raftsim.agent.addresses import reserve
-from raftsim.agent.cluster.local_cluster import LocalCluster
+from raftsim.local_cluster.cluster import LocalCluster
 from tests import forked
 from tests.docs.compare import agrees, counts_agree, normal, pattern
 from tests.docs.pages import INTERRUPT, REPOSITORY, Block, Command, blocks

@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 from textwrap import fill
 
-from raftsim.cli.runs import run_output
+from raftsim.cli.printing import run_output
 from raftsim.scenario.language.load import load, only_simulated
 from tests.docs.pages import DOCS
 from tests.scenario.planted import TRAPS

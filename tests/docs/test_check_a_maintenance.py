@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from raftsim.cli.runs.inline_steps import STEPS
-from raftsim.scenario.model.products import PRODUCTS
+from raftsim.products.facts import PRODUCTS
 from tests.docs.pages import DOCS
 from tests.docs.tables import tables
 

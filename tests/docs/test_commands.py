@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 import raftsim
-from raftsim.agent.cluster.state_folder import state_folder
 from raftsim.cli import main
+from raftsim.local_cluster.state_folder import state_folder
 from tests.docs.commands import PAGE, text
 from tests.docs.tables import table
 

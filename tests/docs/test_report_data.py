@@ -8,10 +8,10 @@ from typing import Any, get_args, get_type_hints
 
 import pytest
 
-from raftsim.web.report.report_model import SCHEMA, Clients, Facts, Trace, document
-from raftsim.web.report.sections import PlanRun
+from raftsim.report.report_model import SCHEMA, Clients, Facts, Trace, document
+from raftsim.report.sections import PlanRun
 from tests.docs.tables import REFERENCE, marked, table
-from tests.web.report.runs import broken
+from tests.report.runs import broken
 
 PAGE = REFERENCE / "trace-events.md"
 PARTS = {"facts": Facts, "clients": Clients, "trace": Trace}

@@ -6,7 +6,7 @@ from dataclasses import fields
 
 import pytest
 
-from raftsim.cli.runs.run_output import EXIT_CODES, WORDS, WORST_FIRST
+from raftsim.cli.printing.run_output import EXIT_CODES, WORDS, WORST_FIRST
 from raftsim.scenario.language import (
     bound_names,
     load,

@@ -14,8 +14,8 @@ from typing import Any
 
 import pytest
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.plan import ClusterSpec
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec
 from tests.hostile.attacks import DROP, HALF, RESET, Attack, frame_attack, http_attack
 
 pytestmark = [pytest.mark.live, pytest.mark.linux]

@@ -7,8 +7,9 @@ from random import Random
 
 import pytest
 
-from raftsim.cli.runs import explain_status
-from raftsim.experiments.swarm.final_repair import converged, elected, leading, members, put, settle
+from raftsim.bughunt.swarm.final_repair import converged, elected, leading, members, put, settle
+from raftsim.ops.why import collect_status
+from raftsim.ops.why.status_verdict import Facts, verdict
 from raftsim.raft.config import LEARNER, REMOVE, VOTER, Change, of, simple
 from raftsim.raft.log import CONFIG, Entry, HardState, Restored
 from raftsim.raft.messages import Append, IncarnationCheck
@@ -27,7 +28,6 @@ from raftsim.server.requests import (
 )
 from raftsim.sim.world import World
 from raftsim.trace.events import MEMORY
-from raftsim.web.verdict import Facts, verdict
 from tests.sim.scenes import change, changes, follower
 
 
@@ -347,7 +347,7 @@ def test_if_the_leader_dies_as_well_only_peers_json_ends_it() -> None:
     assert world.leader() is None
     status = world.status(leader)
     assert status is not None
-    assert "an operator must decide (peers.json)" in explain_status.leader(status)[-1]
+    assert "an operator must decide (peers.json)" in collect_status.leader(status)[-1]
     assert "without a vote. Write a peers.json: raftsim guide lost-quorum" in verdict(Facts(status)).text
     for name in world.names:
         world.stop(name)

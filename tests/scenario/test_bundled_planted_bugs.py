@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.experiments.mutants.run_with_mutant import Planted, player_in
+from raftsim.bughunt.mutants.run_with_mutant import Planted, player_in
 from raftsim.scenario.language.load import load
 from raftsim.scenario.steps.run_report import VIOLATED
 from tests.scenario.planted import TRAPS

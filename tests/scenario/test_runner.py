@@ -10,7 +10,7 @@ from raftsim.scenario import runner
 from raftsim.scenario.language.load import only_simulated, parse
 from raftsim.scenario.model.target import Ask, InvariantBroken, ReadVariable, Status, TargetError, Ticket
 from raftsim.scenario.runner import play_live, play_simulated
-from raftsim.scenario.sim_target import SimTarget
+from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import DURABILITY, INVALID, PASS, UNREACHABLE, VACUOUS, VIOLATED
 from raftsim.server.requests import OK, Outcome
@@ -140,7 +140,7 @@ def test_a_cluster_that_does_not_start(monkeypatch: pytest.MonkeyPatch) -> None:
     def refuses(*_: object) -> NoReturn:
         raise TargetError("n1 did not start: no space left on device")
 
-    monkeypatch.setattr("raftsim.scenario.live_target.live_target", refuses)
+    monkeypatch.setattr("raftsim.scenario.live.live_target.live_target", refuses)
     report = play_live(parse(HEAD, "x.yaml"), 1, 1.0, lambda _: None)
     assert (report.verdict, report.reason) == (UNREACHABLE, "n1 did not start: no space left on device")
 

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from raftsim.cli.runs import explain_status
-from raftsim.experiments.swarm.final_repair import converged, elected, leading, members, put, settle
+from raftsim.bughunt.swarm.final_repair import converged, elected, leading, members, put, settle
 from raftsim.machine.replicated_config import AutopilotConfig, set_command
+from raftsim.ops.why import collect_status
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.autopilot import EVERY_S
@@ -36,7 +36,7 @@ def told(world: World) -> list[str]:
     """The output of `raftsim why autopilot`."""
     status = world.status(world.leader() or "")
     assert status is not None
-    return explain_status.autopilot(status)
+    return collect_status.autopilot(status)
 
 
 def configure(world: World, **fields: Any) -> int:
@@ -67,7 +67,7 @@ def test_three_healthy_servers_can_lose_one() -> None:
     assert found["voters"][0] == world.ids[leader]
     assert told(world) == ["All 3 servers are healthy; the cluster can lose 1."]
     assert all(world.status(name)["autopilot"] is None for name in followers(world))  # type: ignore[index]
-    assert explain_status.autopilot(world.status(followers(world)[0]) or {}) == [
+    assert collect_status.autopilot(world.status(followers(world)[0]) or {}) == [
         f"Only the leader knows what the autopilot would do: ask {leader}.global."
     ]
 

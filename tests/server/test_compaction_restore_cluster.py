@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from raftsim.experiments.swarm.final_repair import converged, elected, get, leading, members, put, settle
+from raftsim.bughunt.swarm.final_repair import converged, elected, get, leading, members, put, settle
 from raftsim.machine.sessions import UNKNOWN_SESSION, register_command, session_command
 from raftsim.machine.variables import put_command
 from raftsim.raft.config import LEARNER

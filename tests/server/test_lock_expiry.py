@@ -8,7 +8,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from raftsim.experiments.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.machine.acl_commands import add_command, delete_command
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.acl_records import Token

@@ -2,8 +2,8 @@
 
 import pytest
 
-from raftsim.experiments.mutants.membership import stall_during_a_removal, transfer_during_a_removal
-from raftsim.experiments.swarm.final_repair import elected, members, put
+from raftsim.bughunt.mutants.membership import stall_during_a_removal, transfer_during_a_removal
+from raftsim.bughunt.swarm.final_repair import elected, members, put
 from raftsim.http.request_response import failure
 from raftsim.server.requests import NOT_FOUND, OK, REFUSED, UNKNOWN, RemovePeer
 from raftsim.sim.world import World

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.experiments.swarm.final_repair import elected, get, put
+from raftsim.bughunt.swarm.final_repair import elected, get, put
 from raftsim.raft.config import LEARNER
 from raftsim.server.requests import (
     INVALID,

@@ -6,7 +6,7 @@ from itertools import pairwise
 
 import pytest
 
-from raftsim.experiments.swarm.final_repair import elected
+from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.machine.acl_commands import put_policy_command
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.base import at_once

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections import Counter
 
-from raftsim.experiments.swarm.blocks import find_block
-from raftsim.experiments.swarm.fault_schedule import BURST, Storm
-from raftsim.experiments.swarm.final_repair import get, index_of, put, recover, remember, repair
+from raftsim.bughunt.swarm.blocks import find_block
+from raftsim.bughunt.swarm.fault_schedule import BURST, Storm
+from raftsim.bughunt.swarm.final_repair import get, index_of, put, recover, remember, repair
 from raftsim.server.requests import Outcome, Request
 from raftsim.sim.server_config import Observer
 from raftsim.trace.events import Event

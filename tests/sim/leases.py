@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from raftsim.experiments.swarm.final_repair import elected, get, put
+from raftsim.bughunt.swarm.final_repair import elected, get, put
 from raftsim.raft.settings import Settings
 from raftsim.server.requests import OK
 from raftsim.sim.world import World

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.experiments.swarm.final_repair import elected, leading, put
+from raftsim.bughunt.swarm.final_repair import elected, leading, put
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.messages import FOLLOWER
 from raftsim.server.requests import OK, ChangeMembership, Outcome

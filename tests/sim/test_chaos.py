@@ -9,8 +9,8 @@ from functools import cache
 
 import pytest
 
+from raftsim.bughunt.swarm.coverage import RARE
 from raftsim.check.violation import InvariantViolated
-from raftsim.experiments.swarm.coverage import RARE
 from raftsim.trace.events import Digest
 from tests import hashseeds, interpreters
 from tests.sim.chaos import Chaos

@@ -10,9 +10,9 @@ from typing import Any
 
 import pytest
 
+from raftsim.bughunt.swarm.final_repair import elected, get, settle
 from raftsim.check import OK, VIOLATED, Map, Operation, linearizable
 from raftsim.check.client_history.client_guarantees import exactly_once, freshness, lost_writes
-from raftsim.experiments.swarm.final_repair import elected, get, settle
 from raftsim.machine.sessions import Sessions
 from raftsim.sim.clients import Clients, Load, Mix, Script
 from raftsim.sim.world import World

@@ -9,8 +9,8 @@ from typing import Final
 
 import pytest
 
+from raftsim.bughunt.swarm.final_repair import converged, elected, get, index_of, members, put
 from raftsim.check.violation import InvariantViolated
-from raftsim.experiments.swarm.final_repair import converged, elected, get, index_of, members, put
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.messages import Chunk
 from raftsim.server.ports import NodeSettings

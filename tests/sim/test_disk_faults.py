@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from raftsim.experiments.swarm.final_repair import elected, get, put, settle
+from raftsim.bughunt.swarm.final_repair import elected, get, put, settle
 from raftsim.server.ports import NodeSettings
 from raftsim.server.requests import OK, RemovePeer
 from raftsim.sim.disk import BYTES, RECORDS, DiskFaults, DiskModel, Form

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.experiments.swarm.final_repair import elected, leading, settle
+from raftsim.bughunt.swarm.final_repair import elected, leading, settle
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import NetworkModel, Uniform
 from raftsim.server.node import Node

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from raftsim.experiments.swarm.final_repair import elected, leading, put
+from raftsim.bughunt.swarm.final_repair import elected, leading, put
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.messages import LEADER
 from raftsim.server.requests import OK, TransferLeadership

@@ -6,7 +6,7 @@ from collections import Counter
 
 import pytest
 
-from raftsim.experiments.swarm.final_repair import elected, put, settle
+from raftsim.bughunt.swarm.final_repair import elected, put, settle
 from raftsim.raft.messages import (
     Append,
     Vote,

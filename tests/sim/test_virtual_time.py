@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.experiments.swarm.final_repair import settle
+from raftsim.bughunt.swarm.final_repair import settle
 from raftsim.sim.virtual_time import EPOCH_NS, SimClock, Timeline
 from raftsim.sim.world import World
 from tests.sim.parts import play

@@ -6,8 +6,8 @@ from __future__ import annotations
 
 import pytest
 
+from raftsim.bughunt.swarm.final_repair import converged, elected, get, index_of, members, put, settle
 from raftsim.check.violation import InvariantViolated
-from raftsim.experiments.swarm.final_repair import converged, elected, get, index_of, members, put, settle
 from raftsim.raft.messages import RoleChanged
 from raftsim.server.faults.link_model import CUT, Exponential, Link, NetworkModel
 from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, UNREACHABLE, Outcome, RemovePeer

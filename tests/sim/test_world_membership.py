@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.experiments.swarm.final_repair import converged, elected, get, index_of, members, put, settle
+from raftsim.bughunt.swarm.final_repair import converged, elected, get, index_of, members, put, settle
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.server.ports import NodeSettings
 from raftsim.server.requests import LAGGING, OK, REFUSED, TransferLeadership

@@ -8,7 +8,7 @@ from hypothesis import HealthCheck, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
-from raftsim.experiments.swarm.final_repair import get, put, remember, settle, wipeable
+from raftsim.bughunt.swarm.final_repair import get, put, remember, settle, wipeable
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import Exponential, NetworkModel

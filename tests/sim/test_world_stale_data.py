@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.experiments.swarm.final_repair import converge, get, put, remember
+from raftsim.bughunt.swarm.final_repair import converge, get, put, remember
 from raftsim.server.cluster_id import legacy_cluster_id
 from raftsim.server.requests import OK, REFUSED, Join, Outcome
 from raftsim.sim import world as world_module

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim import system
+from raftsim.base import system
 from tests.agent.processes import REAL, get, running
 from tests.systems import imitating
 from tests.web.test_page_actions import ENDLESS, SHORT, search
@@ -45,7 +45,7 @@ import importlib, pkgutil, raftsim
 for module in pkgutil.walk_packages(raftsim.__path__, "raftsim."):
     if not module.name.endswith("__main__"):
         importlib.import_module(module.name)
-print(raftsim.system.IS_WINDOWS)
+print(raftsim.base.system.IS_WINDOWS)
 """
     assert run(sys.executable, "-c", program) == "True\n"
 

@@ -9,8 +9,8 @@ from typing import Final, get_args
 import msgpack
 import pytest
 
-from raftsim.experiments.user_raft import state_facts
-from raftsim.experiments.user_raft.state_facts import CustomMessage
+from raftsim.grader import state_facts
+from raftsim.grader.state_facts import CustomMessage
 from raftsim.machine import locks, variables
 from raftsim.machine.acl_commands import bootstrap_command
 from raftsim.machine.replicated_config import AUTOPILOT

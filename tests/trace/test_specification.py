@@ -9,8 +9,8 @@ from subprocess import PIPE
 
 import pytest
 
-from raftsim.experiments.mutants.catalogue import CATALOGUE
-from raftsim.experiments.mutants.run_with_mutant import player, trap_file
+from raftsim.bughunt.mutants.catalogue import CATALOGUE
+from raftsim.bughunt.mutants.run_with_mutant import player, trap_file
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.runner import play_traced

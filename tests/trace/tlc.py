@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.data_files import shipped
+from raftsim.base.data_files import shipped
 from raftsim.trace.export import etcd_tla
 from raftsim.trace.file import TraceReader
 from raftsim.trace.sentences import Names

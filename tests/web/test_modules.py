@@ -10,8 +10,8 @@ from typing import Any, get_args
 
 import pytest
 
+from raftsim.bughunt.mutants.run_with_mutant import player
 from raftsim.cli.page.generated_scripts import modules
-from raftsim.experiments.mutants.run_with_mutant import player
 from raftsim.raft.messages import RoleChanged, Vote, VoteReply
 from raftsim.scenario.language.load import load
 from raftsim.scenario.runner import play_traced

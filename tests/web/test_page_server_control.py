@@ -15,7 +15,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from raftsim.scenario.virtual_cluster.paced_target import Pace
+from raftsim.scenario.interactive.paced_target import Pace
 from raftsim.trace.kept_events import AT_ONCE
 from raftsim.web.page_actions import Refused
 from raftsim.web.page_server import MAX_STEP_BYTES, MAX_VIEWERS, PageServer

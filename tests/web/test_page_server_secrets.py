@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from raftsim.agent.cluster.plan import ClusterSpec
+from raftsim.local_cluster.cluster_spec import ClusterSpec
 from tests.web.asking import TIMEOUT_S
 from tests.web.browser import live
 

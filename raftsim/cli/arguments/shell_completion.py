@@ -119,23 +119,23 @@ def subjects(ctx: click.Context, param: click.Parameter, incomplete: str) -> lis
 
 def mutants(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
     """The ids of the planted bugs."""
-    from raftsim.experiments.mutants.catalogue import CATALOGUE
+    from raftsim.bughunt.mutants.catalogue import CATALOGUE
 
     return starting_with(incomplete, CATALOGUE)
 
 
 def clusters(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
     """The names of the local clusters."""
-    from raftsim.agent.cluster.state_folder import cluster_names
+    from raftsim.local_cluster.state_folder import cluster_names
 
     return starting_with(incomplete, cluster_names())
 
 
 def nodes(ctx: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
     """The nodes of the cluster of -name, by default of the only cluster, and `leader` and `follower`."""
-    from raftsim.agent.cluster.local_cluster import SELECTORS
-    from raftsim.agent.cluster.plan import load_plan
-    from raftsim.agent.cluster.state_folder import ClusterError, existing_cluster
+    from raftsim.local_cluster.cluster import SELECTORS
+    from raftsim.local_cluster.cluster_spec import load_plan
+    from raftsim.local_cluster.state_folder import ClusterError, existing_cluster
 
     try:
         plan = load_plan(existing_cluster(ctx.params.get("name")))

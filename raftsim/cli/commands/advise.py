@@ -6,10 +6,11 @@ import time
 from typing import Any, Final
 
 from raftsim.agent.config_values import format_duration
-from raftsim.cli.api_client.client import ApiError, Client, record, reported, with_client
+from raftsim.api_client.client import ApiError, Client, record, reported, with_client
+from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, failing, jobs_option, number_option, option
 from raftsim.cli.printing.tables import Progress, columnize, show_json
-from raftsim.experiments.latencies import (
+from raftsim.measure.latencies import (
     ENOUGH,
     Measured,
     NoAdvice,
@@ -19,9 +20,8 @@ from raftsim.experiments.latencies import (
     parse_pause,
     parse_span,
 )
-from raftsim.experiments.sweep.process_pool import processes
-from raftsim.experiments.timeout_table import Advice, Row
-from raftsim.experiments.timeout_table import advise as simulate
+from raftsim.measure.timeout_table import Advice, Row
+from raftsim.measure.timeout_table import advise as simulate
 
 PAUSE: Final = "100ms"
 PATIENCE_S: Final = 15.0

@@ -11,10 +11,15 @@ from typing import Any
 
 import click
 
-from raftsim import system
-from raftsim.agent.cluster.local_cluster import LocalCluster, entry_point, owner_of
-from raftsim.agent.cluster.plan import ClusterSpec
-from raftsim.agent.cluster.state_folder import (
+from raftsim.agent.process import DEAD
+from raftsim.base import system
+from raftsim.cli.arguments import shell_completion
+from raftsim.cli.arguments.go_style_options import Failure, GoGroup, failing, option
+from raftsim.cli.printing.tables import columnize, show_json
+from raftsim.cli.runs.scenario_arguments import own_machine
+from raftsim.local_cluster.cluster import LocalCluster, entry_point, owner_of
+from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.state_folder import (
     DEFAULT_NAME,
     ClusterError,
     cluster_dir,
@@ -22,11 +27,6 @@ from raftsim.agent.cluster.state_folder import (
     existing_cluster,
     only_cluster,
 )
-from raftsim.agent.process import DEAD
-from raftsim.cli.arguments import shell_completion
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, failing, option
-from raftsim.cli.printing.tables import columnize, show_json
-from raftsim.cli.runs.scenario_arguments import own_machine
 
 _LEADER_WAIT_S = 30.0
 

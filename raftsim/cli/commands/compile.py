@@ -12,11 +12,11 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from raftsim.agent.cluster.server_starters import RUN_MODULE
-from raftsim.agent.cluster.state_folder import unwritable
 from raftsim.cli.arguments.go_style_options import Failure, command, option
 from raftsim.cli.printing.tables import Progress
 from raftsim.cli.runs.compiled_form import builds_folder
+from raftsim.local_cluster.server_starters import RUN_MODULE
+from raftsim.local_cluster.state_folder import unwritable
 
 COMPARED: Final = ("leader-crash", "power-cut", "delayed-append", "snapshot-interrupted")  # scenarios
 

@@ -14,12 +14,12 @@ import click
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, number_option, option
 from raftsim.cli.commands.run import unwind_on_signals
+from raftsim.cli.printing import run_output
 from raftsim.cli.printing.tables import show_json
-from raftsim.cli.runs import run_output
 from raftsim.cli.runs.scenario_arguments import MAX_SEED, load_all, on_option, seconds_of
 
 if TYPE_CHECKING:
-    from raftsim.scenario.drill import Course, Drill
+    from raftsim.ops.drill.session import Course, Drill
     from raftsim.scenario.model.scenario_model import Scenario
 
 MENDED, NOT_MENDED, UNREACHABLE = 0, 1, 4
@@ -56,9 +56,9 @@ def drill(
     The exit code is 0 when the cluster was repaired, 1 when it was not, 2 for bad input, 4 when the cluster cannot be
     started, 130 after Ctrl-C, which removes the cluster.
     """
-    from raftsim.agent.cluster.state_folder import ClusterError, cluster_dir
-    from raftsim.scenario import drill as drills
-    from raftsim.scenario.on_product import on_product
+    from raftsim.local_cluster.state_folder import ClusterError, cluster_dir
+    from raftsim.ops.drill import session as drills
+    from raftsim.scenario.live.on_product import on_product
 
     limit_s = seconds_of("limit", limit, MAX_LIMIT_S)
     seed = randbelow(1 << 32) if seed is None else seed
@@ -94,16 +94,16 @@ def _chosen(scenario: str, on: str) -> Scenario:
 
 
 def _unsuited(reason: str, on: str) -> Failure:
-    from raftsim.scenario.drill import suited
+    from raftsim.ops.drill.session import suited
 
     return Failure(f"{reason}\nThese can be drilled: {', '.join(suited(on))}", code=BAD_INPUT)
 
 
 def _introduce(running: Drill, limit: str) -> None:
-    from raftsim.agent.cluster.state_folder import cluster_names
     from raftsim.cli.commands.cluster import export_line
-    from raftsim.scenario.drill import first_address
-    from raftsim.scenario.on_product import product_of
+    from raftsim.local_cluster.state_folder import cluster_names
+    from raftsim.ops.drill.session import first_address
+    from raftsim.scenario.live.on_product import product_of
 
     name = "" if len(cluster_names()) == 1 else f" -name={running.cluster.directory.name}"
     lines = [
@@ -121,10 +121,10 @@ def _introduce(running: Drill, limit: str) -> None:
 
 
 def _tell(running: Drill, scenario: Scenario, course: Course, seed: int, *, as_json: bool) -> int:
-    from raftsim.agent.cluster.merged_events import moments
     from raftsim.cli.commands.guide import guide_to
-    from raftsim.cli.runs.cluster_history import debrief, summary_lines
-    from raftsim.scenario.drill import MARK
+    from raftsim.local_cluster.merged_events import moments
+    from raftsim.ops.drill.cluster_history import debrief, summary_lines
+    from raftsim.ops.drill.session import MARK
 
     cluster = running.cluster
     result = debrief(

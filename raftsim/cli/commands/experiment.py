@@ -7,11 +7,11 @@ from typing import Any
 
 import click
 
+from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, jobs_option, number_option, option
 from raftsim.cli.printing.tables import Progress, columnize, show_json
-from raftsim.experiments.published.experiment_result import Figure, Report, svg, text
-from raftsim.experiments.published.run_experiment import run
-from raftsim.experiments.sweep.process_pool import processes
+from raftsim.measure.published.experiment_result import Figure, Report, svg, text
+from raftsim.measure.published.run_experiment import run
 
 WITHIN, OUTSIDE = 0, 1
 NAMES = ("figure16", "availsim", "split-votes", "catch-up", "throughput")

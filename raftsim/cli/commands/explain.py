@@ -62,7 +62,7 @@ def explain(
 def _of_logs(
     files: Sequence[str], *, anonymize: bool, scenario: str | None, report: str | None, form: Form | None
 ) -> None:
-    from raftsim.experiments.server_logs import answers, page
+    from raftsim.ops.logs import answers, page
 
     for name, file in (("scenario", scenario), ("report", report)):
         if file:

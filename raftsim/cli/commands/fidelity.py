@@ -16,7 +16,7 @@ from raftsim.cli.printing.tables import Progress, columnize, show_json
 from raftsim.cli.runs.scenario_arguments import load_all, program_of
 
 if TYPE_CHECKING:
-    from raftsim.scenario.fidelity import Comparison, Course
+    from raftsim.measure.fidelity import Comparison, Course
 
 ALIKE: Final = 1.5  # ratio of medians
 INCONCLUSIVE: Final = 3
@@ -53,7 +53,7 @@ def fidelity(
     The exit code is 0 when no outage differs by more than a factor of 1.5, 1 when one does, 2 for a bad file or option,
     3 when no run passed.
     """
-    from raftsim.scenario.fidelity import NotCompared, compare
+    from raftsim.measure.fidelity import NotCompared, compare
 
     if on:
         return _side_by_side(file, on, range(seed, seed + (runs or 3)), slack, as_json=as_json)
@@ -87,8 +87,8 @@ def _plain(comparison: Comparison) -> dict[str, Any]:
 
 def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: float, *, as_json: bool) -> int:
     """A scenario that a product cannot play has a row that says so."""
-    from raftsim.scenario.fidelity import courses
-    from raftsim.scenario.on_product import impossible, on_product, refusal
+    from raftsim.measure.fidelity import courses
+    from raftsim.scenario.live.on_product import impossible, on_product, refusal
 
     programs = [program_of(one) for one in on]
     played = [on_product(scenario, program) for scenario in load_all(files, live=True) for program in programs]

@@ -14,10 +14,10 @@ from typing import Final
 
 import click
 
+from raftsim.base.data_files import shipped
 from raftsim.cli.arguments.go_style_options import Failure, closest, command
 from raftsim.cli.arguments.shell_completion import starting_with
 from raftsim.cli.printing.tables import columnize
-from raftsim.data_files import shipped
 
 INDEX: Final = "README.md"
 _ENTRY: Final = re.compile(r"- \[(?P<title>[^]]+)\]\((?P<path>[^)]+\.md)\)(?P<rest>.*)", re.DOTALL)

@@ -16,7 +16,7 @@ from raftsim.cli.printing.tables import Progress
 from raftsim.cli.runs.scenario_arguments import MAX_SEED, check_mutant, load_all, mutant_option, text_from_here
 
 if TYPE_CHECKING:
-    from raftsim.experiments.shrink.inevitable import Moment, Search
+    from raftsim.bughunt.shrink.inevitable import Moment, Search
     from raftsim.scenario.model.scenario_model import Scenario
 
 FOUND, NOTHING = 0, 3
@@ -46,9 +46,9 @@ def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
     The exit code is 0 when there is a result, also if the run could not pass from the start, 2 for bad input, 3 when
     the run passes with this seed, 130 after Ctrl-C.
     """
-    from raftsim.experiments.mutants.run_with_mutant import package
-    from raftsim.experiments.shrink.inevitable import Search
-    from raftsim.experiments.shrink.shrinker import DoesNotFail
+    from raftsim.bughunt.mutants.run_with_mutant import package
+    from raftsim.bughunt.shrink.inevitable import Search
+    from raftsim.bughunt.shrink.shrinker import DoesNotFail
     from raftsim.scenario.language.load import PROGRAM
 
     check_mutant(mutant)
@@ -56,7 +56,7 @@ def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
     if loaded.file.endswith(PROGRAM):
         raise Failure(f"{scenario}: a program has no steps that could be left out", code=BAD_INPUT)
     with failing(DoesNotFail, scenario, code=NOTHING), Progress() as progress:
-        play = package(mutant).module("experiments.shrink.inevitable").play
+        play = package(mutant).module("bughunt.shrink.inevitable").play
         search = Search(text_from_here(loaded.text, loaded.file), seed, play, progress.show)
         moments = search.run()
     if as_json:
@@ -83,8 +83,8 @@ def _plain(search: Search, moments: tuple[Moment, Moment] | None) -> dict[str, o
 
 def _told(scenario: Scenario, seed: int, mutant: str, last: Moment, without: Moment) -> Iterator[str]:
     """The events between the two moments, and the way out at the first one."""
-    from raftsim.experiments.mutants.run_with_mutant import player
-    from raftsim.experiments.shrink.inevitable import NOTHING_MORE
+    from raftsim.bughunt.mutants.run_with_mutant import player
+    from raftsim.bughunt.shrink.inevitable import NOTHING_MORE
     from raftsim.scenario.runner import play_traced
     from raftsim.trace.highlights import pick
     from raftsim.trace.sentences import Names, event_line

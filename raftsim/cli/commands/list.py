@@ -8,11 +8,11 @@ from itertools import chain
 from pathlib import Path
 from typing import Any, Final
 
+from raftsim.base.data_files import shipped
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, option
+from raftsim.cli.printing import run_output
 from raftsim.cli.printing.tables import columnize, show_json
-from raftsim.cli.runs import run_output
 from raftsim.cli.runs.scenario_arguments import load_one
-from raftsim.data_files import shipped
 
 # Has the results of `described` for the bundled scenarios, by `checksum`. To read them all takes more than a second.
 TITLES: Final = "titles.json"

@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
-from raftsim.cli.api_client.client import ApiError, Client, record, with_client
+from raftsim.api_client.client import ApiError, Client, record, with_client
 from raftsim.cli.arguments.go_style_options import command, option
 
 MAX_FRAME_BYTES: Final = 1 << 20  # of one JSON object

@@ -17,8 +17,8 @@ from raftsim.cli.runs.compiled_form import use_compiled_form
 from raftsim.cli.runs.scenario_arguments import check_mutant, seconds_of
 
 if TYPE_CHECKING:
-    from raftsim.experiments.mutants.mutant import Mutant
-    from raftsim.experiments.sweep.subjects import Hunt
+    from raftsim.bughunt.mutants.mutant import Mutant
+    from raftsim.bughunt.sweep.subjects import Hunt
 
 FOUND, MISSED, INTERRUPTED = 0, 1, 130
 CORRECT: Final = ""  # stands for the program without a mutant
@@ -96,7 +96,7 @@ def mutants(
 
 
 def _chosen(ids: Sequence[str]) -> list[Mutant]:
-    from raftsim.experiments.mutants.catalogue import CATALOGUE
+    from raftsim.bughunt.mutants.catalogue import CATALOGUE
 
     for id in ids:
         check_mutant(id)
@@ -115,7 +115,7 @@ def _entry(mutant: Mutant) -> Row:
 
 def _spring(chosen: Sequence[Mutant], seeds: range, jobs: int) -> list[Row]:
     """Run the trap of each mutant with these seeds."""
-    from raftsim.experiments.mutants.run_with_mutant import trap_fault
+    from raftsim.bughunt.mutants.run_with_mutant import trap_fault
 
     faults = _spread(jobs, {mutant.id: (trap_fault, mutant.id, seeds) for mutant in chosen})
     return [
@@ -134,7 +134,7 @@ def _spring(chosen: Sequence[Mutant], seeds: range, jobs: int) -> list[Row]:
 
 def _hunt(chosen: Sequence[Mutant], seeds: range, wanted: int, storm_s: float, correct: int, jobs: int) -> list[Row]:
     """Measure how soon each mutant is found. The last row is for runs without one, which must find nothing."""
-    from raftsim.experiments.sweep.subjects import hunt
+    from raftsim.bughunt.sweep.subjects import hunt
 
     tasks = {mutant.id: (hunt, mutant.id, seeds, wanted, storm_s) for mutant in chosen}
     if correct:
@@ -169,7 +169,7 @@ def _spread(jobs: int, tasks: Mapping[str, tuple[Any, ...]]) -> dict[str, Any]:
     """The results of the tasks that end before Ctrl-C. A task is a function and its arguments."""
     from concurrent.futures import as_completed
 
-    from raftsim.experiments.sweep.process_pool import processes
+    from raftsim.bughunt.sweep.process_pool import processes
 
     done: dict[str, Any] = {}
     with processes(jobs) as executor, Progress() as progress:

@@ -14,9 +14,9 @@ from urllib.parse import parse_qsl, quote, urlencode, urlsplit
 
 import click
 
-from raftsim.cli.api_client.client import TOKEN, Client, is_header_value, with_client
-from raftsim.cli.api_client.http_connection import HttpResponse
-from raftsim.cli.api_client.server_address import UNIX, TlsOptions, split_login
+from raftsim.api_client.client import TOKEN, Client, is_header_value, with_client
+from raftsim.api_client.http_connection import HttpResponse
+from raftsim.api_client.server_address import UNIX, TlsOptions, split_login
 from raftsim.cli.arguments.go_style_options import Failure, command, option
 from raftsim.cli.printing.tables import Form, document_options
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from raftsim.cli.api_client.client import Client, record, records, with_client
+from raftsim.api_client.client import Client, record, records, with_client
 from raftsim.cli.arguments.go_style_options import Failure, GoGroup, option
 from raftsim.cli.printing.tables import format_list
 

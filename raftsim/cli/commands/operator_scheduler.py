@@ -6,7 +6,7 @@ from typing import Final
 
 import click
 
-from raftsim.cli.api_client.client import Client, record, reported, with_client
+from raftsim.api_client.client import Client, record, reported, with_client
 from raftsim.cli.arguments.go_style_options import F, Failure, GoGroup, option
 from raftsim.cli.printing.tables import Form, document_options, fields, format_kv, show_answer
 from raftsim.cli.printing.variable_output import check_index_option

@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
 import click
 
-from raftsim import system
-from raftsim.cli.api_client.client import Client, reported, with_client
+from raftsim.api_client.client import Client, reported, with_client
+from raftsim.base import system
 from raftsim.cli.arguments.file_arguments import owner_only
 from raftsim.cli.arguments.go_style_options import Failure, GoGroup, failing, option
 from raftsim.cli.printing.tables import Form, columnize, document_options, format_kv

@@ -17,8 +17,8 @@ from raftsim.cli.printing.tables import Progress, show_json
 from raftsim.cli.runs.scenario_arguments import bad_input, do_option
 
 if TYPE_CHECKING:
-    from raftsim.cli.runs.plan_output import Example
-    from raftsim.experiments.maintenance.plan import Plan
+    from raftsim.cli.printing.plan_output import Example
+    from raftsim.ops.plan.plan import Plan
     from raftsim.scenario.language.yaml_output import Document
 
 SAFE, UNSAFE = 0, 1
@@ -81,9 +81,9 @@ def plan(
 
     The exit code is 0 for a safe plan, 1 for one that is not safe or not possible, 2 for bad input.
     """
-    from raftsim.cli.runs import plan_output
-    from raftsim.experiments.maintenance.assessment import assess
-    from raftsim.experiments.maintenance.assessment import suggest as suggest_order
+    from raftsim.cli.printing import plan_output
+    from raftsim.ops.plan.assessment import assess
+    from raftsim.ops.plan.assessment import suggest as suggest_order
 
     if report is not None:
         check_report_file(report)
@@ -122,7 +122,7 @@ def plan(
 
 def _plan(file: str, do: str) -> Plan:
     """The plan of these arguments. Raises Failure with all mistakes."""
-    from raftsim.experiments.maintenance.plan import plan_of
+    from raftsim.ops.plan.plan import plan_of
     from raftsim.scenario.language.load import PROGRAM, parse, text_of
     from raftsim.scenario.language.yaml_fields import BadScenario
     from raftsim.scenario.library import find
@@ -145,7 +145,7 @@ def _plan(file: str, do: str) -> Plan:
 def _typed_plan(text: str, name: str, do: str) -> Plan:
     """The plan with the steps of -do. Raises BadScenario; mistakes of the file come first."""
     from raftsim.cli.runs.inline_steps import scenario_of
-    from raftsim.experiments.maintenance.plan import Plan, head_of, plan_of
+    from raftsim.ops.plan.plan import Plan, head_of, plan_of
     from raftsim.scenario.language.load import parse
     from raftsim.scenario.language.yaml_fields import BadScenario, Mistake
     from raftsim.scenario.language.yaml_output import read
@@ -160,8 +160,8 @@ def _typed_plan(text: str, name: str, do: str) -> Plan:
 
 def _document(text: str) -> Document:
     """The keys of the file, with those that a twin of an earlier release has in its comments. Raises Mistake."""
+    from raftsim.products.facts import keys_of_twin
     from raftsim.scenario.language.yaml_output import read
-    from raftsim.scenario.model.products import keys_of_twin
 
     document = read(text)
     if isinstance(document, dict) and isinstance(document.get("cluster"), dict):
@@ -171,7 +171,7 @@ def _document(text: str) -> Document:
 
 def _write(example: Example, out: str) -> str:
     """Write the scenario to the file `out`, by default in the state folder. Returns its path; "" if that fails."""
-    from raftsim.agent.cluster.state_folder import state_folder
+    from raftsim.local_cluster.state_folder import state_folder
 
     path = Path(out) if out else state_folder() / "plans" / f"{example.name}.yaml"
     try:

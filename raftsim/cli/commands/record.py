@@ -12,8 +12,8 @@ from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, failing, option
 
 if TYPE_CHECKING:
-    from raftsim.agent.cluster.plan import Plan
-    from raftsim.cli.runs.cluster_history import ScenarioFromLog
+    from raftsim.local_cluster.cluster_spec import Plan
+    from raftsim.ops.drill.cluster_history import ScenarioFromLog
 
 NOTHING, UNREACHABLE = 3, 4
 
@@ -46,10 +46,10 @@ def record(*, name: str | None, file: str) -> None:
     The exit code is 0 when there is a scenario, 2 for bad input, 3 when there were no actions, 4 when there is no such
     cluster.
     """
-    from raftsim.agent.cluster.merged_events import moments
-    from raftsim.agent.cluster.plan import load_plan
-    from raftsim.agent.cluster.state_folder import ClusterError, existing_cluster
-    from raftsim.cli.runs.cluster_history import ScenarioFromLog
+    from raftsim.local_cluster.cluster_spec import load_plan
+    from raftsim.local_cluster.merged_events import moments
+    from raftsim.local_cluster.state_folder import ClusterError, existing_cluster
+    from raftsim.ops.drill.cluster_history import ScenarioFromLog
 
     with failing(ClusterError, code=UNREACHABLE):
         directory = existing_cluster(name)
@@ -72,7 +72,7 @@ def record(*, name: str | None, file: str) -> None:
 
 
 def _text(story: ScenarioFromLog, plan: Plan, name: str) -> str:
-    from raftsim.scenario.interactive_steps import cluster_of
+    from raftsim.scenario.interactive.user_steps import cluster_of
     from raftsim.scenario.language.yaml_output import write
 
     comment = ["The actions on a cluster of real servers."]

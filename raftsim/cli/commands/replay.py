@@ -20,9 +20,9 @@ def replay(*, file: str, machine: str) -> int:
 
     The exit code is 0 when the run is the same, 1 when it differs, 2 for an incomplete or damaged trace.
     """
+    from raftsim.bughunt.mutants.catalogue import CATALOGUE
+    from raftsim.bughunt.mutants.run_with_mutant import player
     from raftsim.cli.arguments.file_arguments import bad_traces
-    from raftsim.experiments.mutants.catalogue import CATALOGUE
-    from raftsim.experiments.mutants.run_with_mutant import player
     from raftsim.scenario.language.yaml_fields import BadScenario
     from raftsim.scenario.runner import replay
     from raftsim.trace.file import TraceReader

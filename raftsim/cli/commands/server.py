@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import click
 
-from raftsim.cli.api_client.client import ApiError, Client, record, records, reported, with_client
+from raftsim.api_client.client import ApiError, Client, record, records, reported, with_client
 from raftsim.cli.arguments.go_style_options import Failure, GoGroup, option
 from raftsim.cli.printing.tables import Form, columnize, document_options
 from raftsim.http.query import quote

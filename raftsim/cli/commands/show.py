@@ -11,7 +11,7 @@ import click
 
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, number_option
-from raftsim.cli.runs import run_output
+from raftsim.cli.printing import run_output
 from raftsim.cli.runs.scenario_arguments import MAX_SEED, load_all
 
 _WIDTH: Final = (60, 120)

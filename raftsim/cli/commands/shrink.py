@@ -23,8 +23,8 @@ from raftsim.cli.runs.compiled_form import use_compiled_form
 from raftsim.cli.runs.scenario_arguments import MAX_SEED, machine_option, mutant_option, text_from_here
 
 if TYPE_CHECKING:
-    from raftsim.experiments.shrink.shrinker import Budget, Result, Shrinker
-    from raftsim.experiments.sweep.subjects import Story, Swarm
+    from raftsim.bughunt.shrink.shrinker import Budget, Result, Shrinker
+    from raftsim.bughunt.sweep.subjects import Story, Swarm
 
 SHRUNK, NOTHING, INTERRUPTED = 0, 3, 130
 MAX_RUNS: Final = 1_000_000
@@ -67,8 +67,8 @@ def shrink(
     this seed or cannot be converted into a scenario, 130 after Ctrl-C, with the smallest scenario found so far.
     """
     use_compiled_form([subject], mutant)
-    from raftsim.experiments.shrink.shrink_swarm import NoScenario
-    from raftsim.experiments.shrink.shrinker import SEEDS, Budget, DoesNotFail, Spent, result_of
+    from raftsim.bughunt.shrink.shrink_swarm import NoScenario
+    from raftsim.bughunt.shrink.shrinker import SEEDS, Budget, DoesNotFail, Spent, result_of
     from raftsim.scenario.language.load import PROGRAM
 
     scenario_arguments.check_mutant(mutant)
@@ -94,9 +94,9 @@ def shrink(
 
 def _shrink(subject: Swarm | Story, seed: int, runs: Budget, progress: Progress) -> tuple[Shrinker, int]:
     """Search for the smallest scenario. Returns the shrinker, which has the result, and the exit code."""
-    from raftsim.experiments.shrink.shrink_swarm import first_that_replays, restart_scenario
-    from raftsim.experiments.shrink.shrinker import CandidateRunner, DoesNotFail, Shrinker
-    from raftsim.experiments.sweep.subjects import Swarm
+    from raftsim.bughunt.shrink.shrink_swarm import first_that_replays, restart_scenario
+    from raftsim.bughunt.shrink.shrinker import CandidateRunner, DoesNotFail, Shrinker
+    from raftsim.bughunt.sweep.subjects import Swarm
     from raftsim.sim.reference_machine import EQUAL_ANSWERS
 
     ended, runner = SHRUNK, CandidateRunner(subject.mutant)
@@ -136,7 +136,7 @@ def _summary(result: Result, steps: int, runs: Budget, ended: int) -> str:
         f"{'':{len(word)}}  {result.judge}: {result.reason}",
     ]
     if result.failing is not None:
-        from raftsim.experiments.shrink.shrinker import SEEDS
+        from raftsim.bughunt.shrink.shrinker import SEEDS
 
         lines.append(f"{'':{len(word)}}  {result.failing} of {SEEDS} seeds fail so")
     return "\n".join([*lines, f"Replay: {result.replay}"])

@@ -24,9 +24,9 @@ from raftsim.cli.runs.scenario_arguments import MAX_SEED, load_all, machine_opti
 if TYPE_CHECKING:
     from concurrent.futures import Executor
 
-    from raftsim.experiments.sweep.seed_result import Result, Tally
-    from raftsim.experiments.sweep.subjects import Story, Subject, Swarm
-    from raftsim.experiments.sweep.sweep_output import Folder
+    from raftsim.bughunt.sweep.seed_result import Result, Tally
+    from raftsim.bughunt.sweep.subjects import Story, Subject, Swarm
+    from raftsim.bughunt.sweep.sweep_output import Folder
 
 PASS, VIOLATED, VACUOUS, BROKEN, INTERRUPTED = 0, 1, 3, 4, 130
 MAX_SEEDS: Final = 1_000_000  # in one sweep
@@ -113,8 +113,8 @@ def sweep(
     but some runs prove nothing, 4 when the workers fail, 130 after Ctrl-C, which prints the results so far.
     """
     is_slow = use_compiled_form([subject], mutant)
-    from raftsim.agent.cluster.state_folder import state_folder
-    from raftsim.experiments.sweep import sweep_output
+    from raftsim.bughunt.sweep import sweep_output
+    from raftsim.local_cluster.state_folder import state_folder
 
     scenario_arguments.check_mutant(mutant)
     scenario_arguments.check_machine(machine)
@@ -151,7 +151,7 @@ class _Sweep:
     """One sweep: its subject, its seeds, the results so far, and their folder."""
 
     def __init__(self, subject: Subject, seeds: range, folder: Folder, keep: str, how: str) -> None:
-        from raftsim.experiments.sweep.seed_result import Tally
+        from raftsim.bughunt.sweep.seed_result import Tally
 
         self.subject = subject
         self.seeds = seeds
@@ -165,7 +165,7 @@ class _Sweep:
         self.hint = ""  # printed if the sweep takes long
 
     def prepare(self, *, resume: bool) -> None:
-        from raftsim.experiments.sweep.sweep_output import BadState
+        from raftsim.bughunt.sweep.sweep_output import BadState
 
         if not resume:
             try:
@@ -182,7 +182,7 @@ class _Sweep:
         """Run all seeds that are not done. Returns 0, or the exit code of an early end."""
         from concurrent.futures import BrokenExecutor
 
-        from raftsim.experiments.sweep.process_pool import spread
+        from raftsim.bughunt.sweep.process_pool import spread
 
         code, rest = 0, (seed for seed in self.seeds if seed not in self.tally.done)
         try:
@@ -197,7 +197,7 @@ class _Sweep:
         return code
 
     def code(self) -> int:
-        from raftsim.experiments.sweep import seed_result
+        from raftsim.bughunt.sweep import seed_result
 
         if self.tally.count(seed_result.FAILED):
             return VIOLATED
@@ -212,8 +212,8 @@ class _Sweep:
         return len(self.seeds) - len(self.tally.done)
 
     def _take(self, result: Result) -> None:
-        from raftsim.experiments.sweep.seed_result import FAILED
-        from raftsim.experiments.sweep.seed_result import PASS as PASSED
+        from raftsim.bughunt.sweep.seed_result import FAILED
+        from raftsim.bughunt.sweep.seed_result import PASS as PASSED
 
         tally = self.tally
         tally.add(result)
@@ -234,8 +234,8 @@ class _Sweep:
 
 def subject_of(name: str, storm: str | None, mutant: str, machine: str) -> Swarm | Story:
     """The swarm or the scenario of these arguments."""
-    from raftsim.experiments.swarm.swarm_run import STORM_S
-    from raftsim.experiments.sweep.subjects import Story, Swarm
+    from raftsim.bughunt.swarm.swarm_run import STORM_S
+    from raftsim.bughunt.sweep.subjects import Story, Swarm
 
     if name == SWARM:
         scenario_arguments.check_clients_of(machine)
@@ -264,7 +264,7 @@ def seeds_of(text: str) -> range:
 
 @contextmanager
 def _executor(name: str, workers: int) -> Iterator[Executor]:
-    from raftsim.experiments.sweep.process_pool import BadExecutor, Inline, executor_of, processes
+    from raftsim.bughunt.sweep.process_pool import BadExecutor, Inline, executor_of, processes
 
     if not name:
         with Inline() if workers == 1 else processes(workers) as executor:
@@ -275,9 +275,9 @@ def _executor(name: str, workers: int) -> Iterator[Executor]:
 
 
 def _lines(job: _Sweep, wall_s: float) -> list[str]:
-    from raftsim.experiments.shrink.shrink_swarm import OF_CLIENTS
-    from raftsim.experiments.sweep import seed_result, sweep_output
-    from raftsim.experiments.sweep.subjects import EXCEPTION
+    from raftsim.bughunt.shrink.shrink_swarm import OF_CLIENTS
+    from raftsim.bughunt.sweep import seed_result, sweep_output
+    from raftsim.bughunt.sweep.subjects import EXCEPTION
 
     tally, lines = job.tally, []
     groups = tally.ordered()
@@ -315,7 +315,7 @@ def _lines(job: _Sweep, wall_s: float) -> list[str]:
 
 
 def _blocked_lines(job: _Sweep) -> list[str]:
-    from raftsim.experiments.sweep.seed_result import BLOCKED
+    from raftsim.bughunt.sweep.seed_result import BLOCKED
 
     groups = [group for group in job.tally.groups.values() if group.verdict == BLOCKED]
     if not groups:

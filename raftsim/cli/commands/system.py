@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.cli.api_client.client import Client, with_client
+from raftsim.api_client.client import Client, with_client
 from raftsim.cli.arguments.go_style_options import GoGroup
 from raftsim.cli.printing.tables import show_hint
 

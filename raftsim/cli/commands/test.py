@@ -11,7 +11,7 @@ from typing import Final
 
 import click
 
-from raftsim import system
+from raftsim.base import system
 from raftsim.cli.arguments.file_arguments import check_writable, refuse_input_as_output, write_new
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, failing, option
 from raftsim.cli.commands.demo import interruptible
@@ -98,11 +98,11 @@ def test(
 
     The exit code is 0 when all seeds pass, 1 for a broken rule, 2 for an unusable file, 3 for an undecided check.
     """
-    from raftsim.cli.runs import test_output
-    from raftsim.experiments.user_raft.implementation import BadImplementation
-    from raftsim.experiments.user_raft.judgement import UserRaft, judge
-    from raftsim.experiments.user_raft.lab import build
-    from raftsim.experiments.user_raft.user_run import MIXED, Options
+    from raftsim.cli.printing import grader_output
+    from raftsim.grader.implementation import BadImplementation
+    from raftsim.grader.judgement import UserRaft, judge
+    from raftsim.grader.lab import build
+    from raftsim.grader.user_run import MIXED, Options
 
     context = click.get_current_context()
     if [file, program, lab].count(None) != 2 or (new and not file):
@@ -130,10 +130,10 @@ def test(
     recorded = None
     if judgement.failure is not None or trace or seed is not None:
         output = sys.stdout if seed is not None and not as_json else None
-        recorded = test_output.record(judgement, trace, output)
+        recorded = grader_output.record(judgement, trace, output)
     if junit:
-        Path(junit).write_text(test_output.junit(judgement), encoding="utf-8")
-    test_output.show(judgement, recorded, as_json=as_json)
+        Path(junit).write_text(grader_output.junit(judgement), encoding="utf-8")
+    grader_output.show(judgement, recorded, as_json=as_json)
     return BROKEN if judgement.failure else UNDECIDED if judgement.undecided else PASS
 
 
@@ -153,9 +153,9 @@ def _fix_order_of_sets() -> None:
 
 
 def _write_template(file: str) -> int:
-    from raftsim.experiments import user_raft
+    from raftsim import grader
 
-    templates = Path(user_raft.__file__).parent / "templates"
+    templates = Path(grader.__file__).parent / "templates"
     suffix, stem = Path(file).suffix, Path(file).stem
     template = templates / f"raft{suffix}"
     if not template.is_file():

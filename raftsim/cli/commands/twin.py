@@ -12,14 +12,14 @@ from typing import Final
 
 import click
 
-from raftsim.cli.api_client.client import Client, reported, with_client
+from raftsim.api_client.client import Client, reported, with_client
 from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, failing, option
-from raftsim.cli.runs.ask_cluster import ask_cluster
 from raftsim.cli.runs.find_cluster import find_cluster, identified
-from raftsim.experiments.twin.observed_cluster import Observed, Unreadable, merge
-from raftsim.experiments.twin.read_output import decode, read_output
-from raftsim.experiments.twin.twin_scenario import summary, twin_of
+from raftsim.ops.twin.twin_scenario import summary, twin_of
+from raftsim.products.observed_cluster import Observed, Unreadable, merge
+from raftsim.products.query import ask_cluster
+from raftsim.products.read_output import decode, read_output
 
 MAX_BYTES: Final = 4 << 20
 

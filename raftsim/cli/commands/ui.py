@@ -37,7 +37,7 @@ def ui(*, files: tuple[str, ...], port: int) -> None:
 
     document = None
     if files and are_logs(files):
-        from raftsim.experiments.server_logs.page import page
+        from raftsim.ops.logs.page import page
 
         document, files = page(*explain_logs(files)), ()
     if len(files) > 2:

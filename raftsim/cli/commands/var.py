@@ -12,7 +12,7 @@ from typing import Any
 
 import click
 
-from raftsim.cli.api_client.client import ApiError, Client, records, reported, with_client
+from raftsim.api_client.client import ApiError, Client, records, reported, with_client
 from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import Failure, GoGroup, failing, number_option, option
 from raftsim.cli.printing import variable_output

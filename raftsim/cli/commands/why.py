@@ -10,19 +10,19 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from raftsim.cli.api_client.client import ApiError, Client, with_client
+from raftsim.api_client.client import ApiError, Client, with_client
 from raftsim.cli.arguments.go_style_options import Failure, command
 from raftsim.cli.printing.tables import Form, document_options, is_terminal, show_hint
-from raftsim.cli.runs import explain_status as reasons
 from raftsim.cli.runs.explain_logs import refuse_log
-from raftsim.cli.runs.explain_status import PATIENCE_S, look, own_status, status_of_leader
 from raftsim.cli.runs.find_cluster import Servers, find_cluster, identified
-from raftsim.experiments.twin.observed_cluster import RAFTSIM
 from raftsim.http.query import quote
+from raftsim.ops.why import collect_status as reasons
+from raftsim.ops.why.collect_status import PATIENCE_S, look, own_status, status_of_leader
+from raftsim.products.observed_cluster import RAFTSIM
 
 if TYPE_CHECKING:
-    from raftsim.experiments.twin.observed_cluster import Observed
-    from raftsim.web.verdict import Verdict
+    from raftsim.ops.why.status_verdict import Verdict
+    from raftsim.products.observed_cluster import Observed
 
 _LOOK_EVERY_S: Final = 0.5
 _NO_STATUS: Final = (HTTPStatus.NOT_FOUND, HTTPStatus.FORBIDDEN, HTTPStatus.BAD_REQUEST)  # of the other products
@@ -83,7 +83,7 @@ def _of_raftsim(servers: Servers, subject: str) -> dict[str, Any]:
 
 def _of_others(servers: Servers, subject: str) -> dict[str, Any]:
     """The explanation of a cluster of another product. Raises ApiError, and Failure for an unknown subject."""
-    from raftsim.experiments.twin.cluster_verdict import describe
+    from raftsim.ops.why.product_verdict import describe
 
     cluster, verdict = _observed(servers)
     explanation = {"Server": servers.address, "Subject": subject}
@@ -97,9 +97,9 @@ def _of_others(servers: Servers, subject: str) -> dict[str, Any]:
 
 def _observed(servers: Servers) -> tuple[Observed, Verdict]:
     """The cluster and the verdict, once it describes more than a passing state. Raises ApiError."""
-    from raftsim.cli.runs.ask_cluster import Election, ask_cluster
-    from raftsim.experiments.twin.cluster_verdict import verdict_of
-    from raftsim.experiments.twin.observed_cluster import Unreadable, merge
+    from raftsim.ops.why.product_verdict import verdict_of
+    from raftsim.products.observed_cluster import Unreadable, merge
+    from raftsim.products.query import Election, ask_cluster
 
     end = time.monotonic() + PATIENCE_S
     while True:

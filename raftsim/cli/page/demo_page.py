@@ -82,8 +82,8 @@ def run_names() -> list[str]:
 @cache
 def play(name: str) -> bytes | None:
     """The trace of a run, None if there is no such one. Raises OSError if the trace cannot be written."""
+    from raftsim.base.data_files import shipped
     from raftsim.cli.runs.scenario_arguments import LECTURE_SEED
-    from raftsim.data_files import shipped
     from raftsim.scenario.language.load import load
     from raftsim.scenario.library import FOLDER
     from raftsim.scenario.runner import play_simulated, play_traced
@@ -103,13 +103,13 @@ def play(name: str) -> bytes | None:
 
 def _playing_on(mutant: str) -> Play:
     """Plays a run with a planted bug beyond its violation, to show the consequences. The report has the violation."""
-    from raftsim.experiments.mutants.run_with_mutant import Planted, player_in
+    from raftsim.bughunt.mutants.run_with_mutant import Planted, player_in
 
     copy = Planted(mutant)  # never closed, so no other run gets this copy
 
     def play_twice(scenario: Scenario, seed: int, *others: Any, **named: Any) -> Report:
         report = player_in(copy)(scenario, seed, lambda _: None)
-        copy.module("scenario.sim_target").SimTarget.stops_at_violation = False
+        copy.module("scenario.simulated.sim_target").SimTarget.stops_at_violation = False
         player_in(copy)(scenario, seed, *others, **named)
         return report
 

@@ -8,12 +8,12 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
+from raftsim import grader
+from raftsim.bughunt.mutants.catalogue import PARTS
+from raftsim.bughunt.mutants.mutant import Mutant
 from raftsim.check.all_checkers import INVARIANTS, KINDS, MESSAGES
 from raftsim.cli.page.demo_page import LECTURES
-from raftsim.cli.runs.run_output import title
-from raftsim.experiments import user_raft
-from raftsim.experiments.mutants.catalogue import PARTS
-from raftsim.experiments.mutants.mutant import Mutant
+from raftsim.cli.printing.run_output import title
 from raftsim.scenario.language.load import load
 from raftsim.scenario.library import groups
 from raftsim.trace.event_schema import FIELDS, OBJECTS
@@ -74,7 +74,7 @@ def modules() -> dict[str, str]:
         {"name": name.partition("/")[2], "title": title(load(str(path))), "run": name}
         for name, path in groups()[LECTURES].items()
     ]
-    template = (Path(user_raft.__file__).parent / "templates" / "raft.py").read_text()
+    template = (Path(grader.__file__).parent / "templates" / "raft.py").read_text()
     return {
         "trace/event_schema.js": _shapes(),
         "trace/event_words.js": TEMPLATES + json.dumps(WORDS, indent=2) + ";\n",

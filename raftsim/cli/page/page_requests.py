@@ -10,9 +10,9 @@ from io import StringIO
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
+from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.scenario.language.read_cluster import MAX_NODES
 from raftsim.scenario.language.read_scenario import headed
-from raftsim.scenario.virtual_cluster.time_travel import RewindableCluster
 from raftsim.web.page_actions import RUN, Refused, page_actions, search_command
 
 Send = Callable[[str], None]
@@ -64,7 +64,7 @@ class OwnRaft:
     """Tests the Raft that the user writes on the page. `tell` gets a few words about the progress, often."""
 
     def __init__(self, tell: Send) -> None:
-        from raftsim.experiments.user_raft.judgement import judge_text
+        from raftsim.grader.judgement import judge_text
 
         self._judge = judge_text
         self._tell = tell

@@ -144,14 +144,14 @@ _ENTRIES: Final = (
 )
 _LEFT_OUT: Final = (  # they start processes, or write output that the page does not ask for
     "ctypes",
-    "raftsim.agent.cluster.local_cluster",
+    "raftsim.local_cluster.cluster",
     "raftsim.cli.printing.go_template",
     "raftsim.cli.printing.go_template_functions",
-    "raftsim.experiments.sweep.sweep_output",
-    "raftsim.experiments.sweep.process_pool",
-    "raftsim.scenario.live_faults",
-    "raftsim.scenario.live_target",
-    "raftsim.web.report.report_page",
+    "raftsim.bughunt.sweep.sweep_output",
+    "raftsim.bughunt.sweep.process_pool",
+    "raftsim.scenario.live.live_faults",
+    "raftsim.scenario.live.live_target",
+    "raftsim.report.report_page",
 )
 _COMPILE: Final = """
 const [url, target, archive, packages, needed, names] = process.argv.slice(1);

@@ -14,7 +14,7 @@ from typing import Any
 
 import click
 
-from raftsim.cli.api_client.client import ApiError, Client, record
+from raftsim.api_client.client import ApiError, Client, record
 from raftsim.cli.arguments.file_arguments import read_text
 from raftsim.cli.arguments.go_style_options import F, Failure, option
 from raftsim.cli.printing.tables import TEMPLATE_HELP, Form, form_of, format_kv, is_terminal, show_json

@@ -13,7 +13,7 @@ _PROGRAM: Final = ".py"
 
 
 def builds_folder() -> Path:
-    from raftsim.agent.cluster.state_folder import state_folder
+    from raftsim.local_cluster.state_folder import state_folder
 
     return state_folder() / "compiled"
 

@@ -11,8 +11,8 @@ from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, failing
 from raftsim.cli.printing.tables import Progress
 
 if TYPE_CHECKING:
-    from raftsim.experiments.server_logs.answers import Answer
-    from raftsim.experiments.server_logs.events import Logs
+    from raftsim.ops.logs.answers import Answer
+    from raftsim.ops.logs.events import Logs
 
 _START_BYTES: Final = 1 << 16
 _BAR: Final = 20  # characters
@@ -38,7 +38,7 @@ def are_logs(paths: Sequence[str]) -> bool:
     start = next(filter(None, map(_start, paths)), b"").lstrip()
     if not start or b'"schema"' in start.partition(b"\n")[0]:
         return False
-    from raftsim.experiments.server_logs.lines import first_time
+    from raftsim.ops.logs.lines import first_time
 
     return not start.startswith(b"{") or first_time(start) is not None
 
@@ -47,7 +47,7 @@ def refuse_log(path: str) -> None:
     """Raises Failure that names the right command, if `path` is a file with lines of a server."""
     if not os.path.isfile(path) or path.endswith((".yaml", ".yml")):
         return
-    from raftsim.experiments.server_logs.lines import first_time, known_lines
+    from raftsim.ops.logs.lines import first_time, known_lines
 
     start = _start(path)
     if any(line.time for line in known_lines(start, 0)) or (first_time(start) and b"[INFO]" in start):
@@ -56,8 +56,8 @@ def refuse_log(path: str) -> None:
 
 def explain_logs(paths: Sequence[str], *, anonymous: bool = False) -> tuple[Logs, list[Answer]]:
     """Raises Failure for files that cannot be read or are no logs."""
-    from raftsim.experiments.server_logs.answers import answers
-    from raftsim.experiments.server_logs.events import Unreadable, anonymize, read_logs
+    from raftsim.ops.logs.answers import answers
+    from raftsim.ops.logs.events import Unreadable, anonymize, read_logs
 
     def show(path: str, done: int) -> None:
         # The size of a pipe or of compressed content is not known.

@@ -15,10 +15,10 @@ from typing import Final, NamedTuple
 import click
 from click.core import ParameterSource
 
-from raftsim.cli.api_client.client import TOKEN, ApiError, Client, is_header_value
-from raftsim.cli.api_client.server_address import TlsOptions
+from raftsim.api_client.client import TOKEN, ApiError, Client, is_header_value
+from raftsim.api_client.server_address import TlsOptions
 from raftsim.cli.arguments.go_style_options import Failure
-from raftsim.experiments.twin.observed_cluster import CONSUL, ETCD, NOMAD, RAFTSIM, VAULT
+from raftsim.products.observed_cluster import CONSUL, ETCD, NOMAD, RAFTSIM, VAULT
 
 STATUS: Final = "/v1/raftsim/status"
 SEAL_OF_VAULT: Final = "/v1/sys/seal-status"

@@ -16,7 +16,7 @@ from difflib import get_close_matches
 from itertools import takewhile
 from typing import Any, Final
 
-from raftsim.cli.runs.run_output import PREFIX
+from raftsim.cli.printing.run_output import PREFIX
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.read_scenario import VERBS
 from raftsim.scenario.language.yaml_fields import BadScenario, Field, Mistake, Notes, Problem, compose

@@ -16,9 +16,14 @@ from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any, Final
 
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure
-from raftsim.cli.runs import run_output
+from raftsim.cli.printing import run_output
 from raftsim.cli.runs.scenario_arguments import RunOptions, is_lecture
 from raftsim.machine.variables import decode_command
+from raftsim.report.read_trace import LEADER, Faults, Roles, read_trace
+from raftsim.report.report_model import Election, Facts, Run, Span, Told, Trace, Traffic, document
+from raftsim.report.requests import calls_of, clients, standstill
+from raftsim.report.sections import scenario_steps
+from raftsim.report.story import summary
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.model.observed_state import View
 from raftsim.scenario.model.scenario_model import Scenario
@@ -31,15 +36,10 @@ from raftsim.trace import events
 from raftsim.trace.events import Event, plain
 from raftsim.trace.file import Record
 from raftsim.trace.sentences import Names
-from raftsim.web.report.read_trace import LEADER, Faults, Roles, read_trace
-from raftsim.web.report.report_model import Election, Facts, Run, Span, Told, Trace, Traffic, document
-from raftsim.web.report.requests import calls_of, clients, standstill
-from raftsim.web.report.sections import scenario_steps
-from raftsim.web.report.story import summary
 
 if TYPE_CHECKING:
-    from raftsim.experiments.swarm.swarm_run import Ending
-    from raftsim.experiments.sweep.subjects import Story, Swarm
+    from raftsim.bughunt.swarm.swarm_run import Ending
+    from raftsim.bughunt.sweep.subjects import Story, Swarm
 
 
 def play(
@@ -83,14 +83,14 @@ def _observed(
             look(now_s, line, view)
 
     if options.live:
-        from raftsim.scenario.on_product import settings_on
+        from raftsim.scenario.live.on_product import settings_on
 
         settings = f" with {settings_on(scenario)}" if scenario.on else ""
         print(f"==> {scenario.name}: starting {scenario.cluster.nodes} servers{settings}", file=sys.stderr)
         return play_live(scenario, seed, options.slack, tell, look_too, options.until_s)
     play: Play = play_simulated
     if options.mutant:  # the catalogue takes time to load
-        from raftsim.experiments.mutants import run_with_mutant
+        from raftsim.bughunt.mutants import run_with_mutant
 
         play = run_with_mutant.player(options.mutant)
 
@@ -109,7 +109,7 @@ def _observed(
 
 def play_at_once(scenarios: Sequence[Scenario], options: RunOptions) -> Iterator[tuple[Scenario, Report, list[Line]]]:
     """Play simulated runs in one process for each core. The results come in the order of the scenarios."""
-    from raftsim.experiments.sweep.process_pool import processes
+    from raftsim.bughunt.sweep.process_pool import processes
 
     with processes(min(os.cpu_count() or 1, len(scenarios))) as pool:
         texts = [(scenario.text, scenario.file) for scenario in scenarios]
@@ -202,7 +202,7 @@ class RunStory:
 
 def write_report(file: str, runs: Sequence[Run]) -> None:
     """Write the page of these runs, and their data beside it. Raises Failure."""
-    from raftsim.web.report.report_page import page
+    from raftsim.report.report_page import page
 
     save_report(file, page(runs), document(runs))
 
@@ -219,7 +219,7 @@ def save_report(file: str, page: str, data: Mapping[str, Any]) -> None:
 
 def page_of(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Run:
     """The report of one run. The notes of its clients are preferred to their requests in the trace."""
-    from raftsim.web.report.report_page import recording
+    from raftsim.report.report_page import recording
 
     facts = _facts(scenario, report, options, lines)
     if options.trace is None:
@@ -266,9 +266,9 @@ ABOUT: Final = "Servers, settings, network, disks, clients and faults: all of it
 
 def write_sweep_report(file: str, subject: Swarm | Story, result: Mapping[str, Any]) -> None:
     """Write the reports. `found` is the result of the sweep as `-json` prints it. Raises Failure."""
-    from raftsim.experiments.sweep.process_pool import processes
-    from raftsim.experiments.sweep.subjects import EXCEPTION
-    from raftsim.web.report.report_page import index
+    from raftsim.bughunt.sweep.process_pool import processes
+    from raftsim.bughunt.sweep.subjects import EXCEPTION
+    from raftsim.report.report_page import index
 
     path = Path(file)
     seeds = [failure["first_seed"] for failure in result["failures"][:MOST] if failure["judge"] != EXCEPTION]
@@ -282,13 +282,13 @@ def write_sweep_report(file: str, subject: Swarm | Story, result: Mapping[str, A
 
 def _play_seed(subject: Swarm | Story, seed: int) -> Run:
     """Play the run of this seed again, in a worker process."""
-    from raftsim.experiments.sweep.subjects import Story
+    from raftsim.bughunt.sweep.subjects import Story
 
     return _story(subject, seed) if isinstance(subject, Story) else _swarm(subject, seed)
 
 
 def _story(subject: Story, seed: int) -> Run:
-    from raftsim.experiments.mutants.mutant import flag
+    from raftsim.bughunt.mutants.mutant import flag
 
     options = RunOptions(seed, mutant=subject.mutant, report="", flags=flag(subject.mutant))
     run = play(parse(subject.text, subject.file), seed, options, lambda _: None).page
@@ -297,14 +297,14 @@ def _story(subject: Story, seed: int) -> Run:
 
 
 def _swarm(subject: Swarm, seed: int) -> Run:
-    from raftsim.experiments.mutants.run_with_mutant import package
-    from raftsim.experiments.sweep.subjects import machine_in
-    from raftsim.web.report.report_page import recording
+    from raftsim.bughunt.mutants.run_with_mutant import package
+    from raftsim.bughunt.sweep.subjects import machine_in
+    from raftsim.report.report_page import recording
 
     with TemporaryDirectory(prefix="raftsim-") as folder:
         path = f"{folder}/trace.jsonl.gz"
         there = package(subject.mutant)
-        play_traced = there.module("experiments.swarm.swarm_run").play_traced
+        play_traced = there.module("bughunt.swarm.swarm_run").play_traced
         machine = machine_in(there, subject.machine)
         ending, violation = play_traced(seed, subject.storm_s, path, subject.mutant, machine)
         trace, clients = read_trace(path, violation, decode_command)

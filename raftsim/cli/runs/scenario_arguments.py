@@ -17,7 +17,7 @@ import click
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable
 from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, closest, failing, option
-from raftsim.cli.runs.run_output import PREFIX
+from raftsim.cli.printing.run_output import PREFIX
 
 if TYPE_CHECKING:
     from raftsim.scenario.model.scenario_model import Scenario
@@ -46,8 +46,8 @@ def program_of(on: str) -> str:
     """The path of the program that -on names, "" for raftsim itself. Raises Failure."""
     if on in ("", "raftsim"):
         return ""
-    from raftsim.agent.cluster.products import find_program
-    from raftsim.agent.cluster.state_folder import ClusterError
+    from raftsim.local_cluster.state_folder import ClusterError
+    from raftsim.products import find_program
 
     with failing(ClusterError, "-on", code=BAD_INPUT):
         return find_program(on)
@@ -78,8 +78,8 @@ def own_machine(name: str) -> dict[str, str]:
     if not name:
         return {}
     from raftsim.agent import ConfigError
-    from raftsim.agent.cluster.plan import MACHINE
     from raftsim.agent.import_state_machine import absolute, import_state_machine
+    from raftsim.local_cluster.cluster_spec import MACHINE
 
     check_machine(name)
     with failing(ConfigError, code=BAD_INPUT):
@@ -101,7 +101,7 @@ def check_mutant(id: str) -> None:
     """Fail with wrong usage unless the id is empty or in the catalogue."""
     if not id:
         return
-    from raftsim.experiments.mutants.catalogue import CATALOGUE
+    from raftsim.bughunt.mutants.catalogue import CATALOGUE
 
     if id not in CATALOGUE:
         guess = closest(id, list(CATALOGUE))
@@ -127,7 +127,7 @@ def load_all(
             problems += bad.lines()
             continue
         if on:
-            from raftsim.scenario.on_product import on_product, refusal
+            from raftsim.scenario.live.on_product import on_product, refusal
 
             scenario = on_product(scenario, on)
             if reason := refusal(scenario):

@@ -17,6 +17,7 @@ from typing import Any, Final
 from raftsim.agent import ConfigError
 from raftsim.agent.file_formats import misread_word
 from raftsim.agent.import_state_machine import NamedMachine
+from raftsim.base.text_files import decode_text, with_plain_line_ends
 from raftsim.scenario.language.bound_names import NAME
 from raftsim.scenario.language.read_scenario import CHOICE_KEYS, headed, read_scenario
 from raftsim.scenario.language.yaml_fields import BadScenario, Field, Mistake, Notes, Problem, compose, did_you_mean
@@ -26,7 +27,6 @@ from raftsim.scenario.steps.actions import Check
 from raftsim.scenario.steps.fault_actions import Disk, Hold
 from raftsim.scenario.steps.final_checks import Watched
 from raftsim.scenario.steps.operator_actions import Join
-from raftsim.text_files import decode_text, with_plain_line_ends
 
 # Draws the values under `vary` for each seed, and puts them in place of `$name`.
 #

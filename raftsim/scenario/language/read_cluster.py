@@ -10,13 +10,13 @@ from typing import Any, Final
 
 from raftsim.machine.acl_commands import is_uuid
 from raftsim.network.wire.frames import endpoint
+from raftsim.products.facts import PRODUCTS, RAFTSIM
 from raftsim.raft.settings import Settings
 from raftsim.scenario.language import bound_names
 from raftsim.scenario.language import schema as are
 from raftsim.scenario.language.schema import DISTRIBUTIONS, Schema, an_object, one_of, words
 from raftsim.scenario.language.yaml_fields import Block, Field, did_you_mean
 from raftsim.scenario.model import selectors
-from raftsim.scenario.model.products import PRODUCTS, RAFTSIM
 from raftsim.scenario.model.scenario_model import Cluster, Disks, Network
 from raftsim.server.faults.link_model import Delay, Exponential, LongTail, NetworkModel, Normal, Uniform
 from raftsim.server.ports import OLDEST_PROTOCOL, PEER_PROTOCOL, NodeSettings

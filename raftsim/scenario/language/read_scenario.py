@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from raftsim.agent.import_state_machine import NamedMachine, found_from, is_machine_name
 from raftsim.machine.standard import standard_machine
+from raftsim.products.facts import keys_of_twin
 from raftsim.scenario.language import read_clients, read_cluster, step_table
 from raftsim.scenario.language import schema as are
 from raftsim.scenario.language.bound_names import Names
@@ -19,7 +20,6 @@ from raftsim.scenario.language.read_operator_steps import REQUEST, OperatorSteps
 from raftsim.scenario.language.schema import Schema, an_object, one_of, some
 from raftsim.scenario.language.step_table import step, verbs_of
 from raftsim.scenario.language.yaml_fields import BadScenario, Block, Field, Mistake, Notes, Problem, did_you_mean
-from raftsim.scenario.model.products import keys_of_twin
 from raftsim.scenario.model.scenario_model import Cluster, Disks, Network, Scenario, Step
 from raftsim.scenario.steps.run_phases import Repeat
 

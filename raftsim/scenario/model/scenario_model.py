@@ -8,9 +8,9 @@ from typing import Any
 
 from raftsim.machine.base import Machine
 from raftsim.machine.standard import standard_machine
+from raftsim.products.facts import PRODUCTS, RAFTSIM, Product
 from raftsim.raft.settings import Settings
 from raftsim.scenario.model.conditions import Condition
-from raftsim.scenario.model.products import PRODUCTS, RAFTSIM, Product
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Action, ClientGroup
 from raftsim.server.faults.link_model import Delay, NetworkModel

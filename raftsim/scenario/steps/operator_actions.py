@@ -10,9 +10,9 @@ from functools import partial
 from typing import Any, Final
 from urllib.parse import quote
 
+from raftsim.products.facts import Membership
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.scenario.model.observed_state import Restore, View
-from raftsim.scenario.model.products import Membership
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import REFERENCE, Call, Reply, change_members, remove_peer, transfer_leadership
 from raftsim.scenario.steps.fault_actions import end, hand_over

@@ -13,11 +13,11 @@ from random import Random
 from types import coroutine
 from typing import Final, TypeVar
 
+from raftsim.products.facts import PRODUCTS, RAFTSIM
 from raftsim.raft.messages import FOLLOWER, LEADER
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.fault_table import Fault, FaultTable
 from raftsim.scenario.model.observed_state import ClientGroupResults, ServerGroups, View
-from raftsim.scenario.model.products import PRODUCTS, RAFTSIM
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import ClientGroup, EffectCount, Held, Status, Target
 from raftsim.scenario.steps.put_and_get import Batch, Reads

@@ -10,7 +10,7 @@ from raftsim.check import Judgement, Operation
 from raftsim.check.violation import Violation
 
 if TYPE_CHECKING:
-    from raftsim.web.report.report_model import Run
+    from raftsim.report.report_model import Run
 
 PASS = "pass"
 VIOLATED = "violated"  # an invariant or a condition does not hold, a wait timed out, or an acknowledged write is lost

@@ -10,7 +10,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Final, Protocol
 
-from raftsim import system
+from raftsim.base import system
 
 # The errors of the package `storage`. A message is one line for the operator and names the file.
 

@@ -10,7 +10,7 @@ from selectors import EVENT_READ, EVENT_WRITE, SelectorKey, SelectSelector
 from typing import Any, NoReturn, Protocol, Self, TypeVar
 from weakref import WeakValueDictionary
 
-from raftsim.system import POLLERR, POLLIN, POLLOUT
+from raftsim.base.system import POLLERR, POLLIN, POLLOUT
 from raftsim.testing.virtual.sockets import Network, TcpSocket
 from raftsim.testing.virtual.threads import OutsideSimulation, is_simulated, refusal, wait
 

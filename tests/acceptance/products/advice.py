@@ -15,16 +15,16 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
-from raftsim.experiments import server_logs
-from raftsim.experiments.maintenance.plan import Entry, runbook
-from raftsim.scenario.model.products import PRODUCTS as FACTS
+from raftsim.ops import logs
+from raftsim.ops.plan.plan import Entry, runbook
+from raftsim.products.facts import PRODUCTS as FACTS
 from tests.acceptance.products.plans import forecast, foretold
 from tests.acceptance.products.states import Row, raftsim, roles
 from tests.cli.real_etcd import Etcd
 from tests.cli.real_products import PRODUCTS, Consul, Servers, Vault, wait_until
-from tests.experiments.maintenance.plans import plan
+from tests.ops.plan.plans import plan
 
-CAUSES = tomllib.loads((Path(server_logs.__file__).parent / "causes.toml").read_text())
+CAUSES = tomllib.loads((Path(logs.__file__).parent / "causes.toml").read_text())
 READING_CALLS = {"/v3/cluster/member/list", "/v3/maintenance/status"}  # the gateway of etcd takes only POST
 
 

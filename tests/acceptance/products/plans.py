@@ -12,8 +12,8 @@ from typing import Any
 
 from tests.acceptance.products.states import Row, raftsim, roles
 from tests.cli.real_products import PRODUCTS, Refused, Servers, wait_until
-from tests.experiments.maintenance import etcd_cluster
-from tests.experiments.maintenance.plans import plan
+from tests.ops.plan import etcd_cluster
+from tests.ops.plan.plans import plan
 
 SURVIVES, FRAGILE = "writes go on, and survive a failure", "writes go on, but survive no failure"
 NO_PAUSE_S = 2.0  # on a busy machine a single write can take so long

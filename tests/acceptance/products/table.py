@@ -15,8 +15,8 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from raftsim.agent.cluster.products import ADAPTERS
-from raftsim.scenario.drill import DRILLS
+from raftsim.ops.drill.session import DRILLS
+from raftsim.products import ADAPTERS
 from tests.acceptance.products import advice, drills, plans, states
 from tests.acceptance.products.states import Row
 from tests.http.acl.nomad import APART

@@ -11,10 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.plan import ClusterSpec
 from raftsim.cli.arguments.shell_completion import candidates, typed
 from raftsim.cli.command_tree import raftsim
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec
 from tests.cli.terminal import run
 
 REPOSITORY = Path(__file__).parents[3]

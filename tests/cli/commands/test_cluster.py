@@ -10,11 +10,11 @@ from typing import Any
 
 import pytest
 
-from raftsim.agent.cluster.credentials import NO_CREDENTIALS
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.state_folder import existing_cluster
-from tests.agent.cluster import conftest
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.credentials import NO_CREDENTIALS
+from raftsim.local_cluster.state_folder import existing_cluster
 from tests.agent.processes import alive, free_base_ports, get, raftsim, wait_until
+from tests.local_cluster import conftest
 
 pytestmark = pytest.mark.live
 home = conftest.home  # every test gets its own state folder

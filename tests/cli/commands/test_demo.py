@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from tests.agent import processes
-from tests.agent.cluster import conftest
 from tests.agent.processes import alive, free_base_ports, get, raftsim, wait_until
+from tests.local_cluster import conftest
 
 pytestmark = pytest.mark.live
 home = conftest.home  # every test gets its own state folder

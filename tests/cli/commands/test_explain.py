@@ -12,7 +12,7 @@ import pytest
 from raftsim.cli.main import main
 from raftsim.trace.events import OUTCOME, REQUEST
 from tests.cli.terminal import COMMAND, CRASH
-from tests.experiments.server_logs.logs import RECORDED, at, written
+from tests.ops.logs.logs import RECORDED, at, written
 from tests.web.asking import TIMEOUT_S, ask
 
 

@@ -8,7 +8,7 @@ import pytest
 from raftsim.cli.main import main
 from raftsim.raft.raft import Raft
 from raftsim.scenario.language.load import load
-from tests.experiments.explore.planted import PLANTED, Plant, vote_forgotten
+from tests.bughunt.explore.planted import PLANTED, Plant, vote_forgotten
 
 
 @pytest.mark.slow

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.bughunt.shrink.inevitable import NOTHING_MORE
 from raftsim.cli.main import main
-from raftsim.experiments.shrink.inevitable import NOTHING_MORE
 
 TOO_SOON = """
 name: too-soon

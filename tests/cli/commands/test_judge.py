@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.bughunt.mutants.catalogue import CATALOGUE
+from raftsim.bughunt.mutants.run_with_mutant import trap_file
 from raftsim.cli.main import main
-from raftsim.experiments.mutants.catalogue import CATALOGUE
-from raftsim.experiments.mutants.run_with_mutant import trap_file
 
 
 def test_judge(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.base.data_files import shipped
 from raftsim.cli.commands import list as command
 from raftsim.cli.main import main
-from raftsim.data_files import shipped
 from raftsim.scenario.library import FOLDER, groups, names
 
 FILE = shipped(FOLDER) / command.TITLES

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
+from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.cli.main import main
-from raftsim.experiments.mutants.catalogue import CATALOGUE
 from tests.cli.terminal import run
 
 ID = "commit-prior-term"

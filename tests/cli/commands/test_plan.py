@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.cli.runs import plan_output
-from raftsim.experiments.maintenance.assessment import Problem, Row
-from raftsim.experiments.maintenance.rehearsal import DIES, DISK, Failure, Members
+from raftsim.cli.printing import plan_output
+from raftsim.ops.plan.assessment import Problem, Row
+from raftsim.ops.plan.rehearsal import DIES, DISK, Failure, Members
 
 Capture = pytest.CaptureFixture[str]
 REPLACE = "stop n2; remove n2; add n6; promote n6"

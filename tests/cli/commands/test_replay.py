@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.bughunt.mutants import run_with_mutant
 from raftsim.cli.main import main
-from raftsim.experiments.mutants import run_with_mutant
-from raftsim.scenario import sim_target
 from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.simulated import sim_target
 from raftsim.server.faults.link_model import NetworkModel, Uniform
 from raftsim.sim.world import World
 

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.bughunt.shrink import play_candidate as playing
+from raftsim.bughunt.shrink.play_candidate import Played
 from raftsim.cli.main import main
-from raftsim.experiments.shrink import play_candidate as playing
-from raftsim.experiments.shrink.play_candidate import Played
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.language.yaml_output import read
 from raftsim.scenario.runner import play_simulated

@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.bughunt.sweep import sweep_output
+from raftsim.bughunt.sweep.seed_result import FAILED, VACUOUS, Result, Tally
+from raftsim.bughunt.sweep.subjects import Swarm
 from raftsim.cli.main import main
 from raftsim.cli.runs import play_scenarios
-from raftsim.experiments.sweep import sweep_output
-from raftsim.experiments.sweep.seed_result import FAILED, VACUOUS, Result, Tally
-from raftsim.experiments.sweep.subjects import Swarm
+from tests.bughunt.sweep.test_process_pool import CRASH, SHORT
 from tests.cli.terminal import CRASH as SCENARIO
-from tests.experiments.sweep.test_process_pool import CRASH, SHORT
 
 VACUOUS_SCENARIO = """
 name: nobody-there
@@ -66,7 +66,7 @@ def test_a_single_number_selects_one_seed(capsys: Capture) -> None:
 
 def test_failures_have_a_command_to_replay_them(tmp_path: Path, capsys: Capture) -> None:
     arguments = [
-        "-executor=tests.experiments.sweep.planted:clumsy",
+        "-executor=tests.bughunt.sweep.planted:clumsy",
         f"-dir={tmp_path / 'x'}",
         f"-junit={tmp_path / 'j.xml'}",
     ]
@@ -117,7 +117,7 @@ def test_the_option_keep(keep: str, files: int, tmp_path: Path) -> None:
 @pytest.mark.slow
 def test_an_interrupted_sweep_prints_its_results_and_can_be_resumed(capsys: Capture) -> None:
     words = ["sweep", SCENARIO, "-seeds=0..6"]
-    assert main([*words, "-executor=tests.experiments.sweep.planted:interrupted"]) == 130
+    assert main([*words, "-executor=tests.bughunt.sweep.planted:interrupted"]) == 130
     out = capsys.readouterr().out
     assert "STOPPED  leader-crash: 4 of 4 seeds passed" in out
     assert "3 not done; to go on, give the same command with -resume" in out
@@ -141,7 +141,7 @@ def test_nothing_to_resume(capsys: Capture) -> None:
 
 
 def test_workers_that_die(capsys: Capture) -> None:
-    assert main(["sweep", SCENARIO, "-seeds=0..3", "-executor=tests.experiments.sweep.planted:dying"]) == 4
+    assert main(["sweep", SCENARIO, "-seeds=0..3", "-executor=tests.bughunt.sweep.planted:dying"]) == 4
     assert "the workers failed" in capsys.readouterr().err
 
 

@@ -11,10 +11,10 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.experiments.user_raft.judgement import judge_text
+from raftsim.grader.judgement import judge_text
 from raftsim.trace.file import TraceReader
-from tests.experiments.user_raft import boss
 from tests.forked import command
+from tests.grader import boss
 
 SOURCE = Path(boss.__file__).read_text()
 

@@ -8,15 +8,15 @@ from urllib.request import Request, urlopen
 
 import pytest
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.plan import ClusterSpec
 from raftsim.cli.main import main
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.language.yaml_output import flow
 from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.steps.run_report import PASS
 from tests.cli.stub import Stub
-from tests.experiments.twin import samples
+from tests.products import samples
 
 Capture = pytest.CaptureFixture[str]
 SECRET = "5ec2e700-0000-4000-8000-000000000000"
@@ -25,8 +25,8 @@ CONFIGURATION = "/v1/operator/raft/configuration"
 
 @pytest.fixture
 def stub(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> Stub:
-    monkeypatch.setattr("raftsim.cli.runs.ask_cluster.port_answers", lambda _: None)  # the samples name other hosts
-    monkeypatch.setattr("raftsim.cli.runs.ask_cluster.NEXT_REPORT_S", 0)
+    monkeypatch.setattr("raftsim.products.query.port_answers", lambda _: None)  # the samples name other hosts
+    monkeypatch.setattr("raftsim.products.query.NEXT_REPORT_S", 0)
     stub.raftsim = False
     return stub
 

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.cli.api_client.client import Client
+from raftsim.api_client.client import Client
 from raftsim.cli.arguments.go_style_options import Failure
 from raftsim.cli.commands import var_lock
 from tests.agent.processes import wait_until

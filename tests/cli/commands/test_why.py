@@ -11,9 +11,9 @@ from urllib.parse import urlsplit
 import pytest
 
 from raftsim.agent.startup import STOPS
-from tests.cli.runs.test_explain_status import N2, status
 from tests.cli.stub import Stub
 from tests.cli.terminal import run
+from tests.ops.why.test_collect_status import N2, status
 
 PATH = "/v1/raftsim/status"
 

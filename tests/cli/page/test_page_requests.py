@@ -83,7 +83,7 @@ def test_a_search_needs_no_module_that_pyodide_lacks() -> None:
 import json, sys
 sys.modules["resource"] = None  # importing it fails, as in Pyodide
 platform, sys.platform = sys.platform, "emscripten"
-import raftsim.system
+import raftsim.base.system
 sys.platform = platform
 from raftsim.cli.page.page_requests import Searches
 Searches().ask("search", {json.dumps(wish)!r}, print)

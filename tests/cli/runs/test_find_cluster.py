@@ -15,11 +15,11 @@ import pytest
 from raftsim.cli.commands.twin import twin
 from raftsim.cli.commands.why import why
 from raftsim.cli.main import main
-from raftsim.cli.runs import ask_cluster
 from raftsim.cli.runs.find_cluster import VARIABLES
-from raftsim.experiments.twin.observed_cluster import CONSUL, ETCD, NOMAD, VAULT
+from raftsim.products import query
+from raftsim.products.observed_cluster import CONSUL, ETCD, NOMAD, VAULT
 from tests.cli.stub import Stub
-from tests.experiments.twin import samples
+from tests.products import samples
 
 Capture = pytest.CaptureFixture[str]
 OF_VAULT = "/v1/sys/storage/raft/configuration"
@@ -53,8 +53,8 @@ def servers() -> Iterator[Callable[[], Stub]]:
 def ports(monkeypatch: pytest.MonkeyPatch) -> dict[str, bool]:
     """The answers of the Raft ports by the last digit of their hosts. No test connects to the hosts of the samples."""
     answers: dict[str, bool] = {}
-    monkeypatch.setattr(ask_cluster, "port_answers", lambda address: answers.get(address.partition(":")[0][-1]))
-    monkeypatch.setattr(ask_cluster, "NEXT_REPORT_S", 0)
+    monkeypatch.setattr(query, "port_answers", lambda address: answers.get(address.partition(":")[0][-1]))
+    monkeypatch.setattr(query, "NEXT_REPORT_S", 0)
     monkeypatch.setattr("raftsim.cli.commands.why.PATIENCE_S", 0)
     return answers
 
@@ -353,8 +353,8 @@ def test_a_last_contact_that_stays_the_same_is_no_answer(
     servers: Callable[[], Stub], ports: dict[str, bool], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
     server = _nomad(servers())
-    monkeypatch.setattr(ask_cluster, "NEXT_REPORT_S", 60)
-    monkeypatch.setattr(ask_cluster.time, "sleep", lambda _: _nomad(server, ("0s", "7.5ms", "12.5ms")))
+    monkeypatch.setattr(query, "NEXT_REPORT_S", 60)
+    monkeypatch.setattr(query.time, "sleep", lambda _: _nomad(server, ("0s", "7.5ms", "12.5ms")))
     shown = _why(server, capsys)
     assert shown.startswith("n1 leads, 2 of 3 answer. n3 does not answer;")
     assert LATE not in shown

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.base.data_files import shipped
 from raftsim.cli.arguments.go_style_options import Failure
 from raftsim.cli.main import main
 from raftsim.cli.runs.scenario_arguments import override
-from raftsim.data_files import shipped
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.library import names
 

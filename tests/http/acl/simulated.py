@@ -20,8 +20,8 @@ from raftsim.http.request_response import (
 )
 from raftsim.http.routes import handle
 from raftsim.scenario.language.read_scenario import headed
-from raftsim.scenario.sim_api import SimAcl, SimAgent
-from raftsim.scenario.sim_target import SimTarget
+from raftsim.scenario.simulated.sim_api import SimAcl, SimAgent
+from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.server.ports import PEER_PROTOCOL
 from raftsim.server.requests import OK, ContactServers, Outcome, Request
 from raftsim.sim.world import World

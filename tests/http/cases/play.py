@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Final
 
-from raftsim.agent.cluster.plan import NodePlan
+from raftsim.local_cluster.cluster_spec import NodePlan
 from tests.http.cases.archives import changed, check_archive
 from tests.http.cases.case import ABSENT, Case, Step
 from tests.http.cases.match import Mismatch, Tag, check, expect

@@ -9,8 +9,8 @@ from pathlib import Path
 from threading import Lock
 from typing import Any, Final
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.plan import ClusterSpec, NodePlan
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
 from tests.http.cases.match import Mismatch
 from tests.http.cases.wire import Answer, ask
 

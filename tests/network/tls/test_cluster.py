@@ -11,10 +11,10 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.plan import ClusterSpec
-from raftsim.agent.cluster.state_folder import ClusterError
 from raftsim.client import Client, ClientTls
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.contexts import issuing
 from raftsim.network.wire.handshake import encode_refusal

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.experiments.shrink.shrinker import fewer_servers, places
+from raftsim.bughunt.shrink.shrinker import fewer_servers, places
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_fields import DURATION, SECONDS, BadScenario
 from raftsim.scenario.language.yaml_output import duration, read, with_steps, write

@@ -10,7 +10,7 @@ import pytest
 
 from raftsim.cli.main import main
 from raftsim.scenario.language.load import only_simulated, parse
-from raftsim.scenario.live_faults import LiveFaults
+from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import INVALID, PASS, VACUOUS, VIOLATED, Report

@@ -14,7 +14,7 @@ from threading import Event, Thread
 
 import pytest
 
-from raftsim import system
+from raftsim.base import system
 from raftsim.raft.config import of
 from raftsim.raft.log import HardState, Restored, bootstrapped
 from raftsim.raft.messages import Write

@@ -29,7 +29,7 @@ import aiohttp
 import pytest
 import uvloop
 
-from raftsim.system import IS_LINUX
+from raftsim.base.system import IS_LINUX
 from raftsim.testing import OutsideSimulation, StandsStill, VirtualCluster, simulate
 
 

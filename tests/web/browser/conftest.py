@@ -12,10 +12,10 @@ import pytest_asyncio
 from playwright.async_api import Browser, async_playwright, expect
 
 from benchmarks.static_host import served
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.plan import ClusterSpec
 from raftsim.cli.main import main
 from raftsim.cli.page import demo_page
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec
 from tests.web.browser.live import running
 from tests.web.browser.visit import Visit
 

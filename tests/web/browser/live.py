@@ -6,11 +6,11 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.merged_events import MergedEvents
-from raftsim.agent.cluster.plan import ClusterSpec
 from raftsim.cli.page.background_commands import BackgroundCommands
-from raftsim.scenario.live_interactive_steps import LiveInteractiveSteps
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.merged_events import MergedEvents
+from raftsim.scenario.interactive.live_steps import LiveInteractiveSteps
 from raftsim.web.page_server import PageServer
 
 

@@ -9,7 +9,7 @@ import pytest
 from playwright.async_api import expect
 
 from raftsim.web.page_server import PageServer
-from tests.scenario.virtual_cluster.serving import remembered
+from tests.scenario.interactive.serving import remembered
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 

@@ -10,8 +10,8 @@ from playwright.async_api import expect
 
 from raftsim.trace.file import Header, TraceWriter
 from raftsim.web.page_server import PageServer
+from tests.ops.why.situations import SITUATIONS, situation
 from tests.web.browser.visit import Visit
-from tests.web.situations import SITUATIONS, situation
 
 UNNOTICED = {  # the page knows a cut at once, the servers notice it after three seconds
     "servers": 5,

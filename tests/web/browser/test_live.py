@@ -8,8 +8,8 @@ from collections.abc import Iterator
 import pytest
 from playwright.async_api import expect
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.merged_events import MergedEvents
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.merged_events import MergedEvents
 from raftsim.trace.file import Header
 from raftsim.web.page_server import PageServer
 from tests.web.browser.look import assert_accessible

@@ -7,14 +7,14 @@ from pathlib import Path
 import pytest
 from playwright.async_api import Page, expect
 
-from raftsim.experiments import user_raft
-from tests.experiments.user_raft.planted_bugs import planted
+from raftsim import grader
+from tests.grader.planted_bugs import planted
 from tests.web.browser.conftest import ON_PYODIDE
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
 pytestmark = [pytest.mark.slow, *ON_PYODIDE]
-TEMPLATE = (Path(user_raft.__file__).parent / "templates" / "raft.py").read_text()
+TEMPLATE = (Path(grader.__file__).parent / "templates" / "raft.py").read_text()
 TIMEOUT = """
 class Raft:
     def __init__(self, node, saved):

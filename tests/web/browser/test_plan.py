@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 from playwright.async_api import Page, expect
 
-from raftsim.web.report.report_page import page
-from raftsim.web.report.sections import PlanRun, PlanStep
+from raftsim.report.report_page import page
+from raftsim.report.sections import PlanRun, PlanStep
+from tests.report.runs import from_text
 from tests.web.browser.evil import EVIL
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
-from tests.web.report.runs import from_text
 
 STOPS = "  - until: {leader: one}\n  - run: 1s\n  - stop: n2\n  - run: 1s\n"
 FAILS = f"{STOPS}  - stop: n1\n  - put: 1\n    within: 2s\n"

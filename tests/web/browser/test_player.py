@@ -10,8 +10,8 @@ from urllib.parse import urljoin
 import pytest
 from playwright.async_api import Page, expect
 
+from raftsim.bughunt.mutants.run_with_mutant import player
 from raftsim.cli.page.background_commands import BackgroundCommands
-from raftsim.experiments.mutants.run_with_mutant import player
 from raftsim.scenario.language.load import load
 from raftsim.scenario.runner import play_traced
 from raftsim.web.page_server import PageServer

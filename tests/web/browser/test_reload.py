@@ -7,7 +7,7 @@ import re
 import pytest
 from playwright.async_api import Page, expect
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
+from raftsim.local_cluster.cluster import LocalCluster
 from tests.web.browser import live
 from tests.web.browser.visit import Visit
 

@@ -10,12 +10,12 @@ from pathlib import Path
 import pytest
 from playwright.async_api import expect
 
-from raftsim.web.report.report_model import Recording, Run
-from raftsim.web.report.report_page import index, page
+from raftsim.report.report_model import Recording, Run
+from raftsim.report.report_page import index, page
+from tests.report.runs import broken, from_text, played, saying
 from tests.web.browser.evil import EVIL, spoilt
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
-from tests.web.report.runs import broken, from_text, played, saying
 
 VACUOUS = "  - until: {leader: one}\n  - isolate: n1\n  - heal: all\n"
 

@@ -9,8 +9,8 @@ from urllib.request import Request, urlopen
 import pytest
 from playwright.async_api import expect
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.plan import ClusterSpec
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec
 from tests.web.browser.live import running
 from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit

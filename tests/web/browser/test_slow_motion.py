@@ -9,12 +9,12 @@ from pathlib import Path
 import pytest
 from playwright.async_api import Page, expect
 
-from raftsim.agent.cluster.local_cluster import LocalCluster
-from raftsim.agent.cluster.merged_events import MergedEvents
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.merged_events import MergedEvents
 from raftsim.scenario.language.load import load
 from raftsim.scenario.runner import play_traced
 from raftsim.web.page_server import PageServer
-from tests.scenario.virtual_cluster.serving import remembered
+from tests.scenario.interactive.serving import remembered
 from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
 

@@ -13,10 +13,10 @@ from playwright.async_api import Locator, Page, TimeoutError, expect
 
 from raftsim.check.violation import Violation
 from raftsim.cli.page.background_commands import BackgroundCommands
-from raftsim.scenario.virtual_cluster.time_travel import RewindableCluster
+from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.trace.file import TraceReader
 from raftsim.web.page_server import PageServer
-from tests.scenario.virtual_cluster.serving import remembered
+from tests.scenario.interactive.serving import remembered
 from tests.web.browser.conftest import ON_PYODIDE
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit

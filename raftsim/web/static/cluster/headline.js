@@ -1,4 +1,4 @@
-/** The state of a cluster in one short sentence. `raftsim why` begins with the same one, from `web/verdict.py`. */
+/** The state of a cluster in one short sentence. `raftsim why` begins with the same one, from `ops/why/status_verdict.py`. */
 
 import { newestConfig } from "./quorum.js";
 

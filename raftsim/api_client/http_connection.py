@@ -1,0 +1,292 @@
+"""HTTP/1.1 over a socket. The commands do not use `http.client`, because its import takes longer than their work."""
+
+from __future__ import annotations
+
+import os
+import socket
+import stat
+import time
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from io import BufferedReader, RawIOBase
+from types import MappingProxyType
+from typing import TYPE_CHECKING, BinaryIO, Final
+
+from raftsim.base import system
+
+if TYPE_CHECKING:
+    from _typeshed import WriteableBuffer
+
+    from raftsim.api_client.http_proxy import HttpProxy
+
+_MAX_LINE_BYTES: Final = 64 << 10
+_MAX_HEADERS: Final = 100
+_PIECE_BYTES: Final = 64 << 10
+_OK: Final = 200
+_WITHOUT_BODY: Final = (204, 304)
+_BODY_EXPECTED: Final = ("PATCH", "POST", "PUT")
+
+
+class HttpError(Exception):
+    """The response is not valid HTTP/1."""
+
+
+class BadStatusLine(HttpError):
+    """The first line of the response is no status line."""
+
+
+class IncompleteRead(HttpError):
+    """The connection ended before the response did."""
+
+
+class TimeLimit:
+    """The time that a server has for everything it is asked, however many small steps it makes."""
+
+    def __init__(self, seconds: float) -> None:
+        self.seconds = seconds
+        self.restart()
+
+    def restart(self) -> None:
+        """The server has made progress: it gets the whole time again."""
+        self._end = time.monotonic() + self.seconds
+
+    def left_s(self) -> float:
+        """The time-out of the next operation. After the end only bytes that are already here are read."""
+        return max(self._end - time.monotonic(), 0.001)
+
+
+class _TimedReader(RawIOBase):
+    """Reads from a socket until a time limit ends."""
+
+    def __init__(self, connected: socket.socket, limit: TimeLimit) -> None:
+        self._socket = connected
+        self._limit = limit
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: WriteableBuffer) -> int:
+        self._socket.settimeout(self._limit.left_s())
+        return self._socket.recv_into(buffer)
+
+
+class HttpConnection:
+    """Sends requests to one server, one after the other. All of them together have the time of `limit`.
+
+    It connects for the first request, and again after a response with which the server closes the connection.
+    `connect` gets the time that is left for it. `headers` are sent with every request.
+    """
+
+    def __init__(
+        self,
+        connect: Callable[[float], socket.socket],
+        host: str,
+        limit: TimeLimit,
+        headers: Mapping[str, str] = MappingProxyType({}),
+    ) -> None:
+        self.limit = limit
+        self._connect = connect
+        self._headers = {"Host": host, "Accept-Encoding": "identity", **headers}
+        self._socket: socket.socket | None = None
+        self._reader: BufferedReader | None = None
+        self._closing = False  # the server closes the connection after the last response
+
+    def request(
+        self, method: str, target: str, headers: Mapping[str, str], body: bytes | BinaryIO = b""
+    ) -> HttpResponse:
+        """Send a request and read the head of its response. The previous response must have been read to its end.
+
+        `headers` have names in title case. While a file is sent, every piece that the server takes restarts the time
+        limit. Raises ValueError for a request that cannot be sent, OSError and HttpError.
+        """
+        framing = {} if {"Content-Length", "Transfer-Encoding"} & headers.keys() else _framing(method, body)
+        head = _head(method, target, {**self._headers, **framing, **headers})
+        if self._closing:
+            self.close()
+        if self._socket is None or self._reader is None:
+            self._socket = self._connect(self.limit.left_s())
+            self._reader = BufferedReader(_TimedReader(self._socket, self.limit))
+        with suppress(BrokenPipeError, ConnectionResetError):  # a server that refuses early sends its reason
+            for piece in _sent(head, body, chunked="Transfer-Encoding" in framing):
+                self._send(self._socket, piece)
+                if not isinstance(body, bytes):
+                    self.limit.restart()
+        response = HttpResponse(self._reader, method)
+        self._closing = response.closes
+        return response
+
+    def _send(self, connected: socket.socket, data: bytes) -> None:
+        left = memoryview(data)
+        while left:
+            connected.settimeout(self.limit.left_s())
+            left = left[connected.send(left) :]
+
+    def close(self) -> None:
+        """Close the connection. A further request opens a new one."""
+        for part in (self._reader, self._socket):
+            if part is not None:
+                part.close()
+        self._reader = self._socket = None
+        self._closing = False
+
+
+class HttpResponse:
+    """A response: the head, which is read at once, and the body, which is read with `pieces`.
+
+    `closes`: the server closes the connection after it.
+    """
+
+    def __init__(self, reader: BufferedReader, method: str) -> None:
+        self._reader = reader
+        version, self.status = "", 0
+        while self.status < _OK:  # lower ones belong to interim responses, which the real one follows
+            version, self.status, self.reason = self._status_line()
+            self.headers = self._fields()
+        length = self.header("Content-Length")
+        self._length = int(length) if length.isdecimal() else None  # None: the body ends with the connection
+        self._chunked = self.header("Transfer-Encoding").lower() == "chunked"
+        if method == "HEAD" or self.status in _WITHOUT_BODY:
+            self._length, self._chunked = 0, False
+        endless = self._length is None and not self._chunked
+        self.closes = endless or version == "HTTP/1.0" or "close" in self.header("Connection").lower()
+
+    def header(self, name: str) -> str:
+        """The value of a header, "" without one. Several of the same name are joined with commas."""
+        return ", ".join(value for field, value in self.headers if field.lower() == name.lower())
+
+    def pieces(self) -> Iterator[bytes]:
+        """The body as it comes. Raises IncompleteRead if the connection ends before the body does."""
+        if self._chunked:
+            while size := self._chunk_size():
+                yield from self._exactly(size)
+                self._line()
+            self._fields()  # after the last chunk
+        elif self._length is not None:
+            yield from self._exactly(self._length)
+        else:
+            while piece := self._reader.read1(_PIECE_BYTES):
+                yield piece
+
+    def _exactly(self, size: int) -> Iterator[bytes]:
+        while size > 0:
+            piece = self._reader.read1(min(size, _PIECE_BYTES))
+            if not piece:
+                raise IncompleteRead(f"{size} more bytes expected")
+            size -= len(piece)
+            yield piece
+
+    def _chunk_size(self) -> int:
+        digits = self._line().partition(";")[0].strip()
+        try:
+            return int(digits, 16)
+        except ValueError:
+            raise HttpError(f"{digits!r} is not the size of a chunk") from None
+
+    def _status_line(self) -> tuple[str, int, str]:
+        """HTTP version, status code and reason."""
+        line = self._reader.readline(_MAX_LINE_BYTES).decode("latin-1")
+        if not line:
+            raise ConnectionResetError("Remote end closed connection without response")
+        version, _, rest = line.rstrip("\r\n").partition(" ")
+        code, _, reason = rest.strip().partition(" ")
+        if not version.startswith("HTTP/1.") or len(code) != 3 or not code.isdecimal():
+            raise BadStatusLine(line)
+        return version, int(code), reason.strip()
+
+    def _fields(self) -> list[tuple[str, str]]:
+        """The headers up to the empty line after them."""
+        fields: list[tuple[str, str]] = []
+        while line := self._line():
+            name, _, value = line.partition(":")
+            fields.append((name.strip(), value.strip()))
+            if len(fields) > _MAX_HEADERS:
+                raise HttpError(f"more than {_MAX_HEADERS} headers")
+        return fields
+
+    def _line(self) -> str:
+        line = self._reader.readline(_MAX_LINE_BYTES)
+        if len(line) == _MAX_LINE_BYTES:
+            raise HttpError(f"a line has more than {_MAX_LINE_BYTES} bytes")
+        if not line.endswith(b"\n"):
+            raise IncompleteRead("a whole line expected")
+        return line.decode("latin-1").rstrip("\r\n")
+
+
+def _framing(method: str, body: bytes | BinaryIO) -> dict[str, str]:
+    """The header that tells the server where the body ends."""
+    if isinstance(body, bytes):
+        return {"Content-Length": str(len(body))} if body or method in _BODY_EXPECTED else {}
+    file_status = os.fstat(body.fileno())
+    if stat.S_ISREG(file_status.st_mode):
+        return {"Content-Length": str(file_status.st_size)}
+    return {"Transfer-Encoding": "chunked"}  # of a pipe
+
+
+def _head(method: str, target: str, headers: Mapping[str, str]) -> bytes:
+    """The request up to the body. Raises ValueError."""
+    for word in (method, target, *headers):
+        if not all("!" <= char <= "~" for char in word):
+            raise ValueError(f"{word!r} has a character that HTTP does not allow")
+    lines = [f"{method} {target} HTTP/1.1", *(f"{name}: {value}" for name, value in headers.items())]
+    return "\r\n".join([*lines, "", ""]).encode("latin-1")
+
+
+def _sent(head: bytes, body: bytes | BinaryIO, *, chunked: bool) -> Iterator[bytes]:
+    """The bytes of a request, in pieces."""
+    if isinstance(body, bytes):
+        yield head + body
+        return
+    yield head
+    while piece := body.read(_PIECE_BYTES):
+        yield b"%x\r\n%b\r\n" % (len(piece), piece) if chunked else piece
+    if chunked:
+        yield b"0\r\n\r\n"
+
+
+# Connections of the commands to a server, over TCP or a Unix socket.
+
+
+class Connector:
+    """Connects to one server."""
+
+    def connect(self, timeout_s: float) -> socket.socket:
+        """A new connection. The time-out is that of every operation on it. Raises OSError."""
+        raise NotImplementedError
+
+    def explain(self, error: OSError) -> tuple[str, str]:
+        """The reason of a connection error, and a hint, which may be empty."""
+        return error.strerror or str(error), ""
+
+
+class TcpConnector(Connector):
+    """Connects to a host and a port, or to the proxy that takes requests for them."""
+
+    def __init__(self, host: str, port: int, proxy: HttpProxy | None = None) -> None:
+        self._host = host
+        self._port = port
+        self._proxy = proxy
+
+    def connect(self, timeout_s: float) -> socket.socket:
+        if self._proxy is not None:
+            made = self._proxy.connect(timeout_s)
+        else:
+            made = socket.create_connection((self._host, self._port), timeout_s)
+        made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # the last piece of an upload is sent at once
+        return made
+
+
+class UnixConnector(Connector):
+    """Connects to the Unix socket at `path`."""
+
+    def __init__(self, path: str) -> None:
+        self._path = path
+
+    def connect(self, timeout_s: float) -> socket.socket:
+        made = socket.socket(system.AF_UNIX)
+        made.settimeout(timeout_s)
+        try:
+            made.connect(self._path)
+        except OSError:
+            made.close()
+            raise
+        return made

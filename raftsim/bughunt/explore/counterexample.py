@@ -1,0 +1,226 @@
+"""Describes the path to a violation in words, and writes it as a scenario."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from textwrap import fill
+from typing import Final
+
+from raftsim.bughunt.explore.cluster_states import DELIVER, DROP, DUPLICATE, Action, Violation, World, Worlds
+from raftsim.bughunt.explore.server_transitions import CRASH, HEARTBEAT, PROPOSE, TIMEOUT
+from raftsim.raft.log import NOOP, Entry
+from raftsim.raft.messages import Append, AppendReply, Message, Vote, VoteReply
+
+# Describes the path to a state in English, one sentence for each action.
+
+_OWN: Final = {
+    TIMEOUT: "{}'s election timer fires",
+    HEARTBEAT: "{}'s heartbeat timer fires",
+    PROPOSE: "a client proposes a command to {}",
+    CRASH: "{} crashes and restarts",
+}
+
+
+def sentence(worlds: Worlds, before: World, action: Action) -> str:
+    """Describes an action and how it changed the server."""
+    name, step = worlds.names[action.place], action.step
+    if action.kind == DROP:
+        return f"a message to {name} is lost: {_message(worlds.table.messages[action.message])}"
+    if action.kind in _OWN:
+        text = _OWN[action.kind].format(name)
+    else:
+        message = worlds.table.messages[action.message]
+        copy = " (and will receive a copy)" if action.kind == DUPLICATE else ""
+        text = f"{name} receives from {message.src}{copy}: {_message(message)}"
+    assert step is not None
+    if step.error:
+        return text
+    if step.crashed and action.kind != CRASH:
+        text += "; it answers, crashes before its write is durable, and restarts"
+    old, new = worlds.table.views[before.servers[action.place]], worlds.table.views[step.state]
+    changes = [f"it is {new.role} in term {new.term}"] * ((old.role, old.term) != (new.role, new.term))
+    changes += [f"its log is {_terms(new.log)}"] * (old.log != new.log)
+    changes += [f"it has committed up to {new.commit}"] * (new.commit > old.commit)
+    return f"{text}: {', '.join(changes)}" if changes else text
+
+
+def _message(message: Message) -> str:
+    match message:
+        case Vote():
+            log = f"its log ends at {message.last_index} in term {message.last_term}"
+            return f"a request for its vote in term {message.term}; {log}"
+        case VoteReply():
+            return f"a vote in term {message.term}" if message.granted else f"no vote, its term is {message.term}"
+        case Append():
+            place = f"after {message.prev_index} of term {message.prev_term}"
+            what = ", ".join(map(_entry, message.entries)) or "nothing new"
+            return f"{what} {place}, committed {message.commit}, term {message.term}"
+        case AppendReply():
+            word = "agrees" if message.ok else "does not agree"
+            return f"its log {word} at {message.index}, term {message.term}"
+    return str(message)
+
+
+def _entry(entry: Entry) -> str:
+    return f"the {'opening entry' if entry.kind == NOOP else 'command'} of term {entry.term}"
+
+
+def _terms(log: tuple[int, ...]) -> str:
+    return "[" + " ".join(map(str, log)) + "]"
+
+
+# Writes the path to a violation as a scenario file, which repeats the same steps on a simulated cluster.
+#
+# The scenario holds every message between two servers and delivers it in the step in which the path does. To make a
+# timer fire, it lets the clock jump by more than any timeout. A crash before a write is durable becomes a power cut at
+# the next operation of the disk.
+
+WIDTH = 110
+HEAD = """\
+name: counterexample
+about: >
+  Found by exploring every run of a small cluster. Timeouts are so long that nothing happens but what is told here.
+violates: "{invariant}"
+
+cluster: {{nodes: {nodes}, heartbeat: 10m, election: [20m, 30m], prevote: false, check_quorum: false}}
+settings: {{stickiness: false, fast_failover: false, max_inflight_appends: 1, commit_delay: 10m}}
+network: {{delay: 1ms, reorder: false}}
+
+steps:
+  # The servers find each other.
+  - run: 11m
+"""
+HOLD = """\
+  - hold: {{kind: [vote, vote-reply, append, heartbeat, append-reply], from: {src}, to: {dst}}}
+    as: {src}-{dst}
+"""
+ENDING = """\
+  - run: 60m
+  - run: 60m
+  - until: {condition}
+    within: 60m"""
+A_MOMENT = "  - run: 100ms"
+
+
+class CannotBeTold(Exception):
+    """The scenario language cannot express this path. The message of the exception is one sentence."""
+
+
+@dataclass(slots=True)
+class _Sent:
+    """A message that is held on its link. `wanted`: a later step delivers or drops it."""
+
+    message: int
+    wanted: bool = False
+
+
+def as_scenario(
+    worlds: Worlds, story: Sequence[tuple[World, Action]], violation: Violation, condition: str = ""
+) -> str:
+    """The text of a scenario file. `condition`: for a dead end, the condition that the cluster must still reach. Raises
+    CannotBeTold."""
+    if worlds.bounds.nodes == 1:
+        raise CannotBeTold("a cluster of one server elects itself at once: its timers cannot be told in a scenario")
+    teller = _Teller(worlds, story)
+    steps = list(teller.steps())
+    ways = teller.ways()
+    holds = [HOLD.format(src=src, dst=dst) for src, dst in ways]
+    end = [ENDING.format(condition=condition)] if condition else []
+    end[:0] = [f"  - deliver: {src}-{dst}" for src, dst in ways] if condition else []
+    head = HEAD.format(invariant=violation.invariant, nodes=worlds.bounds.nodes)
+    return head + "".join(holds) + "\n".join([*steps, *end]) + "\n"
+
+
+class _Teller:
+    def __init__(self, worlds: Worlds, story: Sequence[tuple[World, Action]]) -> None:
+        self._worlds = worlds
+        self._story = story
+        self._sent = [[_Sent(message) for message in action.step.sent] if action.step else [] for _, action in story]
+        self._met = self._match()
+        self._waiting = defaultdict[int, list[_Sent]](list)  # the held messages of each link, the oldest first
+
+    def ways(self) -> list[tuple[str, str]]:
+        """The links on which messages are sent, as (sender, receiver)."""
+        return [self._way(link) for link in sorted(self._waiting)]
+
+    def _way(self, link: int) -> tuple[str, str]:
+        names = self._worlds.names
+        return names[link // len(names)], names[link % len(names)]
+
+    def _match(self) -> list[_Sent | None]:
+        """For each action, the sent message that it delivers or drops."""
+        table, waiting = self._worlds.table, defaultdict[int, list[_Sent]](list)
+        met: list[_Sent | None] = []
+        for (_, action), sent in zip(self._story, self._sent, strict=True):
+            handled = None
+            if action.kind in (DELIVER, DUPLICATE, DROP):
+                link = table.links[action.message]
+                handled = next(copy for copy in waiting[link] if copy.message == action.message)  # the oldest one
+                handled.wanted = True
+                if action.kind != DUPLICATE:
+                    waiting[link].remove(handled)
+            met.append(handled)
+            for message in sent:
+                waiting[table.links[message.message]].append(message)
+        return met
+
+    def steps(self) -> Iterator[str]:
+        for number, ((before, action), sent, met) in enumerate(zip(self._story, self._sent, self._met, strict=True), 1):
+            text = f"{number}. {sentence(self._worlds, before, action)}"
+            yield "\n" + fill(text, WIDTH, initial_indent="  # ", subsequent_indent="  # ")
+            yield from self._step(before, action, met)
+            yield A_MOMENT
+            if action.step is not None and action.step.crashed:
+                yield f"  - restart: {self._worlds.names[action.place]}"
+                yield A_MOMENT
+            for message in sent:
+                self._waiting[self._worlds.table.links[message.message]].append(message)
+
+    def _step(self, before: World, action: Action, met: _Sent | None) -> Iterator[str]:
+        name, step = self._worlds.names[action.place], action.step
+        if action.kind == CRASH:
+            yield f"  - crash: {name}"
+            return
+        if step is not None and step.crashed:
+            self._check_crash(before, action)
+            yield f"  - disk: {{node: {name}, cut_power: 0}}"
+        if action.kind in (TIMEOUT, HEARTBEAT):
+            yield f"  - clock: {{node: {name}, jump: 31m}}"
+        elif action.kind == PROPOSE:
+            yield f"  - put: 1\n    via: {name}\n    wait: false"
+        elif met is not None:
+            yield from self._hand_over(action, met)
+
+    def _check_crash(self, before: World, action: Action) -> None:
+        (lost,) = self._worlds.table.crash(before.servers[action.place])
+        if action.step is None or action.step.state != lost.state:
+            name = self._worlds.names[action.place]
+            raise CannotBeTold(f"{name} crashes between two writes of one step, which no scenario can tell")
+
+    def _hand_over(self, action: Action, met: _Sent) -> Iterator[str]:
+        """Deliver or drop a held message. Only the oldest or newest can be released, so others are dropped before."""
+        link = self._worlds.table.links[met.message]
+        waiting = self._waiting[link]
+        place = next(place for place, sent in enumerate(waiting) if sent is met)
+        older, newer = waiting[:place], waiting[place + 1 :]
+        way = "-".join(self._way(link))
+        which = ""
+        if not any(sent.wanted for sent in older):
+            yield from _drop(way, len(older), "")
+            del waiting[:place]
+        elif not any(sent.wanted for sent in newer):
+            which = "\n    which: newest"
+            yield from _drop(way, len(newer), which)
+            del waiting[place + 1 :]
+        else:
+            raise CannotBeTold(f"of the messages that wait from {way.replace('-', ' to ')}, one in the middle is next")
+        yield f"  - {action.kind}: {way}\n    count: 1{which}"
+        if action.kind != DUPLICATE:
+            waiting.remove(met)
+
+
+def _drop(way: str, count: int, which: str) -> Iterator[str]:
+    if count:
+        yield f"  - drop: {way}\n    count: {count}{which}"

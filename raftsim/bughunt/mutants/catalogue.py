@@ -1,0 +1,41 @@
+"""All mutants, by id."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from raftsim.bughunt.mutants import (
+    autopilot,
+    clients,
+    durability,
+    elections,
+    liveness,
+    machines,
+    membership,
+    reads,
+    recovery,
+    replication,
+    snapshots,
+    transfer,
+)
+from raftsim.bughunt.mutants.mutant import Mutant
+
+PARTS: Final = (
+    elections,
+    liveness,
+    transfer,
+    replication,
+    membership,
+    recovery,
+    durability,
+    snapshots,
+    machines,
+    reads,
+    clients,
+    autopilot,
+)
+
+CATALOGUE: Final[Mapping[str, Mutant]] = {
+    found.id: found for part in PARTS for found in vars(part).values() if isinstance(found, Mutant)
+}

@@ -1,0 +1,78 @@
+"""Planted bugs of the state machine: it saves or restores snapshots wrongly, or forgets the results of sessions."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from raftsim.bughunt.mutants import clients
+from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.machine.base import Slices
+from raftsim.machine.sessions import Session, Sessions
+from raftsim.machine.variable_records import unpack_state
+from raftsim.machine.variables import Variables
+
+
+@with_trap(clients.a_variable_is_deleted)
+@mutant("B48", "the state of a snapshot merged into the old one", needs=("partition",), judge="equal snapshots")
+def state_merged() -> None:
+    """A follower adds the content of a received snapshot to its own state instead of replacing it. Deleted variables
+    exist again.
+
+    Source: Raft section 7; jgroups-raft#301, cubefs#1521
+    """
+
+    def restore(self: Variables, state: Iterable[bytes]) -> Slices[None]:
+        self._index, variables = yield from unpack_state(state)
+        for variable in variables:
+            self._table.put(variable)
+
+    replace(Variables, "restore", restore)
+
+
+@mutant("B48", "a snapshot contains later changes", judge="equal snapshots")
+def snapshot_not_frozen() -> None:
+    """A server reads its state while it writes the snapshot, not at the moment of the snapshot. The file then contains
+    entries after its index. A server that restores it applies these entries a second time.
+
+    Source: Raft section 7 (copy-on-write), dissertation 5.1.1
+    """
+    edit(Variables, "snapshot", ("return ", "yield from "))
+
+
+@mutant("B48", "a part of the state not restored", needs=("partition",), judge="equal snapshots")
+def state_restored_in_part() -> None:
+    """A machine restores all variables of a snapshot except the last one. The server continues with a state that
+    differs from the log.
+
+    Source: Raft section 7
+    """
+    restore = Variables.restore
+
+    def forgetful(self: Variables, state: Iterable[bytes]) -> Slices[None]:
+        yield from restore(self, state)
+        for last in list(self._table)[-1:]:
+            self._table.remove((last.namespace, last.path))
+
+    replace(Variables, "restore", forgetful)
+
+
+@with_trap(clients.a_command_comes_again)
+@mutant("B69", "responses not remembered", needs=("lost answer",), judge="exactly once")
+def retry_applied_twice() -> None:
+    """A machine does not remember its responses. A client without a response sends its command again, and the machine
+    applies it a second time, over later writes of other clients.
+
+    Source: dissertation 6.3, figure 6.2; summitdb#5, fluree/db#1839
+    """
+    replace(Session, "remember", lambda *_: None)
+
+
+@with_trap(clients.a_session_outlives_a_snapshot)
+@mutant("B69", "the sessions left out of the snapshot", needs=("partition",), judge="equal snapshots")
+def sessions_not_in_snapshot() -> None:
+    """A snapshot contains the state but not the client sessions. A server that restores it knows no session, and
+    ignores commands that the other servers apply.
+
+    Source: dissertation 6.3; rabbitmq/ra#145
+    """
+    edit(Sessions, "snapshot", ("pack_table(table)", "pack_table([])"))

@@ -1,0 +1,287 @@
+"""Planted bugs of replication: how followers accept and acknowledge entries, and how a leader sends them."""
+
+from __future__ import annotations
+
+from typing import Final
+from weakref import WeakKeyDictionary
+
+from raftsim.bughunt.mutants.durability import a_follower_of_release_0_1_0_loses_entries
+from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.raft import commitment, config, membership, replication
+from raftsim.raft.config import committed_index
+from raftsim.raft.log import COMMAND, Durable, Entry, Log
+from raftsim.raft.messages import LEADER, Append, AppendReply, Committed, Message
+from raftsim.raft.progress import REPLICATE, Progress
+from raftsim.raft.raft import Raft
+from raftsim.raft.state import RaftState
+from raftsim.server.known_servers import UpgradeGate
+from raftsim.server.node import Node
+
+FEW: Final = 4  # the number of entries that the bounded search checks
+
+
+@mutant("B25", "a delayed Append cuts newer entries", needs=("hold", "duplicate"), judge="committed is immutable")
+def any_append_cuts() -> None:
+    """A follower cuts its log at the beginning of every Append, not at the first different entry. A delayed Append
+    deletes entries that it acknowledged since, perhaps ones that a majority needs.
+
+    Source: Raft section 5.3, Figure 2; hashicorp/raft#113, akka-raft#66, old-raft-rs#113, openraft 9540c904
+    """
+    edit(Log, "first_conflict", ("self.term_at(first_index + place) != entry.term", "True"))
+
+
+@mutant(
+    "B26", "a follower commits beyond the verified entries", needs=("partition", "hold"), judge="state machine safety"
+)
+def commit_beyond_verified() -> None:
+    """A follower commits up to the leader's commit index or the end of its own log. Entries after the last one that the
+    Append verified may come from an earlier leader, and the follower applies them.
+
+    Source: Raft Figure 2, AppendEntries rule 5; etcd#1203, copycat#265, scylladb#9965, rabbitmq/ra#508, CCF#8172
+    """
+    edit(
+        replication,
+        "_append_entries",
+        (" and verified > raft.commit", ""),
+        ("min(message.commit, verified)", "min(message.commit, raft.log.last_index)"),
+    )
+
+
+@mutant(
+    "B27", "an acknowledgement names the last index of the log", needs=("partition", "hold"), judge="message sanity"
+)
+def ack_last_index() -> None:
+    """A follower acknowledges its whole log instead of the entries that the Append verified. The leader counts entries
+    of an earlier leader as copies of its own, and commits entries that hardly any server has.
+
+    Source: Raft Figure 2, matchIndex; RavenDB#9330, CCF#6016, raftos
+    """
+    edit(replication, "_append_entries", ("index=verified", "index=raft.log.last_index"))
+
+
+@mutant("B28", "the commit index of a heartbeat applied to any log", needs=("partition",), judge="state machine safety")
+def heartbeat_commits() -> None:
+    """A follower adopts the commit index of a heartbeat without comparing logs. If it has entries that no other server
+    has, it applies them before the leader finds the difference.
+
+    Source: etcd#1737, and the comment of its bcastHeartbeat; etcd#16220, #13509, #10166
+    """
+    on_append = replication.on_append
+
+    def believing(raft: Raft, message: Append, now: float) -> None:
+        on_append(raft, message, now)
+        if not message.entries and message.term == raft.term:
+            raft.commit_to(max(raft.commit, min(message.commit, raft.log.last_index)))
+
+    replace(replication, "on_append", believing)
+
+
+@mutant("B32", "the search for the last common entry stops too early", needs=("partition", "crash"), judge="liveness")
+def probe_stops() -> None:
+    """A leader searches only a few entries back for the last common one. If the follower has more different entries,
+    the search starts again at the same place, for ever.
+
+    Source: Raft section 5.3 (nextIndex is lowered until the logs agree); openraft 6d53aa12, etcd-io/raft#149
+    """
+    hint = Log.agreement_hint
+
+    def bounded(log: Log, index: int, term: int) -> tuple[int, int]:
+        hinted = hint(log, index, term)
+        start = min(index, log.last_index)
+        return hinted if start - hinted[0] <= FEW else (start, log.term_at(start) or 0)
+
+    replace(Log, "agreement_hint", bounded)
+    edit(Progress, "refused", ("min(prev_index, hint + 1)", "hint + 1"))
+
+
+@mutant("B33", "a full window is never given up", needs=("drop",), judge="liveness")
+def full_window_stays_full() -> None:
+    """While a follower's window is full, the leader sends it heartbeats without the index of the entries in flight. If
+    all these entries were lost, neither side notices, and the follower gets no more entries.
+
+    Source: Dissertation section 10.2.1 (pipelining); etcd#14633
+    """
+    send = replication._send_append
+
+    def silent(raft: Raft, follower: str, prev: int, entries: list[Entry]) -> None:
+        progress, settings = raft.progress[follower], raft.settings
+        full = progress.state == REPLICATE and not progress.may_send(
+            settings.max_inflight_appends, settings.max_inflight_bytes
+        )
+        known = max(progress.match, raft.log.base_index)
+        send(raft, follower, known if full and not entries else prev, entries)
+
+    replace(replication, "_send_append", silent)
+
+
+@mutant("B34", "an entry of a deposed leader gets the new term", needs=("disk", "partition"), judge="log matching")
+def late_stamp() -> None:
+    """A leader with a busy disk appends a request later, and reads the term only then. If another server leads by now,
+    two servers create different entries with the same term and index.
+
+    Source: Raft section 5.4 (one leader makes the entries of a term); camunda#5360
+    """
+    late: WeakKeyDictionary[Raft, list[tuple[bytes, int]]] = WeakKeyDictionary()
+    propose, persisted = Raft.propose, Raft.persisted
+
+    def put_off(raft: Raft, data: bytes, kind: int = COMMAND) -> tuple[int, int]:
+        if raft.role != LEADER or not raft.durable.pending:
+            return propose(raft, data, kind)
+        waiting = late.setdefault(raft, [])
+        waiting.append((data, kind))
+        return raft.log.last_index + len(waiting), raft.term
+
+    def then_append(raft: Raft, seq: int, now: float) -> None:
+        persisted(raft, seq, now)
+        if not raft.durable.pending:
+            for data, kind in late.pop(raft, []):
+                raft.append_own(Entry(raft.term, kind, data))
+
+    replace(Raft, "propose", put_off)
+    replace(Raft, "persisted", then_append)
+
+
+@mutant(
+    "B35", "the end of an old write confirms a new entry", needs=("disk", "crash", "hold"), judge="durable before send"
+)
+def stale_write_completion() -> None:
+    """A follower treats its log as durable up to an index when a write up to that index ends. But the entry was
+    replaced during the write, so the follower acknowledges a new entry that is not on its disk yet.
+
+    Source: etcd, async storage writes (ABA); openraft#1964, canonical/raft#352
+    """
+    synced = Node.synced
+
+    def acknowledge(node: Node, seq: int) -> None:
+        synced(node, seq)
+        for _, promised in node.messages_after_sync:
+            due: list[Message] = [
+                message
+                for message in promised
+                if isinstance(message, AppendReply) and message.ok and message.index <= node.raft.durable.index
+            ]
+            promised[:] = [message for message in promised if message not in due]
+            node._send(due)
+
+    edit(Durable, "cut", ("write.last_index = min(write.last_index, index)", "pass"))
+    replace(Node, "synced", acknowledge)
+
+
+@with_trap(a_follower_of_release_0_1_0_loses_entries)
+@mutant("B74", "a follower told of its loss after every refusal", needs=("disk", "power cut"), judge="liveness")
+def loss_told_without_end() -> None:
+    """A follower has lost entries that it acknowledged, and the leader tells it so after each refusal. A follower of an
+    earlier release does not understand this and refuses again at once. Every heartbeat adds another endless exchange.
+
+    Source: Raft section 5.3 (a retry must change something); a follower of release 0.1.0 under a leader of 0.2.0
+    """
+    edit(Progress, "has_lost_entries", ("= self.match, next_round", "= self.match, round if proven else next_round"))
+
+
+# Planted bugs of commitment: a leader counts copies of entries wrongly.
+
+
+@mutant("B24", "an entry of an older term committed by counting", needs=("crash", "hold"), judge="commit quorum")
+def commit_prior_term() -> None:
+    """A leader treats an entry of an earlier term as committed because it is on a majority of the servers. A server
+    without the entry can still be elected and overwrite it.
+
+    Source: Raft section 5.4.2, Figure 8; nebula#685
+    """
+    edit(commitment, "advance_commit", (" and raft.log.term_at(index) == raft.term", ""))
+
+
+@mutant(
+    "B29",
+    "the last acknowledgement counts, not the highest",
+    needs=("partition", "duplicate", "hold"),
+    judge="ordering",
+)
+def match_goes_back() -> None:
+    """A leader stores the index of the latest acknowledgement, even if it is lower than an earlier one. A delayed
+    acknowledgement lowers the match index of its sender, and with it the leader's commit index.
+
+    Source: Raft section 5.3 (matchIndex increases monotonically); CCF#5326, #5991, etcd#1207, raft.tla#18
+    """
+    matched = Progress.matched
+
+    def believe(progress: Progress, index: int, round: int) -> None:
+        matched(progress, index, round)
+        progress.match, progress.next = index, index + 1
+
+    def advance(raft: Raft, now: float) -> None:
+        copies = {id: progress.match for id, progress in raft.progress.items()} | {raft.id: raft.durable.index}
+        index = min(committed_index(raft.config.voters, raft.config.outgoing, copies) or 0, raft.durable.index)
+        if index != raft.commit and raft.log.term_at(index) == raft.term:
+            raft.commit = index
+            raft.events.append(Committed(index, raft.role, raft.term))
+            raft.heartbeat_deadline = min(raft.heartbeat_deadline, now + raft.settings.commit_delay_s)
+            membership.on_commit(raft, now)
+
+    replace(Progress, "matched", believe)
+    replace(commitment, "advance_commit", advance)
+
+
+@mutant("B30", "followers assumed to have the log of a new leader", needs=("hold",), judge="commit quorum")
+def match_seeded() -> None:
+    """A new leader assumes that every follower has its whole log until a follower reports otherwise. It commits the
+    first entry of its term as soon as that entry is on its own disk.
+
+    Source: Raft Figure 2 (matchIndex is 0 at first); Truxify#10682
+    """
+    edit(RaftState, "lead", ("Progress(next_index, now)", "Progress(next_index, now, match=next_index)"))
+
+
+@mutant("B31", "half of the voters count as a majority", needs=("partition",), judge="commit quorum")
+def half_is_enough() -> None:
+    """A leader commits an entry when half of the voters have it. With an odd number of voters the half is rounded up
+    and the bug has no effect. With an even number, the two halves of a partition can commit different entries.
+
+    Source: Raft section 5.2; akka-raft, found by fuzzing as raft-42
+    """
+    edit(config, "_majority_ack", ("(len(acknowledged) - 1) // 2", "len(acknowledged) // 2"))
+    replace(config, "can_be_majority", lambda *_: True)
+
+
+@mutant("B31", "the middle acknowledgement without sorting them", needs=("partition",), judge="commit quorum")
+def unsorted_quorum() -> None:
+    """The index that a majority has is the middle one of the sorted match indexes. Without sorting, it is the index of
+    an arbitrary voter, so a leader commits entries that a single server has.
+
+    Source: openraft#1802, found by simulation
+    """
+    edit(config, "_majority_ack", ("acknowledged.sort()", "pass"))
+    replace(config, "can_be_majority", lambda *_: True)
+
+
+@mutant("B36", "a write of an earlier term counts as the own vote", needs=("disk",), judge="voters only")
+def stale_self_vote() -> None:
+    """A candidate counts its own vote when its disk finishes any write, even one of an earlier term. A single voter
+    then leads before its vote is durable. After a crash it could vote again in the same term.
+
+    Source: Raft Figure 2 (votedFor is durable before the answer); etcd TestCandidateSelfVoteAfterLostElection
+    """
+    edit(Raft, "persisted", (" and self.durable.hard == self.hard", ""))
+
+
+@mutant("B37", "no entry opens a leader's term", needs=("crash", "hold"), judge="liveness")
+def no_opening_entry() -> None:
+    """A new leader appends no entry of its own. Entries of earlier leaders stay uncommitted until a client writes
+    again, and reads wait for that.
+
+    Source: Raft section 8; redisraft#22, adjoint-io/raft#41
+    """
+    edit(RaftState, "lead", ("self.append_own(Entry(self.term, NOOP))", "self.log.last_index"))
+
+
+# Planted bugs of clusters in which servers of two versions work together.
+
+
+@mutant("B73", "a new kind of entry before all servers know it", needs=("crash",), judge="expectation")
+def newest_is_enough() -> None:
+    """An upgraded server writes entries to the log that older servers do not know. These replicate the entry, cannot
+    apply it, and stop. So one client request during an upgrade stops the cluster.
+
+    Source: etcd's cluster version; Nomad's ServersMeetMinimumVersion; Raft section 5.3
+    """
+    replace(UpgradeGate, "refusal", lambda *_: None)

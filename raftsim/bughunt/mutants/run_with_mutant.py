@@ -1,0 +1,188 @@
+"""Runs scenarios and traps in a copy of the package in which a mutant is planted.
+
+The modules of the copy have names of their own ("raftsim_1.raft.raft") and their own classes, and import only each
+other. So a bug in the copy has no effect on the real package, whose code needs no switches for it.
+"""
+
+from __future__ import annotations
+
+import importlib
+import sys
+from collections.abc import Iterable, Sequence
+from contextlib import closing
+from dataclasses import fields, is_dataclass
+from functools import lru_cache
+from importlib.abc import Loader, MetaPathFinder
+from importlib.machinery import ModuleSpec, PathFinder
+from importlib.util import spec_from_file_location
+from itertools import count
+from pathlib import Path
+from types import CodeType, ModuleType
+from typing import Any, ClassVar, Final
+
+from raftsim.bughunt.mutants.catalogue import CATALOGUE
+from raftsim.bughunt.mutants.mutant import Mutant
+from raftsim.check.violation import InvariantViolated
+from raftsim.scenario.language.load import load
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.runner import Play, Tell, play_simulated
+from raftsim.scenario.steps.run_report import PASS, Report
+
+NOTHING: Final = ("", "")
+PACKAGE: Final = "raftsim"
+_numbers = count(1)
+
+
+class Copy(MetaPathFinder):
+    """A new copy. Call `close` when it is no longer needed."""
+
+    def __init__(self) -> None:
+        self.name = f"{PACKAGE}_{next(_numbers)}"
+        sys.meta_path.insert(0, self)
+
+    def module(self, name: str) -> Any:
+        """The copy of a module, named as in "raft.raft"."""
+        return importlib.import_module(f"{self.name}.{name}")
+
+    def close(self) -> None:
+        """Unload the modules of the copy. Objects in use stay usable, but can import nothing more."""
+        sys.meta_path.remove(self)
+        for name in [name for name in sys.modules if name.partition(".")[0] == self.name]:
+            del sys.modules[name]
+
+    def find_spec(
+        self, fullname: str, path: Sequence[str] | None, _target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        root, _, rest = fullname.partition(".")
+        if root != self.name:
+            return None
+        where = [str(Path(__file__).parents[3])] if path is None else path
+        real = PathFinder.find_spec(f"{PACKAGE}.{rest}" if rest else PACKAGE, where)
+        if real is None or real.origin is None:
+            return None
+        return spec_from_file_location(
+            fullname, real.origin, loader=_Loader(real), submodule_search_locations=real.submodule_search_locations
+        )
+
+
+class _Loader(Loader):
+    """Runs the compiled code of the module `real`, with its imports changed to the modules of the copy."""
+
+    def __init__(self, real: ModuleSpec) -> None:
+        self._real = real
+
+    def exec_module(self, module: ModuleType) -> None:
+        loader: Any = self._real.loader  # of a file or of a ZIP archive
+        exec(_renamed(loader.get_code(self._real.name), module.__name__.partition(".")[0]), module.__dict__)
+
+
+def _renamed(code: CodeType, root: str) -> CodeType:
+    """Replace the package name in the imports of `code`. They are among its names, and no other name begins so."""
+    names = (root + name.removeprefix(PACKAGE) if name.partition(".")[0] == PACKAGE else name for name in code.co_names)
+    constants = (_renamed(value, root) if isinstance(value, CodeType) else value for value in code.co_consts)
+    return code.replace(co_names=tuple(names), co_consts=tuple(constants))
+
+
+class Planted:
+    """A copy of the package with this mutant; for an empty id, the real package.
+
+    Loading a copy takes longer than most runs in it. So `close` removes the mutant, and the next one uses the copy
+    again.
+    """
+
+    _healthy: ClassVar[list[Copy]] = []
+
+    def __init__(self, id: str) -> None:
+        self._copy = None
+        if id:
+            self._copy = self._healthy.pop() if self._healthy else Copy()
+            self.module("bughunt.mutants.catalogue").CATALOGUE[id].plant()
+
+    def module(self, name: str) -> Any:
+        """The module with this name, such as "raft.raft"."""
+        return self._copy.module(name) if self._copy else importlib.import_module(f"{PACKAGE}.{name}")
+
+    def close(self) -> None:
+        if self._copy:
+            self.module("bughunt.mutants.mutant").restore()
+            self._healthy.append(self._copy)
+
+
+@lru_cache(maxsize=4)
+def package(mutant: str) -> Planted:
+    """The package with this mutant, or the real one for an empty id. The latest ones are cached."""
+    return Planted(mutant)
+
+
+@lru_cache(maxsize=4)
+def player(mutant: str) -> Play:
+    """A function that plays scenarios in the package with this mutant."""
+    return player_in(package(mutant)) if mutant else play_simulated
+
+
+def player_in(copy: Planted) -> Play:
+    """A function that plays scenarios in `copy`. Its arguments and its report are objects of the real package."""
+    parse = lru_cache(maxsize=4)(copy.module("scenario.language.load").parse)
+
+    def play(scenario: Scenario, seed: int, tell: Tell, *more: Any, **named: Any) -> Report:
+        copied, there = parse(scenario.text, scenario.file), copy.module("scenario.runner").play_simulated
+        report: Report = _own(there(copied, seed, lambda line: tell(_own(line)), *more, **named))
+        return report
+
+    return play
+
+
+def _own(copied: Any) -> Any:
+    """Convert objects of the copy's classes to the real ones, with their fields: other processes have no copy."""
+    if isinstance(copied, list | tuple):
+        return type(copied)(map(_own, copied))
+    if isinstance(copied, dict):
+        return type(copied)({key: _own(value) for key, value in copied.items()})
+    if not is_dataclass(copied):
+        return copied
+    kind = type(copied)
+    module = importlib.import_module(PACKAGE + kind.__module__[kind.__module__.index(".") :])
+    return getattr(module, kind.__name__)(**{field.name: _own(getattr(copied, field.name)) for field in fields(copied)})
+
+
+def spring(id: str, seed: int) -> tuple[str, str]:
+    """Run the trap of a mutant in this package. Returns the checker that fails and its report, or NOTHING.
+
+    The mutant itself is only there if this is called in a copy (`sprung`).
+    """
+    mutant = CATALOGUE[id]
+    if mutant.trap is None:
+        report = play_simulated(_trap(mutant.id), seed, lambda _: None, digested=False)
+        return NOTHING if report.verdict == PASS else (report.judge or report.verdict, report.reason)
+    try:
+        mutant.trap(seed)
+    except InvariantViolated as violated:
+        return violated.violation.invariant, str(violated.violation)
+    return NOTHING
+
+
+def sprung(id: str, seeds: Iterable[int]) -> list[tuple[str, str]]:
+    """Run the trap with each seed in a copy of the package that has the mutant."""
+    with closing(Planted(id)) as copy:
+        there = copy.module("bughunt.mutants.run_with_mutant").spring
+        return [there(id, seed) for seed in seeds]
+
+
+def trap_fault(id: str, seeds: Sequence[int]) -> str:
+    """Check that the expected checker fails with the mutant and none without it. Returns the problem, or ""."""
+    wanted = CATALOGUE[id].judge
+    for seed, (judge, _) in zip(seeds, sprung(id, seeds), strict=True):
+        if judge != wanted:
+            return f"seed {seed}: calls {judge or 'nobody'}"
+        if (called := spring(id, seed)) != NOTHING:
+            return f"seed {seed}: calls {called[0]} without the bug"
+    return ""
+
+
+@lru_cache(maxsize=1)  # to read a trap takes as long as to play it
+def _trap(id: str) -> Scenario:
+    return load(str(trap_file(CATALOGUE[id])))
+
+
+def trap_file(mutant: Mutant) -> Path:
+    return Path(__file__).parent / "traps" / f"{mutant.id}.yaml"

@@ -1,0 +1,280 @@
+"""Planted bugs of snapshots and compaction: how logs are cut, and how snapshots are sent and installed."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+
+from raftsim.bughunt.mutants.durability import real_log, restart_after_power_cut, starts, store_of, write
+from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converged, demand, settle
+from raftsim.raft import replication
+from raftsim.raft.log import SnapshotMeta
+from raftsim.raft.messages import Append, AppendReply, Chunk, Install
+from raftsim.raft.raft import Raft
+from raftsim.server.compaction import Compaction
+from raftsim.server.faults.link_model import Match
+from raftsim.server.ports import NodeSettings
+from raftsim.server.storage import log_recovery
+from raftsim.server.storage.files import StorageError
+from raftsim.server.storage.snapshots import Snapshots, Writer
+from raftsim.sim.world import World
+
+# Traps for bugs of snapshots, as functions that run a simulation.
+
+
+def a_snapshot_rots(seed: int) -> None:
+    """The newer of two snapshots is damaged while the follower is down. It must start from the older one and the log
+    after it. No checkers run here: they would miss the newer snapshot.
+    """
+    world, _, follower = real_log(seed, _often(40), judges=False)
+    write(world, 100)
+    world.run(0.5)
+    world.crash(follower)
+    place = f"{follower}/raft/snapshots"
+    older, newer = store_of(world, follower).files.directory(place).names()
+    world.disk(follower).rot(f"{place}/{newer}", 100)
+    starts(world, follower)
+    restored = world.hosts[follower].disk.restored().snapshot
+    assert restored is not None
+    assert older.endswith(f"{restored.index:016d}.snap")
+    demand(world, world.run_until(lambda: converged(world), 10), CONVERGENCE, "the cluster does not converge")
+
+
+def no_space_for_a_snapshot(seed: int) -> None:
+    """The disk of a follower is full when it takes a snapshot. The log has room in the file that it made in advance."""
+    world, _, follower = real_log(seed, _often(5))
+    world.disk(follower).fill()
+    write(world, 5)
+    world.run(0.5)
+
+
+def chunks_of_two_leaders(seed: int) -> None:
+    """A follower has the first chunk of a snapshot when the leader crashes. The next leader sends a newer snapshot."""
+    world, old, follower = real_log(seed, _often(10))
+    world.isolate(follower)
+    write(world, 20)
+    hold = world.hold(Match(kinds={"install"}, dst={world.ids[follower]}))
+    world.heal()
+    _wait(world, lambda: bool(hold.held))
+    hold.deliver(1)
+    _wait(world, lambda: bool(hold.held))
+    world.crash(old)
+    hold.drop(1)
+    _wait(world, lambda: world.leader() is not None)
+    world.restart(old)
+    write(world, 20)
+    hold.deliver()
+    settle(world)
+
+
+def a_received_snapshot_at_a_power_cut(seed: int) -> None:
+    """A follower receives and acknowledges a snapshot, and then loses power. It must still have the snapshot."""
+    world, _, follower = real_log(seed, _often(10))
+    world.isolate(follower)
+    write(world, 30)
+    world.heal()
+    _wait(world, lambda: converged(world))
+    assert world.hosts[follower].disk.restored().snapshot is not None
+    restart_after_power_cut(world, follower)
+    settle(world)
+
+
+def _often(entries: int) -> NodeSettings:
+    """Settings for a snapshot after this number of entries, sent in small chunks."""
+    return NodeSettings(snapshot_threshold_entries=entries, trailing_entries=0, snapshot_chunk_bytes=100)
+
+
+def _wait(world: World, condition: Callable[[], bool]) -> None:
+    assert world.run_until(condition, 10)
+
+
+@mutant("B46", "an old snapshot installed over a newer state", needs=("duplicate", "hold"), judge="ordering")
+def old_snapshot_installed() -> None:
+    """A follower installs every snapshot that it receives. A delayed or duplicate one resets it to a state before
+    entries that it has committed and acknowledged since.
+
+    Source: Raft section 7; openraft#543, etcd#1763, camunda#6092
+    """
+    on_install, install = replication.on_install, replication.install_snapshot
+
+    def take(raft: Raft, message: Install, now: float) -> None:
+        commit, raft.commit = raft.commit, min(raft.commit, message.meta.index - 1)
+        on_install(raft, message, now)
+        raft.commit = max(commit, raft.commit)
+
+    def overwrite(raft: Raft, meta: SnapshotMeta) -> None:
+        raft.commit = min(raft.commit, meta.index - 1)
+        install(raft, meta)
+
+    replace(replication, "on_install", take)
+    replace(replication, "install_snapshot", overwrite)
+
+
+@mutant("B47", "entries that contradict a snapshot survive its installation", needs=("partition",), judge="liveness")
+def conflict_survives_install() -> None:
+    """A follower that installs a snapshot keeps its own log if it is long enough, without comparing the term at the
+    index of the snapshot. If the terms differ, the follower refuses every later Append.
+
+    Source: Raft section 7 (Figure 13, step 6); hashicorp/raft#697, openraft#753
+    """
+    edit(replication, "install_snapshot", ("term_at(meta.index) == meta.term", "term_at(meta.index) is not None"))
+
+
+@mutant(
+    "B47",
+    "a restart keeps entries that contradict the snapshot",
+    needs=("partition", "power cut"),
+    judge="restored as written",
+)
+def conflict_survives_restart() -> None:
+    """A server that starts loads its newest snapshot and all log entries after it. Entries from before the snapshot was
+    received come back, although they were never committed.
+
+    Source: Raft section 7 (Figure 13, steps 6 and 7); openraft#323
+    """
+    edit(log_recovery, "_stand_on_snapshot", ("snapshot.index) != snapshot.term", "snapshot.index) is None"))
+
+
+@mutant("B49", "the log cut beyond the snapshot", needs=("partition", "slow disk"), judge="liveness")
+def log_cut_beyond_snapshot() -> None:
+    """When a server has saved a snapshot, it cuts the log up to its last applied entry, not up to the index of the
+    snapshot. The entries between the two are missing, so a follower that receives the snapshot cannot continue.
+
+    Source: Raft section 7; openraft#437, redisraft#43
+    """
+    compact = replication.compact
+
+    def greedy(raft: Raft, meta: SnapshotMeta, trailing: int) -> None:
+        compact(raft, meta, trailing)
+        raft.log.compact(raft.applying)
+
+    def saved(self: Compaction, meta: SnapshotMeta) -> None:
+        self._saving = False
+        self._raft.compacted(meta, self.settings.trailing_entries)
+        self._disk.compact(min(meta.index, self._raft.log.base_index))
+
+    replace(replication, "compact", greedy)
+    replace(Compaction, "saved", saved)
+
+
+@with_trap(a_snapshot_rots)
+@mutant("B49", "the log cut without regard to the older snapshot", needs=("bit rot",), judge="convergence")
+def log_cut_for_one_snapshot() -> None:
+    """A server keeps two snapshots in case one is damaged, but cuts the log up to the newer one. If the newer one is
+    damaged, the entries after the older one are missing.
+
+    Source: Raft section 7
+    """
+    replace(Snapshots, "covered", property(lambda self: self._kept[-1][1] if self._kept else 0))
+
+
+@mutant(
+    "B50", "an Append from before the cut log treated as a conflict", needs=("hold",), judge="committed is immutable"
+)
+def compacted_taken_for_conflict() -> None:
+    """A delayed Append begins before the first entry that the follower still has. The follower cannot compare that
+    entry and treats this as a conflict: it replaces its whole log by the few entries of the Append.
+
+    Source: Raft section 7; openraft 71a290cd, neo4j#6871, RedisLabs/raft#49
+    """
+    take, reply = replication._append_entries, replication._append_reply
+
+    def cut(raft: Raft, message: Append) -> AppendReply:
+        base, end = raft.log.base_index, message.prev_index + len(message.entries)
+        if message.prev_index < base < end:
+            raft.log.truncate(base + 1)
+            raft.durable.cut(base)
+            raft.log.append(message.entries[base - message.prev_index :])
+            raft.unwritten_from = base + 1
+            return reply(raft, message, ok=True, index=end)
+        return take(raft, message)
+
+    replace(replication, "_append_entries", cut)
+
+
+@with_trap(chunks_of_two_leaders)
+@mutant("B51", "chunks of two snapshots mixed", needs=("crash", "hold"), judge="equal snapshots")
+def chunks_mixed() -> None:
+    """A follower checks only the offset of a chunk. When the leader changes, it appends the end of the new leader's
+    snapshot to the beginning of the old leader's, and restores a state that never existed.
+
+    Source: Raft Figure 13; camunda#4346, camunda#10180, RedisLabs/raft#162
+    """
+    received: dict[str, bytearray] = {}
+
+    def receive(self: Snapshots, chunk: Chunk) -> bool:
+        state = received.setdefault(self.path, bytearray())
+        state[chunk.offset :] = chunk.data
+        if chunk.last:
+            self.save(chunk.meta, [bytes(state)])
+        return chunk.last
+
+    edit(replication, "_take_chunk", ("(source, 0)", "(source, raft.incoming[1] if raft.incoming else 0)"))
+    replace(Snapshots, "receive", receive)
+
+
+@mutant("B52", "a transfer restarts with every new snapshot", needs=("slow link",), judge="liveness")
+def transfer_never_finished() -> None:
+    """When a leader has saved a newer snapshot, it stops sending the old one and starts with the first byte of the new
+    one. If sending takes longer than the time between two snapshots, the follower never gets a complete one.
+
+    Source: Raft section 7; hashicorp/raft#212, camunda#4451
+    """
+    edit(replication, "send_chunk", ("if data is None:", "if data is None or progress.snapshot != raft.snapshot:"))
+    replace(Compaction, "_sending", lambda *_: False)
+
+
+@mutant("B53", "a lost chunk never sent again", needs=("partition",), judge="liveness")
+def chunk_never_sent_again() -> None:
+    """A leader that has sent a chunk of a snapshot waits for the response for ever. If the chunk was lost, the follower
+    gets heartbeats but no more entries.
+
+    Source: etcd, testdata/snapshot_succeed_via_app_resp.txt and slow_follower_after_compaction.txt
+    """
+    edit(replication, "send_snapshot", ("lost = now", "lost = False and now"))
+
+
+@with_trap(a_received_snapshot_at_a_power_cut)
+@mutant("B38", "a received snapshot acknowledged before it is synced", needs=("power cut",), judge="convergence")
+def snapshot_without_sync() -> None:
+    """A follower renames a received snapshot to its final name without a sync. After a power cut the file is empty, and
+    the log entries that it replaced were never there.
+
+    Source: Raft section 7; Pillai et al., OSDI 2014
+    """
+    edit(Writer, "finish", ("self._file.sync()", ""))
+
+
+@mutant(
+    "B62",
+    "a snapshot with a later configuration than its index",
+    needs=("membership", "partition"),
+    judge="snapshots are committed",
+)
+def later_configuration_saved() -> None:
+    """A server that has not applied everything yet takes a snapshot, and saves the last committed configuration with
+    it. A server that starts from this snapshot asks members for votes that have no vote yet.
+
+    Source: Raft section 7 (the latest configuration as of the last included index)
+    """
+    edit(Compaction, "consider", ("if applied < self._raft.configs[0][0]:", "if False:"))
+    edit(Compaction, "begin", ("assert config_index <= applied, (config_index, applied)", ""))
+
+
+@with_trap(no_space_for_a_snapshot)
+@mutant("B40", "a server stopped by a snapshot without space", needs=("disk failure",), judge="no exception")
+def snapshot_without_space_stops() -> None:
+    """A server stops if there is no space for a snapshot, although its log has room. Servers with equal disks take a
+    snapshot at the same entry, so the whole cluster stops.
+
+    Source: hashicorp/raft (runSnapshots logs the error and goes on)
+    """
+    save = Snapshots.save
+
+    def fatal(self: Snapshots, meta: SnapshotMeta, state: Iterable[bytes]) -> None:
+        try:
+            save(self, meta, state)
+        except OSError as error:
+            raise StorageError(f"{error.filename}: {error.strerror}") from None
+
+    replace(Snapshots, "save", fatal)

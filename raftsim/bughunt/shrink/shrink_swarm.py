@@ -1,0 +1,229 @@
+"""Shrinks a failing run of the swarm to a scenario that fails by the same judge, with as few acts as possible."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import combinations, permutations
+from math import isinf
+from typing import Any, Final, TypeVar
+
+from raftsim.bughunt.shrink.play_candidate import Played
+from raftsim.bughunt.shrink.shrinker import TRIES, Budget, CandidateRunner, DoesNotFail, Spent, Tell
+from raftsim.bughunt.shrink.swarm_replay import (
+    CONVERGE_S,
+    LEAD,
+    MERGED,
+    OF_THE_END,
+    TAIL_S,
+    Act,
+    Recording,
+    Replayed,
+)
+from raftsim.bughunt.swarm.final_repair import SERVICE
+from raftsim.bughunt.sweep.seed_result import signature
+from raftsim.check.client_history.client_guarantees import DURABILITY as LOST
+from raftsim.check.client_history.client_guarantees import HISTORY_RULES
+from raftsim.check.ddmin import ddmin
+from raftsim.scenario.language.read_scenario import MAX_STEPS
+from raftsim.scenario.language.yaml_output import Document, Step, duration, write
+from raftsim.scenario.model.target import CHANGES
+from raftsim.scenario.steps.run_report import DURABILITY, LIVENESS
+
+# Turns the recorded acts of a swarm run into the steps of a scenario.
+
+_WORDS: Final = {op: word for word, op in CHANGES.items()}
+
+
+def scenario_of(head: Document, acts: Sequence[Act], judge: str) -> Document:
+    """The scenario that performs the same acts at the same times, and ends with the demand that `judge` checks."""
+    names = [f"n{number + 1}" for number in range(head["cluster"]["nodes"])]
+    steps: list[Step] = []
+    now_s = 0.0
+    for act in acts:
+        if act.time_s > now_s and act.verb != LEAD:
+            steps.append({"run": duration(act.time_s - now_s)})
+        now_s = max(now_s, act.time_s)
+        if act.verb == "add":
+            names += act.what
+        added = list(_OF_SEVERAL[act.verb](names, act.what) if act.verb in MERGED else _STEPS[act.verb](*act.what))
+        if act.verb == "put" and steps and "put" in steps[-1] and steps[-1]["via"] == act.what[0]:
+            put = steps.pop()["put"]
+            count = int(put["count"] if isinstance(put, dict) else put) + 1
+            added = [{**added[0], "put": {"count": count, "clients": count}}]
+        steps += added
+    document = {**head, "steps": steps}
+    if judge not in (LIVENESS, DURABILITY):
+        return {**document, "steps": [*steps, {"run": duration(TAIL_S)}]}
+    end: Step = {"until": {"converged": True}, "within": duration(CONVERGE_S)}
+    return {**document, "steps": [*steps, end], **({"expect": [{"acked": "present"}]} if judge == DURABILITY else {})}
+
+
+def _cut(names: Sequence[str], pairs: Sequence[tuple[str, str]]) -> Iterator[Step]:
+    """A partition if the cuts separate one or two servers from all others, else single links."""
+    for few in [*combinations(names, 1), *combinations(names, 2)]:
+        rest = [name for name in names if name not in few]
+        apart = {pair for pair in permutations(names, 2) if (pair[0] in few) != (pair[1] in few)}
+        if rest and apart == set(pairs):
+            yield {"partition": [list(few), rest]}
+            return
+    for src, dst in pairs:
+        if {src, dst} <= set(names):
+            yield {"link": {"from": src, "to": dst, "cut": True}}
+
+
+def _mend(names: Sequence[str], mended: Sequence[str]) -> Iterator[Step]:
+    known = [name for name in names if name in mended]
+    yield from ({"disk": {"node": name, "mend": True}} for name in (["all"] if known == names else known))
+
+
+def _disk(name: str, fault: str, value: Any) -> list[Step]:
+    if fault == "stall":
+        value = "forever" if isinf(value) else duration(value)
+    return [{"disk": {"node": name, fault: value}}]
+
+
+def _asked(verb: str, value: Any, via: str) -> list[Step]:
+    return [{verb: value, "via": via, "wait": False}]
+
+
+_OF_SEVERAL: Final[Mapping[str, Callable[[Sequence[str], Any], Iterator[Step]]]] = {"cut": _cut, "mend": _mend}
+_STEPS: Final[Mapping[str, Callable[..., list[Step]]]] = {
+    **{verb: lambda name, verb=verb: [{verb: name}] for verb in ("crash", "restart", "wipe", "pause", "resume")},
+    "add": lambda name: [{"join": {"ids": [name], "member": False}}],
+    LEAD: lambda name: [{"until": {"node": name, "role": "leader"}}],
+    "heal": lambda: [{"heal": "all"}],
+    "clog": lambda src, dst, for_s: [{"link": {"from": src, "to": dst, "clog": duration(for_s)}}],
+    "disk": _disk,
+    "clock": lambda name, rate: [{"clock": {"node": name, "rate": rate}}],
+    "put": lambda via: _asked("put", 1, via),
+    "get": lambda via: _asked("get", {"count": 1, "every": "1s"}, via),
+    "transfer": lambda via, name: _asked("transfer", name, via),
+    "change": lambda via, changes: _asked("change", {name: _WORDS[op] for op, name in changes}, via),
+}
+
+
+SEEDS: Final = 50  # are tried if a recording does not fail with its own seed
+OF_CLIENTS: Final = {SERVICE, *HISTORY_RULES} - {LOST}
+_Result = TypeVar("_Result", Played, Replayed)
+
+
+class NoScenario(Exception):
+    """This run cannot be written as a scenario; the message says why, in one sentence."""
+
+
+def restart_scenario(name: str, machine: str) -> str:
+    """A scenario that restarts a server between commands: most bugs of an own state machine need no more."""
+    steps: list[Step] = [
+        {"until": {"leader": "one"}},
+        {"put": 40},
+        {"crash": "leader", "as": "old"},
+        {"restart": "old"},
+        {"until": {"converged": True}},
+        {"put": 10},
+    ]
+    return write({"name": name, "machine": machine, "steps": steps})
+
+
+class SwarmShrinker:
+    """Leaves acts out of a recording as long as the rest still fails."""
+
+    def __init__(self, recording: Recording, seed: int, runner: CandidateRunner, budget: Budget, tell: Tell) -> None:
+        """Find a seed with which the recording fails again. Raises DoesNotFail, NoScenario and Spent."""
+        if not recording.judge:
+            raise DoesNotFail(f"nothing is violated in the swarm's run of seed {seed}")
+        self.judge = OF_THE_END.get(recording.judge, recording.judge)
+        self._signature = _signature(recording)
+        self.seed = seed
+        self._head = recording.head
+        self._runner = runner
+        self._budget = budget
+        self._tell = tell
+        seeds = [seed, *(other for other in range(SEEDS) if other != seed)]
+        timed = [act for act in recording.acts if act.verb != LEAD]  # most failures need no particular leader
+        replays = (self._replay(acts, other) for acts in (timed, recording.acts) for other in seeds)
+        replayed = next(filter(None, replays), None)
+        if replayed is None:
+            raise NoScenario(_why_not(recording))
+        self.best = replayed
+
+    def scenario(self) -> tuple[str, int]:
+        """The text of a scenario with the remaining acts, and the seed with which it fails. Raises NoScenario."""
+        document = scenario_of(self._head, self.best.acts, self.judge)
+        if len(document["steps"]) > MAX_STEPS:
+            raise NoScenario(f"needs {len(document['steps'])} steps, and a scenario has {MAX_STEPS} at most")
+        text = write(document)
+        seeds = [self.best.seed, *(other for other in range(SEEDS) if other != self.best.seed)]
+        failing_seed = next((seed for seed in seeds if self._fails_as(text, seed)), None)
+        if failing_seed is None:
+            raise NoScenario(f"what the swarm did fails by {self.judge!r} in its own world, but not as a scenario")
+        return text, failing_seed
+
+    def run(self) -> None:
+        """Leave out acts until no more can be left out or the budget is spent."""
+        with suppress(Spent):
+            for tries in (0, TRIES):
+                for verb in sorted({act.verb for act in self.best.acts}):
+                    self._accept([act for act in self.best.acts if act.verb != verb], tries)
+                ddmin(self.best.acts, partial(self._accept, tries=tries))
+
+    def _accept(self, acts: Sequence[Act], tries: int) -> bool:
+        for seed in dict.fromkeys([self.best.seed, *range(tries)]):
+            if (replayed := self._replay(acts, seed)) is not None:
+                self.best = replayed
+                return True
+        return False
+
+    def _replay(self, acts: Sequence[Act], seed: int) -> Replayed | None:
+        """The run, if it fails by the same judge."""
+        if self._budget.spent:
+            raise Spent
+        self._budget.done += 1
+        self._tell(f"{self._budget.done:,} of {self._budget.runs:,} runs, {len(acts)} acts of the swarm")
+        return self._if_same_failure(lambda runner: runner.replay(self._head, acts, seed, self.judge))
+
+    def _fails_as(self, text: str, seed: int) -> bool:
+        """Whether that scenario fails by the same judge."""
+        self._budget.done += 1
+        return self._if_same_failure(lambda runner: runner.play(text, seed)) is not None
+
+    def _if_same_failure(self, run: Callable[[CandidateRunner], _Result | None]) -> _Result | None:
+        result = run(self._runner)
+        if result is None or result.judge != self.judge:
+            return None
+        same = self.judge in OF_THE_END.values() or signature(result.judge, result.reason) == self._signature
+        return result if same and self._runner.is_to_blame(self.judge, run) else None
+
+
+def _signature(recording: Recording) -> str:
+    judge = OF_THE_END.get(recording.judge, recording.judge)
+    return signature(judge, f"invariant {judge}, {recording.text}")
+
+
+def first_that_replays(
+    first: Recording, seed: int, record: Callable[[int], Recording], runner: CandidateRunner, budget: Budget, tell: Tell
+) -> SwarmShrinker:
+    """The shrinker of `first`, the recording of `seed`. Raises DoesNotFail, NoScenario and Spent.
+
+    A failure that depends on single lost messages does not happen in a replay. Then half of the budget goes into a
+    search for a later seed that fails in the same way.
+    """
+    try:
+        return SwarmShrinker(first, seed, runner, budget, tell)
+    except NoScenario:
+        for other in range(seed + 1, seed + budget.runs):
+            if first.judge in OF_CLIENTS or 2 * budget.done >= budget.runs:
+                break
+            budget.done += 1
+            tell(f"{budget.done:,} of {budget.runs:,} runs, seed {seed} fails by a coincidence: trying seed {other}")
+            if _signature(recording := record(other)) == _signature(first):
+                with suppress(NoScenario):
+                    return SwarmShrinker(recording, other, runner, budget, tell)
+        raise
+
+
+def _why_not(recording: Recording) -> str:
+    if recording.judge in OF_CLIENTS:
+        return f"needs the judge {recording.judge!r}, which scenarios do not have"
+    return f"{recording.judge!r} finds nothing when the same is done again, with {SEEDS} seeds"

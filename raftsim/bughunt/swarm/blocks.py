@@ -1,0 +1,94 @@
+"""Detects a cluster that a membership change has blocked, and decides whether the leader could have avoided that.
+
+A server uses the latest configuration in its log, committed or not. If that configuration needs a server that is gone
+for good, and the leader fails before it rolls the change back, no server can be elected and only peers.json helps.
+
+A leader needs an election timeout to notice a failure. So a block is unavoidable only if the change started within an
+election timeout of a failure that it needed. Even then, a leader that could have rolled the change back must not have
+resigned, handed over, or stayed leader without doing so. Any other block is a bug.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from math import inf
+
+from raftsim.bughunt.swarm.change_history import expected_state
+from raftsim.bughunt.swarm.final_repair import raft_of
+from raftsim.bughunt.swarm.losses import Losses, has_quorum
+from raftsim.check.expected_state import ReferenceLog
+from raftsim.raft.raft import Raft
+from raftsim.sim.world import World
+
+
+@dataclass(frozen=True, slots=True)
+class Block:
+    """A configuration that prevents every election.
+
+    `started` is the start of its change, -inf for the initial configuration. `lost_voters` has the time of each loss,
+    by server name.
+    """
+
+    started: float
+    lost_voters: dict[str, float]
+    unavoidable: bool
+
+    def __str__(self) -> str:
+        change = "the initial configuration" if self.started == -inf else f"a change started at {self.started:.3f} s"
+        lost = ", ".join(f"{name} (lost at {time:.3f} s)" for name, time in sorted(self.lost_voters.items()))
+        return f"no server can be elected: {change} has no quorum without {lost}"
+
+
+def find_block(world: World, losses: Losses) -> Block | None:
+    """Return the block if the servers' logs rule out every election. All servers that aren't dead must be up."""
+    survivors = [raft for name in world.names if (raft := raft_of(world, name)) is not None]
+    if any(_is_electable(candidate, survivors) for candidate in survivors):
+        return None
+    # The most up-to-date log decides, because its server votes for no other candidate. It may be a non-voter's, though.
+    candidates = [raft for raft in survivors if _campaigns(raft)]
+    for group in (survivors, candidates):
+        newest = max(group, key=lambda raft: (raft.log.last_term, raft.log.last_index), default=None)
+        if newest is not None and not losses.keeps_quorum(newest.config):
+            return _classify(world, losses, newest)
+    return None
+
+
+def holds_committed_log(world: World) -> bool:
+    """Return whether some server that is up has every committed entry, so that peers.json would lose nothing."""
+    expected = expected_state(world)
+    return any(expected.node(name).log.agrees(expected.committed, expected.committed.last) for name in world.alive)
+
+
+def _campaigns(raft: Raft) -> bool:
+    return any(config.has_vote(raft.id, raft.founding.incarnation) for _, config in raft.configs)
+
+
+def _is_electable(candidate: Raft, survivors: list[Raft]) -> bool:
+    votes = [
+        voter.id
+        for voter in survivors
+        if candidate.config.has_vote(voter.id, voter.founding.incarnation)
+        and voter.log.is_up_to_date(candidate.log.last_index, candidate.log.last_term)
+    ]
+    return _campaigns(candidate) and has_quorum(candidate.config, votes)
+
+
+def _classify(world: World, losses: Losses, raft: Raft) -> Block:
+    config = raft.config
+    log = expected_state(world).node(world.name_of(raft.id)).log
+    started = losses.history.started(log, log.last)
+    lost_at = {world.name_of(id): losses.lost_at(config, id) for id in config.members() if config.is_voter(id)}
+    had_quorum_before = losses.keeps_quorum(config, until=started - losses.timeout_s)
+    has_quorum_after = losses.keeps_quorum(config, until=started + losses.timeout_s)
+    lost_voters = {name: time for name, time in lost_at.items() if time < inf}
+    raced = had_quorum_before and not has_quorum_after
+    return Block(started, lost_voters, unavoidable=raced and not _missed_rollback(losses, raft, log))
+
+
+def _missed_rollback(losses: Losses, raft: Raft, log: ReferenceLog) -> bool:
+    """Return whether the leader had the chance to restore a configuration that still has a quorum."""
+    entry = losses.history.entry_at(log, log.last)
+    if entry is None or not losses.keeps_quorum(entry.previous):
+        return False
+    still_leader = raft.ready and raft.config_index > raft.commit
+    return entry.abandoned or still_leader

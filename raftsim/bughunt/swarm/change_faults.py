@@ -1,0 +1,259 @@
+"""Faults at points of a membership change that random faults rarely hit."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from random import Random
+from typing import Final
+
+from raftsim.bughunt.swarm.change_history import expected_state
+from raftsim.bughunt.swarm.final_repair import (
+    CONVERGENCE,
+    ELECT_S,
+    SERVICE,
+    STUCK_S,
+    converged,
+    demand,
+    leading,
+    mend,
+    raft_of,
+    read,
+    remember,
+    settled,
+    write,
+)
+from raftsim.bughunt.swarm.losses import Losses
+from raftsim.check.violation import Violation
+from raftsim.raft.config import LEARNER, REMOVE
+from raftsim.raft.messages import AppendReply
+from raftsim.raft.settings import Settings
+from raftsim.server.faults.link_model import Match
+from raftsim.server.requests import NOT_FOUND, ChangeMembership, Outcome, RemovePeer, TransferLeadership
+from raftsim.sim.world import World
+
+TRIES: Final = 9  # to choose disks without that of the leader
+ROUNDS: Final = 10  # of heartbeats that a follower refuses
+TURNS: Final = 20  # its refusals are delivered so often in each round
+STEPS_PER_TIMEOUT: Final = 20  # reads that keep an isolated leader busy
+LEASE_READS: Final = 40  # reads of a leader that may have a lease
+
+
+class ChangeFaults:
+    def __init__(self, world: World, settings: Settings, losses: Losses, seed: int) -> None:
+        self._world = world
+        self._settings = settings
+        self._losses = losses
+        self._rng = Random(f"{seed}/change faults")
+
+    def strike(self) -> None:
+        """Inject each fault that the settings and the membership allow."""
+        for fault in (self.hand_over_twice, self.lose_disks, self.remove_healthy_voters, self.leave_one_voter):
+            self.inject(fault)
+
+    def inject(self, fault: Callable[[str], None]) -> None:
+        """Clear other faults, wait until lost votes are back, and call `fault` with the leader if there is one."""
+        world, dead = self._world, self._losses.dead
+        mend(world, dead)
+        world.run_until(lambda: remember(world, dead), ELECT_S)
+        if settled(world):
+            fault(world.leader() or "")
+
+    def leave_one_voter(self, leader: str) -> None:
+        """The leader removes all voters but one, and does not hear that this one has agreed and restarts. It may hold a
+        lease from this server.
+        """
+        world, others = self._world, self._others(leader)
+        if not self._settings.lease_reads or not others:
+            return
+        last = others[0]
+        self._change(leader, REMOVE, [name for name in world.names if name != last])
+
+        def agreed() -> bool:
+            raft = raft_of(world, last)
+            if raft is None or raft.config.joint or raft.config.voters != (raft.id,):
+                return False
+            return raft.durable.index == raft.log.last_index
+
+        if world.run_until(agreed, 1.0):
+            world.cut(last, leader)
+            world.crash(last)
+            world.restart(last)
+        for number in range(LEASE_READS):
+            world.submit(last, write(world, "lease", str(number)))
+            world.submit(leader, read(world, "lease"))
+            world.run(self._settings.election_timeout_min_s / LEASE_READS)
+        world.heal()
+
+    def lose_disks(self, leader: str) -> None:
+        """Lose disks, and have the leader start a change that needs one of them. Half of the time it is isolated."""
+        self.change_after_loss(leader, isolated=self._rng.random() < 0.5)
+
+    def change_after_loss(self, leader: str, *, isolated: bool) -> None:
+        """Wipe a minority of the voters, and take away so many other votes that the wiped servers are half of the rest.
+
+        Only this leader can roll the change back. If nothing can depose it, it must do so, and any block is a
+        violation. Otherwise the end of the run classifies a block (blocks.py).
+        """
+        world, rng = self._world, self._rng
+        is_secure = self._wait_until_secure(leader)
+        if world.leader() != leader:
+            return
+        followers = self._others(leader)
+        choices = ([name for name in self._losses.choose_disks() if name in followers] for _ in range(TRIES))
+        lost = next((names for names in choices if names), [])
+        if not lost:
+            return
+        for name in lost:
+            self._losses.wipe(name)
+        if isolated:
+            world.isolate(leader)
+        healthy = [name for name in followers if name not in lost]
+        self._change(leader, rng.choice([LEARNER, REMOVE]), healthy[: len(followers) + 1 - 2 * len(lost)])
+        world.run(rng.uniform(0, 0.05))
+        for name in lost:
+            world.restart(name)
+        if isolated:
+            world.run(2 * self._settings.election_timeout_max_s)
+            world.heal()
+        recovered = world.run_until(lambda: settled(world), STUCK_S)  # a voter may need a snapshot in tiny chunks first
+        problem = f"the loss of {', '.join(lost)} during a change blocks the cluster"
+        demand(world, recovered or not is_secure, CONVERGENCE, problem)
+
+    def _wait_until_secure(self, leader: str) -> bool:
+        """Wait for earlier elections to end. Return whether no other server can depose the leader now."""
+        world = self._world
+        if not (self._settings.stickiness and self._settings.pre_vote):
+            return False
+        dead = self._losses.dead
+        if not world.run_until(lambda: remember(world, dead) and converged(world, dead), ELECT_S):
+            return False
+        world.run(2 * self._settings.election_timeout_max_s)
+        terms = [raft.term for name in world.names if (raft := raft_of(world, name))]
+        return world.leader() == leader and max(terms) == leading(world).term and settled(world)
+
+    def remove_healthy_voters(self, leader: str) -> None:
+        """Ask the leader to remove all healthy followers while another follower is dead, and repeat a removal.
+
+        The leader may or may not have noticed the failure. It is then isolated, has to hand over, or has a stalled
+        disk. The end of the run classifies a block (blocks.py).
+        """
+        world, rng, losses = self._world, self._rng, self._losses
+        timeout_s = self._settings.election_timeout_max_s
+        healthy = self._others(leader)
+        victim = healthy.pop() if healthy and losses.tolerates(healthy[-1:]) else None
+        has_dead_voter = any(world.name_of(id) in losses.dead for id in leading(world).config.voters)
+        if not healthy or (victim is None and not has_dead_voter):
+            return
+        trouble = rng.choice(["isolation", "isolation", "transfer", "stall"])
+        if trouble == "stall":  # the stall begins first, so that the leader notices it before the dead follower
+            world.disk(leader).stall(2 * timeout_s)
+            world.submit(leader, write(world, "removal", ""))
+            world.run(timeout_s / 2)
+        if victim is not None and losses.tolerates([victim]):
+            losses.kill_for_good(victim)
+        if trouble == "isolation":
+            world.run(rng.choice([0, 2 * timeout_s]))
+        # A transfer needs a healthy target that keeps its vote, so the leader leaves instead of it.
+        removed = [leader, *healthy[1:]] if trouble == "transfer" else healthy
+        self._change(leader, REMOVE, removed)
+        world.run(rng.uniform(0, timeout_s / 2))
+        remove_peer(world, leader, removed[0])
+        if trouble == "transfer":
+            world.submit(leader, TransferLeadership(id=world.ids[healthy[0]]))
+        if trouble == "isolation":
+            self._isolate_and_restart_on_change(leader)
+        else:
+            world.run(2 * timeout_s)
+
+    def _isolate_and_restart_on_change(self, leader: str) -> None:
+        """Isolate the leader for two election timeouts, and restart it as soon as its configuration changes."""
+        world, raft = self._world, raft_of(self._world, leader)
+        if raft is None:
+            return
+        world.isolate(leader)
+        config_index = raft.config_index
+        for _ in range(2 * STEPS_PER_TIMEOUT):
+            world.submit(leader, read(world, "removal"))  # every request makes the leader retry a waiting change
+            world.run(self._settings.election_timeout_max_s / STEPS_PER_TIMEOUT)
+            if raft.config_index != config_index:
+                world.crash(leader)
+                world.restart(leader)
+                break
+        world.heal()
+
+    def hand_over_twice(self, leader: str) -> None:
+        """A leader dies while it hands over in a joint configuration. So does the next one, which is cut off."""
+        world, others = self._world, self._others(leader)
+        if self._settings.check_quorum or len(others) < 4:
+            return
+        target, *outgoing = others[:3]
+        world.cut(leader, target)
+        self._change(leader, LEARNER, outgoing)
+        world.submit(leader, TransferLeadership(id=world.ids[target]))
+        world.run(self._settings.election_timeout_min_s * 0.8)
+        world.crash(leader)
+        if world.run_until(lambda: world.leader() not in {None, leader}, ELECT_S):
+            new = world.leader() or ""
+            world.submit(new, TransferLeadership())
+            world.isolate(new)
+            world.run(2 * self._settings.election_timeout_max_s)
+        world.heal()
+        world.restart(leader)
+
+    def refuse_for_ever(self) -> None:
+        """A follower refuses every Append, as one of release 0.1.0 does that has lost its last entry. The leader must
+        not answer each refusal with another Append.
+        """
+        world, leader = self._world, self._world.leader()
+        if leader is None or not (others := self._others(leader)):
+            return
+        follower, log = {world.ids[others[0]]}, leading(world).log
+        last = log.last_index
+        hint = log.agreement_hint(last - 1, log.last_term)
+        replies = world.hold(Match(kinds={"append-reply"}, src=follower))
+        for _ in range(ROUNDS * TURNS):
+            world.run(self._settings.heartbeat_interval_s / TURNS)
+            for _, reply in replies.held:
+                assert isinstance(reply, AppendReply)
+                reply.ok, reply.index, (reply.hint_index, reply.hint_term) = False, last, hint
+            if replies.held:
+                replies.deliver(len(replies.held))
+        replies.drop()
+        sentence = f"{others[0]} refused {replies.caught} Appends within {ROUNDS} heartbeats"
+        demand(world, replies.caught < ROUNDS * TURNS / 2, CONVERGENCE, sentence)
+
+    def lose_majority(self) -> None:
+        """The last fault of a run. A leader that needs no quorum to stay keeps running, and can commit nothing."""
+        world, leader = self._world, self._world.leader()
+        others = self._others(leader) if leader else []
+        if not self._settings.check_quorum and leader == min(world.names) and len(others) > 1:
+            for name in others:
+                world.wipe(name)
+                world.restart(name)
+            world.run(4 * self._settings.election_timeout_max_s)
+
+    def _others(self, leader: str) -> list[str]:
+        """Return the other voters that aren't dead, in random order."""
+        voters = [self._world.name_of(id) for id in leading(self._world).config.voters]
+        others = [name for name in voters if name != leader and name not in self._losses.dead]
+        return self._rng.sample(others, len(others))
+
+    def _change(self, leader: str, op: str, names: Sequence[str]) -> None:
+        world = self._world
+        changes = tuple((op, world.ids[name], world.hosts[name].info.address) for name in names)
+        world.submit(leader, ChangeMembership(changes))
+
+
+def remove_peer(world: World, via: str, name: str) -> None:
+    """Ask server `via` to remove a peer. "Not found" is a violation if the peer was a committed member throughout."""
+    id = world.ids[name]
+    committed = expected_state(world).committed
+    index_at_request, _ = committed.config_at(committed.last)
+
+    def check(outcome: Outcome) -> None:
+        configs = [config for index, config in committed.configs if index >= index_at_request]
+        if outcome.reason == NOT_FOUND and all(id in config.members() for config in configs):
+            problem = f"{via} reported {name} as not found, but it is in the committed configuration"
+            world.violations.append(Violation(SERVICE, world.now, via, problem))
+
+    world.submit(via, RemovePeer(id=id), check)

@@ -1,0 +1,160 @@
+"""Permanent losses: servers that crash for good, and disks that are wiped or corrupt.
+
+No consensus protocol survives the loss of a quorum. So a loss must leave a quorum in the committed configuration, and
+in any uncommitted one that is older than an election timeout. Nothing else restricts losses: they happen just before
+and during membership changes, and while other servers are down. blocks.py classifies the runs in which that blocks the
+cluster.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from math import inf
+from random import Random
+
+from raftsim.bughunt.swarm.change_history import ChangeHistory, expected_state
+from raftsim.bughunt.swarm.final_repair import raft_of, remember
+from raftsim.raft.config import Config, vote_result
+from raftsim.sim.world import World
+
+
+def has_quorum(config: Config, ids: Collection[str]) -> bool:
+    """Return whether the servers with these IDs are a quorum of `config`."""
+    return vote_result(config.voters, config.outgoing, dict.fromkeys(ids, True)) == "won"
+
+
+class Losses:
+    """Chooses, injects, and records permanent losses.
+
+    `timeout_s` is the longest election timeout. Without `keep_quorum`, any disk may be lost at any time, and `beyond`
+    says why later failures aren't bugs once a quorum is gone. Pass `founded=False` if the initial servers still have to
+    confirm each other (raft/disk_incarnation.py): until then, a mere crash can cost a server its vote.
+    """
+
+    def __init__(
+        self, world: World, rng: Random, timeout_s: float, *, keep_quorum: bool = True, founded: bool = True
+    ) -> None:
+        self.timeout_s = timeout_s
+        self.history = ChangeHistory(world)
+        self.dead: dict[str, float] = {}  # the servers that never restart, and when they crashed
+        self.corrupt: set[str] = set()  # the servers that can't start until an operator wipes their disks
+        self.beyond = ""
+        self._world = world
+        self._rng = rng
+        self._keep_quorum = keep_quorum
+        self._founded = founded
+        self._initial = world.names
+        self._lost_disks: dict[tuple[str, int], float] = {}  # when each was lost, by server name and incarnation
+
+    def lost_at(self, config: Config, id: str) -> float:
+        """Return when the vote that `config` gives to server `id` was lost, or inf if it wasn't."""
+        name = self._world.name_of(id)
+        disk_lost_at = self._lost_disks.get((name, config.incarnation(id)), inf)
+        return min(disk_lost_at, self.dead.get(name, inf))
+
+    def keeps_quorum(self, config: Config, *, until: float = inf, without: Collection[str] = ()) -> bool:
+        """Return whether `config` has a quorum after the losses before `until`, and without the named servers."""
+        remaining = [
+            id
+            for id in config.members()
+            if self.lost_at(config, id) >= until and self._world.name_of(id) not in without
+        ]
+        return has_quorum(config, remaining)
+
+    def tolerates(self, names: Collection[str]) -> bool:
+        """Return whether the cluster has to survive the loss of these servers now."""
+        committed = self._committed_config()
+        if committed is None or not self._is_founded():
+            return False
+        timeout_ago = self._world.now - self.timeout_s
+        older_changes = [entry.config for entry in self.history.pending() if entry.started < timeout_ago]
+        return all(self.keeps_quorum(config, without=names) for config in (committed, *older_changes))
+
+    def choose_disks(self) -> list[str]:
+        """Return random members whose disks may be lost together now. The list is empty if none may."""
+        candidates = [name for name in self._shuffled_members() if name not in self.corrupt]
+        wanted = candidates[: self._rng.randint(1, max(len(candidates), 1))]
+        if not self._keep_quorum:
+            return wanted
+        chosen: list[str] = []
+        for name in wanted:
+            if self.tolerates([*chosen, name]) and self._spares_a_founder([*chosen, name]):
+                chosen.append(name)
+        return chosen
+
+    def choose_server(self) -> str | None:
+        """Return a random member that may crash for good now, or None."""
+        return next((name for name in self._shuffled_members() if self.tolerates([name])), None)
+
+    def kill_for_good(self, name: str) -> None:
+        """Kill a server that nothing may restart."""
+        self.dead[name] = self._world.now
+        if name in self._world.alive:
+            self._world.crash(name)
+
+    def wipe(self, name: str) -> None:
+        """Erase a server's disk. The server stays down."""
+        self.record_lost_disk(name)
+        self.corrupt.discard(name)
+        self._world.wipe(name)
+
+    def corrupt_log(self, name: str, offset: int) -> None:
+        """Kill a server, corrupt its log at `offset`, and try to restart it."""
+        world = self._world
+        if name in world.alive:
+            world.crash(name)
+        world.disk(name).rot_log(offset)
+        world.restart(name)
+        if name not in world.alive:
+            self.record_lost_disk(name)
+            self.corrupt.add(name)
+
+    def record_lost_disk(self, name: str) -> None:
+        """Record that a server loses its disk now. Call this before the disk is replaced."""
+        incarnation = expected_state(self._world).node(name).incarnation
+        for lost in (0, incarnation):  # 0 is a founder's vote, which a server may have had without knowing it
+            self._lost_disks.setdefault((name, lost), self._world.now)
+        if self._keep_quorum or self.beyond:
+            return
+        config = self._committed_config()
+        if config is not None and not self.keeps_quorum(config):
+            voters = sorted({*config.voters, *config.outgoing})
+            gone = [id for id in voters if self.lost_at(config, id) < inf]
+            self.beyond = f"{self._names(gone)} of {self._names(voters)} lost their disks, which leaves no quorum"
+
+    def _committed_config(self) -> Config | None:
+        committed = expected_state(self._world).committed
+        config: Config | None = committed.config_at(committed.last)[1]
+        return config
+
+    def _shuffled_members(self) -> list[str]:
+        """Return the members of the committed configuration, except dead ones, in random order."""
+        config = self._committed_config()
+        names = [] if config is None else [self._world.name_of(id) for id in config.members()]
+        self._rng.shuffle(names)
+        return [name for name in names if name not in self.dead]
+
+    def _is_founded(self) -> bool:
+        """Return whether there has been a time when all voters had their votes on disk."""
+        if not self._founded and remember(self._world):
+            rafts = [raft_of(self._world, name) for name in self._initial]
+            self._founded = all(raft is not None and raft.durable.hard == raft.hard for raft in rafts)
+        return self._founded
+
+    def _spares_a_founder(self, names: Collection[str]) -> bool:
+        """Return whether an initial server that remembers a term would remain without these disks.
+
+        Otherwise the initial servers take each other for new and bootstrap again (raft/disk_incarnation.py). A server
+        that has lost a disk before counts only while every voter has its vote.
+        """
+        world = self._world
+        all_votes_back = remember(world)
+        for name in self._initial:
+            knows_a_term = expected_state(world).node(name).durable_hard[0] > 0
+            intact = name not in self.corrupt and (all_votes_back or (name, 0) not in self._lost_disks)
+            if name not in names and knows_a_term and intact:
+                return True
+        return False
+
+    def _names(self, ids: Sequence[str]) -> str:
+        return ", ".join(sorted(self._world.name_of(id) for id in ids))

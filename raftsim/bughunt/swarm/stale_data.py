@@ -1,0 +1,58 @@
+"""A swarm fault: a server restarts with a data directory from an earlier cluster on the same addresses."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from random import Random
+from typing import Final
+
+from raftsim.bughunt.swarm import final_repair
+from raftsim.bughunt.swarm.final_repair import demand, read, write
+from raftsim.bughunt.swarm.losses import Losses
+from raftsim.server.requests import OK, Request, TransferLeadership
+from raftsim.sim.simulation import PendingOutcome
+from raftsim.sim.world import World
+
+SHARE_OF_RUNS: Final = 0.2
+ROUNDS: Final = 10  # of requests while the stale server is up
+KEY: Final = "stale"
+
+
+def maybe_restart_with_stale_data(world: World, losses: Losses, initial_size: int, seed: int) -> None:
+    """Inject the fault in some runs, if the cluster can tolerate losing a disk. The cluster must be healthy.
+
+    Skips clusters that started with one server. That server's stale data is a working cluster of its own.
+    """
+    rng = Random(f"{seed}/stale data")
+    if rng.random() >= SHARE_OF_RUNS or initial_size < 2:
+        return
+    candidates = losses.choose_disks()
+    if candidates:
+        losses.record_lost_disk(candidates[0])
+        _inject_and_repair(world, candidates[0], rng, losses.dead)
+
+
+def _inject_and_repair(world: World, name: str, rng: Random, dead: Collection[str]) -> None:
+    """Give a server stale data, check that it serves nothing, then repair it. Raises InvariantViolated."""
+    earlier_writes: list[Request] = [write(world, KEY, f"earlier-{number}") for number in range(rng.randint(1, 20))]
+    world.restart_with_stale_data(name, earlier_writes)
+    others = [other for other in world.alive if other != name]
+    sent_to_stale: list[PendingOutcome] = []
+    for number in range(ROUNDS):
+        world.submit(rng.choice(others), write(world, KEY, f"current-{number}"))
+        sent_to_stale.append(world.submit(name, read(world, KEY)))
+        sent_to_stale.append(world.submit(name, write(world, KEY, f"through-{name}-{number}")))
+        if rng.random() < 0.2:
+            world.submit(rng.choice(others), TransferLeadership(id=world.ids[name]))
+        world.run(rng.choice([0.01, 0.1, 0.5]))
+    served = any(request.outcome is not None and request.outcome.kind == OK for request in sent_to_stale)
+    demand(world, not served, final_repair.SERVICE, f"{name} served a request with data from an earlier cluster")
+
+    # Do what the rejection message tells the operator to do.
+    world.wipe(name)
+    world.restart(name)
+    world.run(final_repair.CALM_S)
+    final_repair.converge(world, dead)
+    has_vote_again = world.run_until(lambda: final_repair.remember(world, dead), final_repair.STUCK_S)
+    demand(world, has_vote_again, final_repair.CONVERGENCE, f"{name} didn't regain its vote after its data was removed")
+    final_repair.serve(world, dead)

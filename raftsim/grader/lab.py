@@ -1,0 +1,227 @@
+"""Builds a solution of the Raft lab of MIT 6.5840 (6.824) into a program that `program.py` can call.
+
+`go build -overlay` reads some files from other places, so the solution's folder and the installed Go stay as they are:
+
+- `go/*.go` runs the server in virtual time, in place of the lab's labrpc, persister and tester.
+- Copies of the solution's files have hooks before some statements, on the same lines.
+- Copies of six files of Go's runtime take all chance from the seed, so that a run repeats exactly.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any, ClassVar, Final
+
+from raftsim.base import system
+from raftsim.grader.implementation import BadImplementation
+from raftsim.grader.program import CALL_S, Process, ProgramFailed
+
+GO: Final = (1, 25)
+GET_GO: Final = "Install Go 1.25 from go.dev/dl or by 'conda install -c conda-forge go=1.25', and put it first on PATH"
+MOST_FRAMES: Final = 12  # of a crash
+
+_OWN: Final = Path(__file__).with_name("go")
+# `go/*.go` takes the place of this package of Go's library. So it needs no module, and may use `internal/synctest`.
+_PACKAGE: Final = "testing/synctest"
+_COPY: Final = "overlay-"  # before the name of a copy, by which the compiler names its errors
+_OFFLINE: Final = {"GOTOOLCHAIN": "local", "GOPROXY": "off", "GOFLAGS": "-buildvcs=false", "GOWORK": "off"}
+_IDLE: Final = "var isIdleInSynctest = [len(waitReasonStrings)]bool{"
+_RUNTIME: Final = (
+    ("runtime/rand.go", "globalRand.state.Init(*seed)", "globalRand.state.Init([32]byte{})"),  # the hashes of maps
+    ("runtime/rand.go", "c := &mp.chacha8", "c := &oneRand"),
+    ("runtime/select.go", "cheaprandn(", "randn("),
+    ("runtime/time.go", "t.rand = cheaprand()", "t.rand = uint32(rand())"),
+    ("runtime/time.go", "return time_now()", "return seededTime, 0, 0"),
+    ("runtime/proc.go", 'const haveSysmon = GOARCH != "wasm"', "const haveSysmon = false"),  # it ends time slices
+    # Virtual time goes on while a goroutine waits for a lock, and real time decides nothing about that lock.
+    ("runtime/runtime2.go", _IDLE, _IDLE + "waitReasonSyncMutexLock: true, waitReasonSyncRWMutexLock: true,"),
+    ("runtime/runtime2.go", _IDLE, _IDLE + "waitReasonSyncRWMutexRLock: true,"),
+    ("internal/sync/mutex.go", "starvationThresholdNs = 1e6", "starvationThresholdNs = 1e18"),
+)
+_HOOKS: Final = {
+    rb"[\w.]+\.R?Lock\(\)": b"raftsimBeforeLock()",
+    rb"[\w.]+\.(?:state|role|status) *=[^=]": b'raftsimAt("role")',
+    rb"[\w.]+\.(?:last|highest|max)?commit\w* *(?:\+?=[^=]|\+\+)": b'raftsimAt("commit")',
+    rb"(?:reply|resp\w*)\.(?:success|\w*granted|voted|ok)\b[\w., ]*=[^=]": b'raftsimAt("reply")',
+    rb"[\w.]*apply\w* *<- *[\w*]": b'raftsimAt("apply")',
+}
+
+
+def build(source: str, into: Path) -> tuple[str, str]:
+    """Build the solution in the folder `source`. Returns the command of a program in `into`.
+
+    Raises BadImplementation.
+    """
+    if system.IS_WINDOWS:
+        raise BadImplementation(f"-lab: {system.NEEDS_UNIX}")
+    folder = Path(source).resolve()
+    texts = _sources(folder)
+    code = b"\n".join(texts.values()).decode(errors="replace")
+    package, imported = re.search(r"^\ufeff?package (\w+)", code, re.MULTILINE), re.search(r'"(\S*)labrpc"', code)
+    if not (package and imported and "func Make(" in code):
+        raise BadImplementation(f"{source}: this is no folder with the lab's raft.go, such as src/raft or src/raft1")
+    prefix, root = imported[1], folder.parent
+    goroot, version = _find_go()
+    files = _other_packages(root, prefix, code) | _solution(folder, texts, package[1], f'"{prefix}tester1"' in code)
+    main = f'import solution "{prefix}{folder.name}"\nfunc main() {{ raftsim.Serve(solution.Make) }}'
+    files[root / "raftsim_main" / "main.go"] = _stand_in("main", main)
+    environment = {"GO111MODULE": "on"}
+    if prefix in ("", "../"):  # the lab of 2020 is no module
+        environment = {"GO111MODULE": "off", "GOPATH": str(into if prefix else root.parent)}
+    else:
+        files |= _module(root, b"".join(filter(None, files.values())).decode(errors="replace"))
+    program, overlay = into / "server", _overlay(files | _runtime(goroot, version), into)
+    built = _go(["build", f"-overlay={overlay}", f"-o={program}", "./raftsim_main"], root, environment)
+    if built.returncode:
+        errors = re.sub(rf"^#.*\n|\S*{_COPY}\d+-", "", built.stderr, flags=re.MULTILINE).rstrip()
+        if "# runtime" in built.stderr or f"# {_PACKAGE}" in built.stderr:
+            raise BadImplementation(f"{_unknown_go(version)}\n{errors}")
+        raise BadImplementation(f"{source} cannot be built with raftsim's own labrpc and persister:\n{errors}")
+    return str(program), str(folder)
+
+
+def _sources(folder: Path) -> dict[Path, bytes]:
+    """The files of a package. Go ignores names that begin with "." or "_", such as the locks of editors."""
+    return {file: file.read_bytes() for file in sorted(folder.glob("[!._]*.go")) if not file.stem.endswith("_test")}
+
+
+def _go(arguments: list[str], folder: Path, more: Mapping[str, str]) -> subprocess.CompletedProcess[str]:
+    # Go takes its folder's name from PWD, where a link would lead past the overlay.
+    env = {**os.environ, **_OFFLINE, "CGO_ENABLED": "0", "PWD": str(folder), **more}
+    return subprocess.run(["go", *arguments], cwd=folder, env=env, capture_output=True, errors="replace", check=False)
+
+
+def _find_go() -> tuple[Path, str]:
+    """The source of the installed Go, and its version."""
+    if shutil.which("go") is None:
+        raise BadImplementation(f"-lab builds the solution with Go, and there is no command go. {GET_GO}")
+    found = _go(["env", "GOROOT", "GOVERSION"], Path(os.sep), {})
+    goroot, _, version = found.stdout.strip().partition("\n")
+    if tuple(map(int, re.findall(r"\d+", version)[:2])) < GO:
+        this = version or found.stderr.strip() or "this Go"
+        raise BadImplementation(f"-lab needs the virtual time of Go 1.25, which {this} does not have. {GET_GO}")
+    return Path(goroot) / "src", version
+
+
+def _unknown_go(version: str) -> str:
+    return f"raftsim does not know the runtime of {version}, so no run could be repeated or shortened. {GET_GO}"
+
+
+def _runtime(goroot: Path, version: str) -> dict[Path, bytes | None]:
+    changed: dict[Path, bytes] = {}
+    for name, old, new in _RUNTIME:
+        file = goroot / name
+        text = changed.get(file) or (file.read_bytes() if file.is_file() else b"")
+        if old.encode() not in text:
+            raise BadImplementation(_unknown_go(version))
+        changed[file] = text.replace(old.encode(), new.encode())
+    changed[goroot / "runtime" / "raftsim.go"] = (_OWN / "stand_ins" / "runtime.go").read_bytes()
+    own = {goroot / _PACKAGE / file.name: file.read_bytes() for file in _OWN.glob("*.go")}
+    return {**changed, **dict.fromkeys((goroot / _PACKAGE).glob("*.go")), **own}
+
+
+def _other_packages(root: Path, prefix: str, code: str) -> dict[Path, bytes]:
+    """The packages beside the solution import raftsim, too: it must set the seed and the output before they start."""
+    names = re.findall(rf'"{re.escape(prefix)}(\w[\w/-]*)"', code)
+    texts = {file: text for name in names for file, text in _sources(root / name).items()}
+    first = rb'\g<0>; import _ "%b"' % _PACKAGE.encode()
+    return {file: re.sub(rb"(?m)^package \w+(?=\s*$)", first, text, count=1) for file, text in texts.items()}
+
+
+def _solution(folder: Path, texts: Mapping[Path, bytes], package: str, has_tester: bool) -> dict[Path, bytes | None]:
+    """The solution with hooks, and stand-ins for the lab's own files. None leaves a file out."""
+    files: dict[Path, bytes | None] = {}
+    for file, text in texts.items():
+        hooked = text
+        for statement, hook in _HOOKS.items():
+            hooked = re.sub(rb"(?im)^[ \t]*(?=%b)" % statement, rb"\g<0>%b; " % hook, hooked)
+        files[file] = hooked
+    labrpc, tester = folder.with_name("labrpc"), folder.with_name("tester1")
+    of_lab = ("server.go", "test.go", "proxy.go") if has_tester else ("config.go", "persister.go")
+    files |= dict.fromkeys([*(folder / name for name in of_lab), *labrpc.glob("*.go"), *tester.glob("*.go")])
+    files[labrpc / "labrpc.go"] = _stand_in("labrpc", "type ClientEnd = raftsim.ClientEnd")
+    files[tester / "persister.go"] = (_OWN / "stand_ins" / "tester.go").read_bytes()
+    persister = "" if has_tester else "type Persister = raftsim.Persister"
+    hooks = f"var raftsimAt, raftsimBeforeLock = raftsim.At, raftsim.BeforeLock\n{persister}"
+    return {**files, folder / "raftsim_hooks.go": _stand_in(package, hooks)}
+
+
+def _stand_in(package: str, declarations: str) -> bytes:
+    return f'package {package}\nimport raftsim "{_PACKAGE}"\n{declarations}\n'.encode()
+
+
+def _module(root: Path, code: str) -> dict[Path, bytes]:
+    """A go.mod without requirements if the solution imports none: Go would download those of the lab's tester."""
+    file = next((path for folder in (root, *root.parents) if (path := folder / "go.mod").is_file()), None)
+    if file is None:
+        raise BadImplementation(f"{root}: there is no go.mod; the solution needs the lab's whole folder src")
+    text = file.read_text(encoding="utf-8-sig", errors="replace")
+    if any(f'"{module}' in code for module in re.findall(r"(\S+) v\d", text)):
+        return {}
+    return {file: "\n".join(re.findall(r"^(?:module|go) .*", text, re.MULTILINE)).encode()}
+
+
+def _overlay(files: Mapping[Path, bytes | None], into: Path) -> Path:
+    """Write the files, and the list that tells Go their places."""
+    places = dict.fromkeys(map(str, files), "")
+    for number, (file, text) in enumerate(files.items()):
+        if text is not None:
+            copy = into / f"{_COPY}{number}-{file.name}"
+            copy.write_bytes(text)
+            places[str(file)] = str(copy)
+    overlay = into / "overlay.json"
+    overlay.write_text(json.dumps({"Replace": places}), encoding="utf-8")
+    return overlay
+
+
+class LabServer(Process):
+    """The program of `build`. Goroutines cannot be ended from outside, so a process has one life of its server."""
+
+    # One goroutine runs at a time, until it blocks. The garbage collector would change their order.
+    environment: ClassVar = {
+        **{name: value for name, value in os.environ.items() if not name.startswith("GO")},  # such as DEBUG
+        "GOMAXPROCS": "1",
+        "GOGC": "off",
+        "GOMEMLIMIT": "1GiB",
+        "GODEBUG": "asynctimerchan=0,randseednop=1,randautoseed=1",  # whatever version go.mod names
+    }
+    starts_again = False
+
+    def __init__(self, command: Sequence[str]) -> None:
+        super().__init__(command, first_s=2 * CALL_S)
+        _, self._folder = command
+
+    def ask(self, call: dict[str, Any]) -> tuple[dict[str, Any], str]:
+        try:
+            return super().ask(call)
+        except ProgramFailed as failure:
+            report = re.search(r"^(panic: .*|fatal error: .*|SIGABRT)", failure.printed, re.MULTILINE)
+            if report is None:  # log.Fatal, for example
+                raise
+            sys.stdout.write(failure.printed[: report.start()])  # the solution's last words
+            cause = str(failure) if report[0] == "SIGABRT" else report[0].removeprefix("fatal error: ")
+            raise ProgramFailed(cause, _stacks(failure.printed[report.start() :], self._folder)) from None
+
+    def _why_late(self) -> str:
+        self._process.send_signal(signal.SIGABRT)  # Go prints its stacks
+        self._why_ended()
+        return f"{super()._why_late()}: virtual time stands still while a loop never sleeps or waits"
+
+
+def _stacks(report: str, folder: str) -> str:
+    """The lines of the solution on the stacks in Go's report of a crash, one goroutine in a line."""
+    stacks: dict[str, None] = {}
+    for state, stack in re.findall(r"^goroutine \d+ [^\[]*\[([^\],(]+).*\n((?:.+\n)+)", report, re.MULTILINE):
+        frames = re.findall(rf"(\w+(?:\.func\d+)*)\(.*\n\t{re.escape(folder)}/(\S+)", stack)
+        lines = ", called from ".join(f"{place} in {function}" for function, place in frames[:MOST_FRAMES])
+        if lines:
+            stacks[f"goroutine [{state.strip()}]: {lines}"] = None
+    return "\n".join([*stacks][:MOST_FRAMES])

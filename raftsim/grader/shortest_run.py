@@ -1,0 +1,209 @@
+"""Finds the shortest run in which an implementation still breaks the same rule, and explains it.
+
+Faults are left out one by one, and the network becomes calm if that changes nothing. The last run is recorded: its
+faults in words, the line of the user's code behind the failure, and the event in the trace.
+"""
+
+from __future__ import annotations
+
+import linecache
+import re
+import sys
+from collections import deque
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from io import StringIO
+from pathlib import Path
+from typing import Any, Final, TextIO
+
+from raftsim import __version__
+from raftsim.check.ddmin import ddmin
+from raftsim.grader.cluster import Places
+from raftsim.grader.implementation import Implementation, Raft, invariants
+from raftsim.grader.program import ProgramRaft
+from raftsim.grader.state_facts import NAMES
+from raftsim.grader.user_run import Ending, Options, Plan, Run
+from raftsim.trace.events import FAULT, PAUSE, RESUME, Event, plain
+from raftsim.trace.file import Header, Record, TraceWriter
+from raftsim.trace.highlights import highlights
+from raftsim.trace.sentences import Names, sentence
+
+MOST_CALLS: Final = 200_000  # of the user's code in one search; a usual run has less than a thousand
+MOST_CALLS_OF_LAB: Final = 50_000  # which take longer
+TRIES: Final = 4  # of a smaller plan
+LAST_PRINTED: Final = 10  # lines
+MOST_LINES: Final = 3  # of the calls that led to a place
+
+
+@dataclass(frozen=True, slots=True)
+class Recorded:
+    """A run. `steps`: its faults, each with its time in seconds. `event`: the number of the last one that matters.
+
+    `place` is the line of the user's code behind a violation, and the calls that led to it; `code` is its text. Both
+    are empty if they are not known. `printed`: the code's last lines, unless all of them went to an output.
+    """
+
+    ending: Ending
+    steps: tuple[tuple[float, str], ...]
+    place: str
+    code: str
+    event: int
+    printed: tuple[str, ...]
+
+
+class Search:
+    """The search for the shortest run of `seed`. `progress` is called with the number of runs."""
+
+    def __init__(self, user: Implementation, seed: int, options: Options, progress: Callable[[int], None]) -> None:
+        self._user = user
+        self._seed = seed
+        self._options = options
+        self._progress = progress
+        self.runs = 0
+        self._calls = 0
+        self._found: Plan
+
+    def shortest(self, plan: Plan, rule: str) -> Plan:
+        """The smallest part of `plan` that was found to break the same rule."""
+        self._found = plan
+        self._fails(plan, rule)  # leaves out the faults after the failure
+        if not self._fails(Plan(self._found.faults), rule):
+            for part in ("loss", "duplicate", "late", "echo", "stall"):
+                calmer = replace(self._found, **{part: getattr(Plan(()), part)})
+                if calmer != self._found:
+                    self._fails(calmer, rule)
+        ddmin(self._found.faults, lambda faults: self._fails(replace(self._found, faults=tuple(faults)), rule))
+        return self._found
+
+    def _fails(self, plan: Plan, rule: str) -> bool:
+        """Whether the rule is broken by this plan, which is then the one that was found.
+
+        Without a fault all random numbers after it have other uses, so the same failure may need another luck.
+        """
+        for luck in range(plan.luck, plan.luck + TRIES):
+            if self._calls >= (MOST_CALLS_OF_LAB if self._user.is_lab else MOST_CALLS):
+                return False
+            self.runs += 1
+            self._progress(self.runs)
+            tried = replace(plan, luck=luck)
+            ending = Run(self._user, self._seed, self._options, tried).play()
+            self._calls += ending.calls
+            if ending.violation is not None and ending.violation.invariant == rule:
+                self._found = ending.plan
+                return True
+        return False
+
+
+def record(
+    user: Implementation,
+    seed: int,
+    options: Options,
+    plan: Plan,
+    trace: str,
+    source: str = "",
+    output: TextIO | None = None,
+) -> Recorded:
+    """Play a run and write its trace. The user's code prints to `output`, with time and server.
+
+    `source` stands in the trace in place of the file of a scenario.
+
+    Raises OSError if the trace cannot be written.
+    """
+    names, witness, places = options.names(seed), _Witness(), _KnownPlaces(user)
+    ids, rules = {name: name for name in names}, [rule.name for rule in invariants(user.facts)]
+    with TraceWriter(trace, Header(source, "", seed, ids, __version__, rules=rules)) as writer:
+        run = witness.run = Run(places.user, seed, options, plan, [writer, witness.observe], places)
+        printed = _Prefixed(output, run)
+        ending = run.play(printed)
+        verdict = "violated" if ending.violation else "unknown" if ending.undecided else "pass"
+        reason = f"invariant {ending.violation}" if ending.violation else ending.undecided
+        writer.end(verdict, reason, run.judges.judged)
+    line = re.match(r"(.*?):(\d+)", witness.place)
+    steps = [(record.time, sentence(record, Names(ids))) for record in highlights(witness.faults)]
+    steps[:0] = [(0.0, condition) for condition in plan.conditions(run.cluster.timeout_s)]
+    return Recorded(
+        ending,
+        (*steps,),
+        place=witness.place,
+        code=linecache.getline(str(Path(user.file).with_name(line[1])), int(line[2])).strip() if line else "",
+        event=witness.event or witness.events,
+        printed=() if output else (*printed.last,),
+    )
+
+
+class _Witness:
+    """Observes a run: its faults, and the event and the line of code at which a rule was broken."""
+
+    def __init__(self) -> None:
+        self.run: Run
+        self.faults: list[Record] = []
+        self.events = 0
+        self.event = 0
+        self.place = ""
+
+    def observe(self, event: Event) -> None:
+        """Called after the checkers have seen the event."""
+        self.events += 1
+        if self.event:
+            return
+        if event.kind in (FAULT, PAUSE, RESUME):
+            fields = plain(event.subject)
+            self.faults.append(Record(event.time, self.events, event.node, event.kind, None, fields))
+        if self.run.judges.violations:
+            self.event = self.events
+            if event.node:
+                self.place = self.run.world.hosts[event.node].place
+
+
+class _KnownPlaces(Places):
+    """Finds places by the stack. `user` is the implementation with a class that notes each change of a fact."""
+
+    def __init__(self, user: Implementation) -> None:
+        self._changed: dict[tuple[int, str], str] = {}
+        self.user = replace(user, make=self._watched(user.make)) if isinstance(user.make, type) else user
+
+    def calling(self) -> str:
+        frame: Any = sys._getframe(1)
+        lines, last = [], ""
+        while frame is not None:
+            path = frame.f_code.co_filename
+            if self.user.has_code_in(path):
+                file = "line " if path == last else f"{Path(path).name}:"
+                lines.append(f"{file}{frame.f_lineno} in {frame.f_code.co_name}")
+                last = path
+            frame = frame.f_back
+        return ", called from ".join(lines[:MOST_LINES])
+
+    def changed(self, node: Raft | None, fact: str) -> str:
+        return node.places.get(fact, "") if isinstance(node, ProgramRaft) else self._changed.get((id(node), fact), "")
+
+    def _watched(self, kind: Any) -> Any:
+        fact_of = {name: fact for fact, names in NAMES.items() for name in names}
+
+        def note(raft: object, name: str, value: object) -> None:
+            if name in fact_of:
+                self._changed[id(raft), fact_of[name]] = self.calling()
+            kind.__setattr__(raft, name, value)
+
+        names = {name: getattr(kind, name) for name in ("__module__", "__qualname__", "__doc__")}
+        return type(kind.__name__, (kind,), {**names, "__setattr__": note})
+
+
+class _Prefixed(StringIO):
+    """Writes each line with the time and the server that prints it, and keeps the `last` ones."""
+
+    def __init__(self, output: TextIO | None, run: Run) -> None:
+        super().__init__()
+        self._output = output
+        self._run = run
+        self._begins = True
+        self.last: deque[str] = deque(maxlen=LAST_PRINTED)
+
+    def write(self, text: str) -> int:
+        for line in text.splitlines(keepends=True):
+            prefix = f"{self._run.world.now:9.3f}s  {self._run.cluster.calling}  " if self._begins else ""
+            self.last.append((prefix or self.last.pop()) + line.rstrip("\n").expandtabs(4))
+            if self._output is not None:
+                self._output.write(prefix + line)
+            self._begins = line.endswith("\n")
+        return len(text)

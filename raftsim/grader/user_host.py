@@ -1,0 +1,377 @@
+"""A simulated machine with an implementation of the user on it. See `sim/host.py`, which has raftsim's own server.
+
+The output of a call takes effect in order, after the call. With a slow disk, time passes before each saved state, and
+inputs wait. A server may crash between two outputs of one call: then the later ones never happened, and it starts again
+from its last saved state. Messages are datagrams: there are no connections that could break.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from hashlib import blake2b
+from math import inf
+from random import Random
+from typing import Any, Final
+
+from raftsim.grader import implementation
+from raftsim.grader.cluster import Cluster, KeyValueStore, StateEvents
+from raftsim.grader.implementation import Node, Output, Raft
+from raftsim.grader.program import CallTooLong
+from raftsim.grader.state_facts import COMMIT, ROLE, Facts, MessageForms, Sent
+from raftsim.raft.messages import LEADER
+from raftsim.server.faults.link_model import CUT, DOWN
+from raftsim.server.ports import PeerInfo
+from raftsim.server.requests import LINK_LOST, NOT_LEADER, OK, REFUSED, UNKNOWN, UNREACHABLE, Outcome
+from raftsim.sim.simulation import PendingOutcome
+from raftsim.sim.virtual_time import SimClock
+from raftsim.trace import events
+from raftsim.trace.events import Event, compact
+
+LONG_CALL: Final = 100_000  # calls that take about as long as one that is ended because it takes too long
+
+
+class UserHost:
+    """`node` is None while the server is down."""
+
+    def __init__(self, info: PeerInfo, name: str, cluster: Cluster) -> None:
+        self.info = info
+        self.name = name
+        self.id = info.id
+        self.life = 0
+        self.paused = False
+        self.node: Raft | None = None
+        self.clock = SimClock(cluster.timeline, self.turn)
+        self.saved: bytes | None = None
+        self.first_timer_s = 0.0  # the timer that it set at its first start
+        self._cluster = cluster
+        self._timeline = cluster.timeline
+        self._network = cluster.network
+        self._listeners = cluster.listeners
+        self._rng = Random(f"{cluster.seed}/node/{name}")
+        self._calls: Node
+        self._state = StateEvents(self.id, cluster, self.emit)
+        self._forms = MessageForms(cluster.commands.entry, cluster.user.numbering, cluster.user.facts)
+        self._deadline = inf
+        self._waiting: list[tuple[Callable[..., None], tuple[Any, ...]]] = []  # inputs of a paused server
+        self._clients: dict[int, tuple[int, PendingOutcome]] = {}  # by the id of the command; with the request's number
+        self._requests = 0
+        self._store = KeyValueStore()
+        self._applied = 0
+        self._snapshot = 0  # the index of the last one
+        self._crash_after: float | None = None  # the share of the outputs of the next call that take effect
+        self._save_s = 0.0  # how long the disk takes for a state
+        self._saving: Iterator[None] | None = None  # the rest of a call that waits for the disk
+        self._received: Sent | None = None  # the message that is being handled
+        self.place = ""  # the line of the user's code behind the event that is being reported
+
+    def emit(self, kind: str, subject: object) -> None:
+        """Call the listeners with an event of this server."""
+        listeners = self._listeners[kind]
+        if listeners:
+            event = Event(self._timeline.now, self.name, kind, subject)
+            for listener in listeners:
+                listener(event)
+
+    # life and death
+
+    def start(self) -> None:
+        assert self.node is None, self.name
+        self.life += 1
+        self._applied = self._snapshot = 0
+        self._store = KeyValueStore()
+        self._state.start()
+        peers = tuple(id for id in self._cluster.members.voters if id != self.id)
+        self._calls = Node(self.id, peers, self._rng, self._cluster.user.numbering.apply)
+        self._calls.observe(self._note, self._cluster.places.calling)
+        saved = None if self.saved is None else implementation.unpacked(self.saved)
+        self._call(self._make, self._calls, saved)
+        if self.life == 1 and self._deadline < inf:
+            self.first_timer_s = self._deadline - self.clock.now()
+
+    def _make(self, node: Node, saved: Any) -> None:
+        self.node = self._cluster.user.make(node, saved)
+
+    def crash(self) -> None:
+        """Stop at once. Everything that was not saved is lost."""
+        self.node = None
+        self.paused = False
+        self.clock.cancel()
+        self._deadline = inf
+        self._crash_after = None
+        self._saving = None
+        self._waiting.clear()
+        self.emit(events.CRASH, self._state.durable_seq)
+        clients, self._clients = self._clients, {}
+        for _, pending in clients.values():
+            pending.answer(Outcome(UNKNOWN, reason=LINK_LOST))
+
+    stop = crash  # an implementation has no way to stop in good order
+
+    def crash_in_call(self, share: float | None) -> None:
+        """Crash in the next call that saves, when this share of its output has taken effect; None: do not."""
+        self._crash_after = share
+
+    def slow_disk(self, save_s: float) -> None:
+        """Let the disk take so long for each state from now on, also after restarts."""
+        if save_s != self._save_s:
+            self._save_s = save_s
+            self._tell_fault("slow disk", self.name, repr(save_s))
+
+    def redraw(self, seed: str) -> None:
+        self._rng.seed(f"{seed}/node/{self.name}")
+
+    def pause(self) -> None:
+        self.paused = True
+        self.emit(events.PAUSE, None)
+
+    def resume(self) -> None:
+        """Go on: all inputs that waited arrive at once."""
+        self.paused = False
+        self.emit(events.RESUME, None)
+        self._handle_waiting()
+
+    def _handle_waiting(self) -> None:
+        waiting, self._waiting = self._waiting, []
+        for act, args in waiting:
+            self._input(act, *args)
+
+    @property
+    def leads(self) -> int | None:
+        """The term in which this server leads, as far as it says so."""
+        return self._state.term if self.node is not None and self._state.role == LEADER else None
+
+    # inputs
+
+    def deliver(self, message: Any) -> None:
+        network = self._network
+        if (network.holds or network.clogs) and network.keeps(self, message):
+            return
+        if (message.src, self.id) in network.cuts:
+            network.drop(self, message, CUT)
+        else:
+            self.deliver_held(message)
+
+    def deliver_held(self, message: Any) -> None:
+        if self.node is None:
+            self._network.drop(self, message, DOWN)
+        else:
+            self._input(self._receive, message)
+
+    def _receive(self, message: Sent) -> None:
+        assert self.node is not None
+        self.emit(events.DELIVER, message)
+        self._network.delivered += 1
+        content = implementation.unpacked(self._cluster.texts[id(message)][1])
+        self._received = message
+        self._call(self.node.receive, message.src, content)
+        self._received = None
+
+    def turn(self) -> None:
+        """The timer has run out, unless a later call has set it anew."""
+        self._input(self._timeout)
+
+    def _timeout(self) -> None:
+        if self.node is not None and self._deadline <= self.clock.now():
+            self._deadline = inf
+            self._call(self.node.timeout)
+
+    def ask(self, pending: PendingOutcome) -> None:
+        """A client's request arrives."""
+        if self.node is None:
+            pending.answer(Outcome(REFUSED, reason=UNREACHABLE, detail=self.info.address))
+        else:
+            self._input(self._request, pending)
+
+    def _request(self, pending: PendingOutcome) -> None:
+        assert self.node is not None
+        request: Any = pending.request
+        command = self._cluster.commands.new(request)
+        self._requests += 1
+        number = self._requests
+        self._clients[command["id"]] = number, pending
+        self.emit(events.REQUEST, (number, request))
+        if self._call(self.node.request, command) is False and self._clients.pop(command["id"], None) is not None:
+            self._end(number, pending, Outcome(REFUSED, reason=NOT_LEADER))
+
+    def client_disconnected(self, pending: PendingOutcome) -> None:
+        """Does nothing: the answer goes nowhere."""
+
+    def run_external(self, act: Callable[[], None]) -> None:
+        self._input(act)
+
+    def _input(self, act: Callable[..., None], *args: Any) -> None:
+        if self.paused or self._saving is not None:
+            self._waiting.append((act, args))
+        elif self.node is not None:
+            act(*args)
+
+    # connections, which these servers do not have
+
+    def deliver_to_life(self, addressed: tuple[Any, int]) -> None: ...
+    def met(self, news: tuple[PeerInfo, int]) -> None: ...
+    def lost(self, news: tuple[str, int]) -> None: ...
+    def refused(self, news: tuple[str, int]) -> None: ...
+
+    # output
+
+    def _call(self, method: Callable[..., object], *args: Any) -> object:
+        """Call the implementation and carry out its output. An exception stops the server."""
+        cluster, calls = self._cluster, self._calls
+        cluster.count_call()
+        calls.now, calls.stall_s = self.clock.now(), cluster.stall_s
+        cluster.calling = self.name
+        try:
+            cluster.limit.begin()
+            result = method(*args)
+            cluster.limit.end()
+        except (Exception, SystemExit, CallTooLong) as error:  # noqa: BLE001 - it is a finding
+            cluster.limit.end()
+            cluster.calls += LONG_CALL * isinstance(error, CallTooLong)
+            cluster.tracebacks.append(implementation.own_traceback(error, cluster.user.file))
+            self.place = ""  # the traceback has it
+            self.emit(
+                events.ERROR, implementation.in_words(error, "__init__" if method == self._make else method.__name__)
+            )
+            self.crash()
+            return None
+        self._go_on(self._carry_out(calls.take_outputs()))
+        return result
+
+    def _go_on(self, call: Iterator[None]) -> None:
+        """Carry out the rest of a call, until it has to wait for the disk."""
+        for _ in call:
+            self._saving = call
+            self._timeline.at(self._timeline.now + self._save_s, self._saved, call)
+            return
+        every = self._cluster.snapshot_entries
+        if self.node is not None and 0 < every <= self._applied - self._snapshot:
+            self._take_snapshot(self.node)
+
+    def _saved(self, call: Iterator[None]) -> None:
+        """The disk is ready, unless the server has crashed meanwhile."""
+        if self._saving is call:
+            self._saving = None
+            self._go_on(call)
+            if not self.paused:
+                self._handle_waiting()
+
+    def _take_snapshot(self, node: Raft) -> None:
+        index = self._snapshot = self._applied
+        state = self._store.state()
+        self._call(getattr(node, implementation.SNAPSHOT), index - self._cluster.user.numbering.apply, state)
+        if self.node is not None:
+            self._state.has_snapshot(index, _digest(state))
+
+    def _carry_out(self, outputs: list[Output]) -> Iterator[None]:
+        """Let the outputs of a call happen, in order. A crash in between leaves out the later ones.
+
+        Yields before a state is saved if the disk is slow.
+        """
+        cluster, state = self._cluster, self._state
+        facts = cluster.user.reader.read(self.node)
+        if facts.role != LEADER:
+            self._tell_role(facts)
+        saves = [output for output in outputs if output.kind == implementation.SAVE]
+        if not cluster.persists:
+            self.place = saves[-1].place if saves else ""
+            state.saved(facts)
+        end = len(outputs)
+        if self._crash_after is not None and saves:
+            end = int(self._crash_after * end)
+        told = False
+        for output in outputs[:end]:
+            if output.kind == implementation.SET_TIMER:
+                self._deadline = self.clock.now() + output.value
+                self.clock.wake_at(self._deadline)
+            elif output.kind == implementation.SAVE:
+                if self._save_s:
+                    yield
+                self.place = output.place
+                self.saved = output.value
+                if cluster.persists:
+                    state.saved(facts if output.facts is None else output.facts)
+            else:
+                if not told:
+                    told = True
+                    if output.kind == implementation.RESTORE:
+                        state.received(output.target)
+                    self._tell_progress(facts)
+                    if saves and facts.role == LEADER and cluster.persists:
+                        state.written(saves[-1].facts or facts)
+                self.place = output.place
+                _ACTS[output.kind](self, output)
+        if end < len(outputs):
+            self._tell_fault("crash in call", self.name, str(end), str(len(outputs)))
+            self.crash()
+        elif not told:
+            self._tell_progress(facts)
+
+    def _tell_fault(self, *words: str) -> None:
+        for listener in self._listeners[events.FAULT]:
+            listener(Event(self._timeline.now, "", events.FAULT, words))
+
+    def _tell_progress(self, facts: Facts) -> None:
+        """Report a new leader and a new commit index. Both can depend on what the same call has saved."""
+        self._tell_role(facts)
+        self.place = self._cluster.places.changed(self.node, COMMIT)
+        self._state.committed(facts)
+
+    def _tell_role(self, facts: Facts) -> None:
+        self.place = self._cluster.places.changed(self.node, ROLE)
+        self._state.changed(facts)
+
+    def _send(self, output: Output) -> None:
+        message: Sent = output.facts
+        self._cluster.texts[id(message)] = message, output.value
+        self.emit(events.SEND, message)
+        self._network.send(self, message)  # type: ignore[arg-type]
+
+    def _restore(self, output: Output) -> None:
+        index, content = output.target, implementation.unpacked(output.value)
+        self._state.restored(index, _digest(content))
+        self._applied = self._snapshot = index
+        self._store = KeyValueStore(content)
+
+    def _apply(self, output: Output) -> None:
+        index, command = output.target, output.value
+        entry = self._state.entry(index, command)
+        if index == len(self._cluster.applied) + 1:
+            self._cluster.applied.append(entry)
+        self.emit(events.APPLY, (index, entry))
+        self._applied = index
+        self._store.apply(index, command)
+        waiting = self._clients.pop(command.get("id", 0), None) if isinstance(command, dict) else None
+        if waiting is not None:
+            self._end(*waiting, Outcome(OK, self._store.result(index, command)))
+
+    def _end(self, number: int, pending: PendingOutcome, outcome: Outcome) -> None:
+        self.emit(events.OUTCOME, (number, outcome))
+        pending.answer(outcome)
+
+    def _note(self, kind: str, peer: Any, value: Any) -> Facts | Sent | None:
+        """What events say of a state or a message."""
+        if kind == implementation.SAVE:
+            return self._saved_facts(value)
+        return self._forms.form(self.id, peer, value, self._received)
+
+    def _saved_facts(self, state: Any) -> Facts | None:
+        """The facts in a saved state. What it does not say is as in memory."""
+        user = self._cluster.user
+        memory = user.reader.read(self.node)
+        saved = user.reader.saved(state, None if self.node is None else memory)
+        if saved is None or self.node is None:  # it starts, and saves what it has read
+            return saved and saved._replace(log=None)
+        if saved.log is not None and memory.log is not None and len(memory.log) == len(saved.log) + user.unused:
+            saved = saved._replace(log=[*memory.log[: user.unused], *saved.log])  # it is saved without that element
+        return saved if saved.first_index else saved._replace(first_index=memory.first_index)
+
+
+_ACTS: Final[Mapping[str, Callable[[UserHost, Output], None]]] = {
+    implementation.SEND: UserHost._send,
+    implementation.APPLY: UserHost._apply,
+    implementation.RESTORE: UserHost._restore,
+}
+
+
+def _digest(state: object) -> str:
+    return blake2b(compact(state).encode(), digest_size=16).hexdigest()

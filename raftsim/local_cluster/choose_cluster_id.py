@@ -1,0 +1,62 @@
+"""Chooses the ID of a local cluster, whose data directories may already hold one."""
+
+from __future__ import annotations
+
+import secrets
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.raft.config import Config, Server
+from raftsim.server.cluster_id import new_cluster_id
+from raftsim.server.storage.data_dir import Identity, inspect, read_identity
+from raftsim.server.storage.files import OsDirectory, StorageError
+
+
+def choose_cluster_id(servers: Sequence[Server], data_dirs: Sequence[Path]) -> str:
+    """Return a new ID, the ID in a majority of `data_dirs`, or "" if the servers must learn it from each other.
+
+    Raises ClusterError if the directories hold too little of an earlier cluster to restart it.
+    """
+    stored = _stored_identities(data_dirs)
+    if not stored:
+        return new_cluster_id(servers, secrets.token_hex(8))
+    cluster_id, count = Counter(identity.cluster_id for identity in stored.values()).most_common(1)[0]
+    if count > len(servers) // 2:
+        return cluster_id
+    if any(_can_elect_leader(data_dir, stored) for data_dir in stored):
+        return ""  # the earlier cluster continues, and the empty servers query it instead of assuming its ID
+    raise ClusterError(
+        f"can't start a cluster in {data_dirs[0].parent}: found data from an earlier cluster in "
+        f"{', '.join(map(str, stored))}, but no majority of the {len(servers)} servers has the same cluster's data. To "
+        "start a new cluster, move that data away or choose another -data-dir. To restart the earlier cluster, restore "
+        "its other data directories or recover it with peers.json"
+    )
+
+
+def _stored_identities(data_dirs: Sequence[Path]) -> dict[Path, Identity]:
+    """Return the identity in each data directory that has one."""
+    stored = {}
+    for data_dir in data_dirs:
+        with suppress(StorageError, OSError):  # there's no data, or the server reports the problem when it starts
+            identity = read_identity(OsDirectory(data_dir / "server" / "raft", make=False))
+            if identity is not None:
+                stored[data_dir] = identity
+    return stored
+
+
+def _can_elect_leader(data_dir: Path, stored: Mapping[Path, Identity]) -> bool:
+    """Return whether `stored` has a quorum of the cluster in `data_dir`, or an operator is recovering that cluster."""
+    if (data_dir / "server" / "raft" / "peers.json").exists():
+        return True
+    try:
+        log = inspect(data_dir / "server").restored
+    except (StorageError, OSError):
+        return False
+    configs = [log.snapshot.config] if log.snapshot else []
+    configs += [entry.data for entry in log.entries if isinstance(entry.data, Config)]
+    voters = configs[-1].voters if configs else ()
+    present = {identity.server_id for identity in stored.values() if identity.cluster_id == stored[data_dir].cluster_id}
+    return len(present.intersection(voters)) > len(voters) // 2

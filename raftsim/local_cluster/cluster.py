@@ -1,0 +1,441 @@
+"""A local cluster: its directory and the processes of its nodes.
+
+    DIRECTORY/cluster.json      the plan of the cluster (plan.py)
+    DIRECTORY/owner             the process that the nodes are tied to, if there is one
+    DIRECTORY/lock              held while a process starts or stops nodes
+    DIRECTORY/doings.jsonl      the log of actions on the nodes
+    DIRECTORY/tls/              the certificates of a cluster with TLS
+    DIRECTORY/token             the owner's token, of a cluster with ACLs: see credentials.py
+    DIRECTORY/gossip-key        the key with which the servers know each other
+    DIRECTORY/requests/NODE     asks the owner to restart a node, which must be its own child to die with it
+    DIRECTORY/NODE/             see local_node.py
+
+Any process may open the directory and act on the nodes: all state is in these files.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import secrets
+import shutil
+import signal
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from functools import cached_property, partial
+from pathlib import Path
+
+from raftsim.agent.addresses import client_environment
+from raftsim.agent.config_values import new_gossip_key
+from raftsim.agent.process import DEAD, PAUSED, RUNNING, ProcessId, poll_until
+from raftsim.base import system
+from raftsim.local_cluster import local_node
+from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan, load_plan, make_plan
+from raftsim.local_cluster.cluster_status import FREE_PORTS, NodeStatus, ask_all, explain_start
+from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, Certificates, Credentials, read_secret, write_secret
+from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.local_cluster.server_starters import CAN_FORK, ForkingProcess, execute
+from raftsim.local_cluster.state_folder import ClusterError, other_folder, unwritable
+from raftsim.machine.acl_records import digest
+from raftsim.products import ProductNode, adapter_of
+
+READY_TIMEOUT_S = 30.0
+STOP_TIMEOUT_S = 5.0
+_POLL_S = 0.05
+_NOT_UTF_8 = re.compile(r"[\udc80-\udcff]")  # stand for the bytes of a file name that are not UTF-8
+LEADER, FOLLOWER = SELECTORS = ("leader", "follower")  # as in scenarios
+
+MakeNode = Callable[[NodePlan, Path], ClusterNode]
+
+
+class LocalCluster:
+    """A cluster and the actions on its nodes. Methods raise ClusterError, with one sentence, when an action fails.
+
+    `make_node` makes a node from its plan and its directory; the default is a node that runs as a process.
+    """
+
+    def __init__(self, directory: Path, plan: Plan, *, tied: bool, make_node: MakeNode | None = None) -> None:
+        self.directory = directory
+        self.plan = plan
+        self._make_node = make_node or partial(ClusterNode, tied=tied)
+        if plan.spec.program:
+            adapter = adapter_of(plan.spec.program)
+            self._make_node = partial(adapter, spec=plan.spec, nodes=lambda: [*self.nodes.values()])
+        self.nodes: dict[str, ClusterNode] = {
+            one.name: self._make_node(one, directory / one.name) for one in plan.nodes
+        }
+        self._tied = tied
+        self._certificates = Certificates(directory) if plan.spec.tls else None
+
+    @classmethod
+    def create(
+        cls, directory: Path, spec: ClusterSpec, *, tied: bool = False, make_node: MakeNode | None = None
+    ) -> LocalCluster:
+        """Create a cluster in `directory`, without starting it. `tied`: its nodes end when this process ends."""
+        if system.IS_WINDOWS:
+            raise ClusterError(system.NO_SERVERS)
+        data = Path(spec.data_dir or directory)
+        if _NOT_UTF_8.search(str(data)):  # configuration files are
+            raise ClusterError(f"the name of {data} is not UTF-8{other_folder(data)}")
+        try:
+            directory.mkdir(mode=0o700, parents=True)
+        except FileExistsError:
+            raise ClusterError(f"{directory} exists already") from None
+        except OSError as error:
+            raise ClusterError(unwritable(directory, error)) from None
+        try:
+            plan = make_plan(spec, directory)
+            cluster = cls(directory, plan, tied=tied, make_node=make_node)
+            if cluster._certificates is not None:
+                cluster._certificates.create()
+            if spec.acl:
+                write_secret(directory / TOKEN, secrets.token_urlsafe())
+            write_secret(directory / GOSSIP_KEY, new_gossip_key())
+            for node in cluster.nodes.values():
+                cluster._write_config(node)
+                node.faults_path.unlink(missing_ok=True)  # left by an earlier cluster with this data directory
+            if tied:
+                (directory / "owner").write_text(f"{ProcessId.of(os.getpid())}\n")
+            plan.save(directory)
+        except BaseException as error:
+            shutil.rmtree(directory, ignore_errors=True)
+            if isinstance(error, OSError):
+                raise ClusterError(f"{error.filename or directory}: {error.strerror}") from None
+            raise
+        return cluster
+
+    @classmethod
+    def open(cls, directory: Path) -> LocalCluster:
+        """The cluster in `directory`, running or not."""
+        return cls(directory, load_plan(directory), tied=False)
+
+    def owner(self) -> ProcessId | None:
+        """The other process that the nodes of this cluster are tied to, while it runs."""
+        return None if self._tied else owner_of(self.directory)
+
+    def start(self) -> list[str]:
+        """Start every stopped node; returns their names. If one fails to start, all of them are stopped again."""
+        self._refuse_if_owned()
+        with self._alone():
+            dead = [node for node in self.nodes.values() if node.state() == DEAD]
+            try:
+                self._start(dead)
+                if dead and isinstance(first := dead[0], ProductNode):
+                    first.await_formed()
+            except ClusterError as error:
+                raise ClusterError(explain_start(self.directory, self.plan, str(error))) from None
+        names = [node.plan.name for node in dead]
+        self._note(local_node.START, *names)
+        return names
+
+    def stop(self) -> None:
+        """Stop all nodes with SIGTERM, and after `STOP_TIMEOUT_S` with SIGKILL."""
+        self._refuse_if_owned()
+        with self._alone():
+            running = [name for name, node in self.nodes.items() if node.state() != DEAD]
+            self._stop(list(self.nodes.values()))
+        self._note(local_node.STOP, *running)
+
+    def kill_all(self) -> None:
+        for node in self.nodes.values():
+            with suppress(ClusterError):  # raised if a killed process ends late, which does not matter here
+                node.kill()
+
+    def destroy(self) -> None:
+        """Stop all nodes and remove the directory. Data in a directory that the user chose stays."""
+        self.stop()
+        shutil.rmtree(self.directory)
+
+    def kill(self, selector: str) -> str:
+        """Kill a node's process. This and the following methods return the name of the node."""
+        node = self.select(selector)
+        if not node.kill():
+            raise ClusterError(f"{node.plan.name} is not running")
+        return self._done(local_node.KILL, node)
+
+    def stop_node(self, selector: str) -> str:
+        """Stop one node with SIGTERM, and after `STOP_TIMEOUT_S` with SIGKILL."""
+        node = self.select(selector)
+        with self._alone():
+            self._stop([node])
+        return self._done(local_node.STOP, node)
+
+    def add(self, name: str = "", prepare: Callable[[], object] = lambda: None) -> NodePlan:
+        """Start one more node, which waits until an operator adds it to the cluster.
+
+        `prepare` is called after its files are written and before it starts.
+        """
+        self._refuse_if_owned()
+        cluster_id = next((status.raft["cluster_id"] for status in self.status() if status.raft), None)
+        if cluster_id is None:
+            raise ClusterError("no node answers that could tell the id of the cluster")
+        with self._alone():
+            self.plan = load_plan(self.directory).with_one_more(self.directory, name)
+            added = self.plan.nodes[-1]
+            node = self.nodes[added.name] = self._make_node(added, self.directory / added.name)
+            try:
+                self._write_config(node, cluster_id)
+                if not self.plan.spec.program:
+                    node.write_id()
+                self.plan.save(self.directory)
+                prepare()
+            except OSError as error:
+                raise ClusterError(f"{error.filename or self.directory}: {error.strerror}") from None
+            self._start([node])
+        self._note(local_node.START, added.name)
+        return added
+
+    def readdress(self, selector: str, rpc_port: int = 0) -> NodePlan:
+        """Restart a node with its data at another RPC port. 0: any free one."""
+        self._refuse_if_owned()
+        node = self.select(selector)
+        with self._alone():
+            self.plan = load_plan(self.directory).with_moved(node.plan.name, rpc_port)
+            self._stop([node])
+            try:
+                node.move_to(next(plan for plan in self.plan.nodes if plan.name == node.plan.name))
+                self.plan.save(self.directory)
+            except OSError as error:
+                raise ClusterError(f"{error.filename or self.directory}: {error.strerror}") from None
+            self._start([node])
+        self._note(local_node.READDRESS, node.plan.name)
+        return node.plan
+
+    def wipe(self, selector: str) -> str:
+        """Kill a node and delete its Raft state. It stays down until it is restarted."""
+        node = self.select(selector)
+        node.kill()
+        node.wipe()
+        return self._done(local_node.WIPE, node)
+
+    def restart(self, selector: str) -> str:
+        """Restart a node with its data, or start it if it is down."""
+        node = self.select(selector)
+        if self.owner():
+            self._ask_owner_to_restart(node)  # the owner logs the action
+            return node.plan.name
+        with self._alone():
+            self._stop([node])
+            self._start([node])
+        return self._done(local_node.RESTART, node)
+
+    def pause(self, selector: str) -> str:
+        """Freeze a node's process with SIGSTOP. Its connections stay open."""
+        return self._done(local_node.PAUSE, self._signal(selector, system.SIGSTOP, RUNNING, PAUSED))
+
+    def resume(self, selector: str) -> str:
+        """Continue a paused node."""
+        return self._done(local_node.RESUME, self._signal(selector, system.SIGCONT, PAUSED, RUNNING))
+
+    def isolate(self, selector: str) -> str:
+        """Cut all links of a node to other nodes, until `heal` or its next start. Clients still reach it."""
+        node = self.select(selector)
+        others = [other.plan.id for other in self.nodes.values() if other is not node]
+        node.block(others, self.credentials)
+        return self._done(local_node.ISOLATE, node)
+
+    def heal(self) -> list[str]:
+        """Remove all link faults between running nodes; returns their names."""
+        running = [name for name, node in self.nodes.items() if node.state() == RUNNING]
+        for name in running:
+            node = self.nodes[name]
+            node.faults_path.unlink(missing_ok=True)  # otherwise the next start would restore the faults
+            node.block([], self.credentials)
+            node.change_faults({"links": {"cuts": [], "clogs": [], "models": {}}}, self.credentials)
+        self._note(local_node.HEAL, *running[:1])
+        return running
+
+    def select(self, selector: str) -> ClusterNode:
+        """The node with this name; for `leader` the current leader, for `follower` the first running follower."""
+        if selector not in SELECTORS:
+            if selector not in self.nodes:
+                raise ClusterError(f"no node {selector!r} (there are {', '.join([*self.nodes, *SELECTORS])})")
+            return self.nodes[selector]
+        statuses = self.status()
+        followers = (status for status in statuses if status.role == FOLLOWER)
+        chosen = leader_of(statuses) if selector == LEADER else next(followers, None)
+        if chosen is None:
+            raise ClusterError(f"there is no {selector} now")
+        return self.nodes[chosen.name]
+
+    def status(self) -> list[NodeStatus]:
+        """The status of every node, in the order of the plan."""
+        return ask_all(list(self.nodes.values()), self.credentials)
+
+    @cached_property
+    def credentials(self) -> Credentials:
+        """The credentials for requests to the servers. Raises ClusterError."""
+        tls = self._certificates.context if self._certificates else None
+        return Credentials(tls, read_secret(self.directory / TOKEN))
+
+    def environment(self, http_address: str) -> dict[str, str]:
+        """The environment variables with which commands talk to the server at this address."""
+        for node in self.nodes.values():
+            if isinstance(node, ProductNode) and node.plan.http_address == http_address:
+                return node.client_environment()
+        if self._certificates is None:
+            return client_environment(f"http://{http_address}")
+        return client_environment(f"https://{http_address}", **self._certificates.environment())
+
+    def await_leader(self, timeout_s: float) -> NodeStatus | None:
+        """Wait for a leader that has links with all nodes that answer. At the timeout, return any leader, or None."""
+        deadline = time.monotonic() + timeout_s
+        while True:
+            statuses = self.status()
+            leader = leader_of(statuses)
+            if (leader and has_met(leader, statuses)) or time.monotonic() > deadline:
+                return leader
+            time.sleep(_POLL_S)
+
+    def serve_requests(self) -> None:
+        """Restart the nodes that other processes asked for. The owner calls this regularly."""
+        for name in sorted(self.nodes):
+            request = self._request_path(name)
+            if request.exists():
+                # A node that fails to start logs the reason; the process that asked reads it there.
+                with suppress(ClusterError):
+                    self.restart(name)
+                request.unlink(missing_ok=True)
+
+    def _note(self, what: str, *names: str) -> None:
+        """Log an action. `raftsim record` makes a scenario from this log."""
+        for name in names:
+            local_node.note(self.directory, local_node.Action(time.time(), what, name))
+
+    def _done(self, what: str, node: ClusterNode) -> str:
+        """Log an action on one node, and return its name."""
+        self._note(what, node.plan.name)
+        return node.plan.name
+
+    def _write_config(self, node: ClusterNode, cluster_id: str = "") -> None:
+        if isinstance(node, ProductNode):  # it writes its configuration at each start
+            node.directory.mkdir()
+            return
+        config = self.plan.agent_config(node.plan, cluster_id)
+        if self._certificates:
+            config["tls"] = self._certificates.agent_block()
+        if self.credentials.token:
+            config["raftsim"]["owner"] = digest(self.credentials.token)
+        key = read_secret(self.directory / GOSSIP_KEY)
+        if key and "encrypt" not in config["server"]:
+            config["server"]["encrypt"] = key
+            # Without ACLs the HTTP API gives everything to everybody, and a server without the key may join as well.
+            config["raftsim"].setdefault("encrypt_verify", self.plan.spec.acl)
+        node.write_config(config)
+
+    def _ask_owner_to_restart(self, node: ClusterNode) -> None:
+        before = node.process()
+        request = self._request_path(node.plan.name)
+        request.parent.mkdir(exist_ok=True)
+        request.touch()
+        deadline = time.monotonic() + READY_TIMEOUT_S + STOP_TIMEOUT_S
+        while request.exists():
+            if not self.owner() or time.monotonic() > deadline:
+                request.unlink(missing_ok=True)
+                raise ClusterError(f"{node.plan.name} was not restarted: the process it belongs to does not answer")
+            time.sleep(_POLL_S)
+        if not self.directory.exists():  # a drill ends as soon as the cluster is healthy
+            raise ClusterError(f"cluster {self.directory.name} has ended, and its servers with it")
+        if node.process() == before or node.state() == DEAD:
+            raise ClusterError(f"{node.plan.name} did not start: {node.failure()}")
+
+    def _request_path(self, name: str) -> Path:
+        return self.directory / "requests" / name
+
+    def _signal(self, selector: str, number: signal.Signals, before: str, after: str) -> ClusterNode:
+        node = self.select(selector)
+        state = node.state()
+        if state != before or not node.signal(number):
+            raise ClusterError(f"{node.plan.name} is {state}, not {before}")
+        poll_until(lambda: node.state() != before, STOP_TIMEOUT_S, _POLL_S)
+        if node.state() != after:
+            raise ClusterError(f"{node.plan.name} is {node.state()}, not {after}")
+        return node
+
+    def _start(self, nodes: Sequence[ClusterNode]) -> None:
+        launched: list[ClusterNode] = []
+        try:
+            with ForkingProcess() as forking:
+                start = forking.start if CAN_FORK and len(nodes) > 1 else execute
+                for node in nodes:
+                    node.launch(start)
+                    launched.append(node)
+            deadline = time.monotonic() + READY_TIMEOUT_S
+            for node in launched:
+                node.await_ready(deadline)
+        except BaseException as error:
+            for node in launched:
+                node.abandon()
+            if isinstance(error, ChildProcessError):
+                raise ClusterError(f"cannot start the servers: {nodes[0].failure()}") from None
+            if isinstance(error, OSError):
+                raise ClusterError(f"cannot start a node: {error}") from None
+            raise
+
+    def _stop(self, nodes: Sequence[ClusterNode]) -> None:
+        for node in nodes:
+            if node.signal(signal.SIGTERM):
+                node.signal(system.SIGCONT)  # a paused process handles SIGTERM only after SIGCONT
+        deadline = time.monotonic() + STOP_TIMEOUT_S
+        for node in nodes:
+            if not node.wait(max(0.0, deadline - time.monotonic())):
+                node.kill()
+
+    def _refuse_if_owned(self) -> None:
+        owner = self.owner()
+        if owner:
+            command = "drill" if self.directory.name.startswith("drill-") else "demo"
+            raise ClusterError(
+                f"this cluster belongs to a running raftsim {command} (pid {owner.pid}) and ends with it; "
+                "to stop and start one server: raftsim cluster node restart NODE"
+            )
+
+    @contextmanager
+    def _alone(self) -> Iterator[None]:
+        with (self.directory / "lock").open("w") as file:
+            system.fcntl.flock(file, system.fcntl.LOCK_EX)
+            yield
+
+
+def owner_of(directory: Path) -> ProcessId | None:
+    """The process that the nodes of the cluster in `directory` are tied to, while it runs."""
+    try:
+        owner = ProcessId.parse((directory / "owner").read_text("utf-8"))
+    except OSError:
+        return None
+    return owner if owner and owner.state() != DEAD else None
+
+
+def remove_abandoned(directory: Path) -> None:
+    """Remove the directory that a killed owner left. Raises ClusterError if the owner still runs."""
+    owner = owner_of(directory)
+    if owner:
+        raise ClusterError(
+            f"a demo or drill with the same HTTP port is running already (pid {owner.pid}): "
+            f"press Ctrl-C in its terminal, or {FREE_PORTS}"
+        )
+    shutil.rmtree(directory, ignore_errors=True)
+
+
+def leader_of(statuses: Sequence[NodeStatus]) -> NodeStatus | None:
+    """The leader. If several servers claim to be it, the one with the highest term."""
+    leaders = [status for status in statuses if status.role == LEADER]
+    return max(leaders, key=lambda status: status.term, default=None)
+
+
+def has_met(leader: NodeStatus, statuses: Sequence[NodeStatus]) -> bool:
+    """Whether the leader knows the names of all members that answer. It learns them when they make a link with it."""
+    assert leader.raft is not None
+    here = {status.rpc_address for status in statuses if status.raft is not None}
+    return all(server["name"] or server["address"] not in here for server in leader.raft["configuration"]["servers"])
+
+
+def entry_point(statuses: Sequence[NodeStatus]) -> NodeStatus:
+    """The server that clients should ask: a running one, if possible a member of the leader's configuration."""
+    leader = leader_of(statuses)
+    servers = leader.raft["configuration"]["servers"] if leader is not None and leader.raft is not None else []
+    members = {server["address"] for server in servers}
+    running = [status for status in statuses if status.process == RUNNING]
+    inside = [status for status in running if status.rpc_address in members]
+    return (inside or running or statuses)[0]

@@ -1,0 +1,218 @@
+"""The plan of a cluster: names, ids, ports and directories of its nodes, kept in `cluster.json`."""
+
+from __future__ import annotations
+
+import json
+import uuid
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass, field, replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from raftsim.agent import ConfigError
+from raftsim.agent.addresses import HTTP_PORT, LOOPBACK, MAX_PORT, free_ports, join_address
+from raftsim.agent.config_values import MAX_SERVERS, format_duration
+from raftsim.agent.startup import NODE_ID, read_node_id
+from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.network.wire.frames import RPC_PORT
+from raftsim.raft.config import Server
+from raftsim.raft.settings import Settings
+
+PORT_STEP = 10  # node i listens on the base ports + 10 * (i - 1)
+MACHINE = "raftsim.machine"  # the key of an agent's configuration
+BEHIND = "127.0.0.2"  # the server of another product listens here for its peers: see products/relay.py
+_FILE = "cluster.json"
+_TIMES = Settings()
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterSpec:
+    """The options of a new cluster. Port 0: any free port. `data_dir` None: in the cluster's directory."""
+
+    nodes: int = 3
+    http_port: int = HTTP_PORT
+    rpc_port: int = RPC_PORT
+    raft_protocol: int = 2
+    data_dir: str | None = None
+    faults: bool = False
+    tls: bool = False  # with certificates that are made for this cluster
+    acl: bool = False
+    autopilot: bool = False  # off, because it would repair faults that the user sets
+    election_timeout_min_s: float = _TIMES.election_timeout_min_s
+    election_timeout_max_s: float = _TIMES.election_timeout_max_s
+    heartbeat_interval_s: float = _TIMES.heartbeat_interval_s
+    names: tuple[str, ...] = ()  # names of the first nodes; the others are n1, n2, ... by their number
+    config: Mapping[str, Any] = field(default_factory=dict)  # more settings for every agent, by dotted key
+    program: str = ""  # of Nomad, Consul, Vault or etcd, which runs in place of raftsim's servers: see products/
+    pre_vote: bool = True  # for such a program
+
+    @property
+    def machine(self) -> str:
+        """The name of an own state machine, empty for Nomad's variables."""
+        return str(self.config.get(MACHINE, ""))
+
+    def name_of(self, number: int) -> str:
+        return self.names[number - 1] if number <= len(self.names) else f"n{number}"
+
+
+@dataclass(frozen=True, slots=True)
+class NodePlan:
+    name: str
+    id: str
+    http_port: int
+    rpc_port: int
+    data_dir: str
+    gossip_port: int = 0  # of another product
+
+    @property
+    def http_address(self) -> str:
+        return join_address(LOOPBACK, self.http_port)
+
+    @property
+    def rpc_address(self) -> str:
+        return join_address(LOOPBACK, self.rpc_port)
+
+
+@dataclass(frozen=True, slots=True)
+class Plan:
+    """The nodes of a cluster. The first `spec.nodes` of them founded it, the others were added.
+
+    `cluster_id` is "" if the servers choose the ID themselves.
+    """
+
+    spec: ClusterSpec
+    nodes: tuple[NodePlan, ...]
+    cluster_id: str = ""
+
+    def agent_config(self, node: NodePlan, cluster_id: str = "") -> dict[str, Any]:
+        """The configuration file of one node. A node that was added needs the `cluster_id`."""
+        spec, first = self.spec, self.nodes[: self.spec.nodes]
+        server: dict[str, Any] = {"enabled": True, "raft_protocol": spec.raft_protocol}
+        beginning: dict[str, Any]
+        if node in first:
+            server["bootstrap_expect"] = spec.nodes
+            servers = [{"id": peer.id, "address": peer.rpc_address, "name": peer.name} for peer in first]
+            beginning = {"servers": servers}
+            if self.cluster_id:
+                beginning["cluster_id"] = self.cluster_id
+        else:
+            beginning = {"join": True, "cluster_id": cluster_id}
+        config: dict[str, Any] = {
+            "name": node.name,
+            "data_dir": node.data_dir,
+            "ports": {"http": node.http_port, "rpc": node.rpc_port},
+            "server": server,
+            **({"acl": {"enabled": True}} if spec.acl else {}),
+            "raftsim": {
+                **beginning,
+                "election_timeout_min": format_duration(spec.election_timeout_min_s),
+                "election_timeout_max": format_duration(spec.election_timeout_max_s),
+                "heartbeat_interval": format_duration(spec.heartbeat_interval_s),
+                "faults": spec.faults,
+                "autopilot": spec.autopilot,
+            },
+        }
+        for key, value in spec.config.items():
+            block, _, name = key.rpartition(".")
+            (config.setdefault(block, {}) if block else config)[name] = value
+        return config
+
+    def with_one_more(self, directory: Path, name: str = "") -> Plan:
+        """The plan with another node, called `name` or by its number. Raises ClusterError when that is impossible."""
+        ordinal = len(self.nodes) + 1
+        if ordinal > MAX_SERVERS:
+            raise ClusterError(f"a cluster has at most {MAX_SERVERS} nodes")
+        ports = _ports(replace(self.spec, nodes=ordinal))[-1]
+        name = name or self.spec.name_of(ordinal)
+        if any(node.name == name for node in self.nodes):
+            raise ClusterError(f"there is a node {name} already")
+        return replace(self, nodes=(*self.nodes, _node(self.spec, directory, name, ports)))
+
+    def with_moved(self, name: str, port: int = 0) -> Plan:
+        """The plan with another RPC port for one node, 0: any free one. Raises ClusterError when that is impossible."""
+        if self.spec.raft_protocol == 2:
+            raise ClusterError("with raft_protocol 2 a server is its address: at another one it is another server")
+        rpc_port = port or free_ports(LOOPBACK, 1)[0]
+        moved = partial(replace, rpc_port=rpc_port, gossip_port=_gossip_port(self.spec))
+        nodes = (moved(node) if node.name == name else node for node in self.nodes)
+        return replace(self, nodes=tuple(nodes))
+
+    def save(self, directory: Path) -> None:
+        unfinished = directory / f"{_FILE}.tmp"
+        unfinished.write_text(json.dumps(asdict(self), indent=2) + "\n")
+        unfinished.replace(directory / _FILE)
+
+
+def make_plan(spec: ClusterSpec, directory: Path) -> Plan:
+    """Choose names, ids, ports and directories for `spec`. Raises ClusterError when that is impossible."""
+    if not 1 <= spec.nodes <= MAX_SERVERS:
+        raise ClusterError(f"a cluster has 1 to {MAX_SERVERS} nodes, not {spec.nodes}")
+    if spec.raft_protocol not in {2, 3}:
+        raise ClusterError(f"raft_protocol must be 2 or 3, got {spec.raft_protocol}")
+    ports = enumerate(_ports(spec), start=1)
+    nodes = tuple(_node(spec, directory, spec.name_of(number), pair) for number, pair in ports)
+    return Plan(spec, nodes, _cluster_id(spec, nodes))
+
+
+def _cluster_id(spec: ClusterSpec, nodes: Sequence[NodePlan]) -> str:
+    """Return the ID for the servers' configuration: a new one, unless their data directories already hold a cluster."""
+    # A sole server must generate a new ID whenever it's wiped, because it then bootstraps a new cluster.
+    if spec.program or len(nodes) == 1:
+        return ""
+    from raftsim.local_cluster.choose_cluster_id import choose_cluster_id  # it loads the server's storage modules
+
+    servers = [Server(node.id, node.rpc_address) for node in nodes]
+    return choose_cluster_id(servers, [Path(node.data_dir) for node in nodes])
+
+
+def _node(spec: ClusterSpec, directory: Path, name: str, ports: tuple[int, int]) -> NodePlan:
+    root = Path(spec.data_dir) if spec.data_dir else directory
+    http_port, rpc_port = ports
+    data_dir = root / name if spec.data_dir else root / name / "data"
+    id = join_address(LOOPBACK, rpc_port) if spec.raft_protocol == 2 else _uuid(data_dir)
+    is_named = Path(spec.program).name.startswith(("vault", "etcd"))  # their operators call servers by name
+    return NodePlan(name, name if is_named else id, http_port, rpc_port, str(data_dir), _gossip_port(spec))
+
+
+def _gossip_port(spec: ClusterSpec) -> int:
+    return free_ports(LOOPBACK, 1)[0] if spec.program else 0
+
+
+def load_plan(directory: Path) -> Plan:
+    """The plan in `directory`. Raises ClusterError when it is missing or damaged."""
+    path = directory / _FILE
+    try:
+        document = json.loads(path.read_bytes())
+        spec = {**document["spec"], "names": tuple(document["spec"].get("names", ()))}
+        nodes = tuple(NodePlan(**node) for node in document["nodes"])
+        return Plan(ClusterSpec(**spec), nodes, document.get("cluster_id", ""))
+    except OSError as error:
+        raise ClusterError(f"{path}: {error.strerror}") from None
+    except (ValueError, TypeError, KeyError) as error:
+        raise ClusterError(f"{path}: damaged: {error}") from None
+
+
+def _ports(spec: ClusterSpec) -> list[tuple[int, int]]:
+    free = iter(free_ports(LOOPBACK, 2 * spec.nodes))
+    pairs = []
+    for offset in range(0, PORT_STEP * spec.nodes, PORT_STEP):
+        http_port = spec.http_port + offset if spec.http_port else next(free)
+        rpc_port = spec.rpc_port + offset if spec.rpc_port else next(free)
+        pairs.append((http_port, rpc_port))
+    ports = [port for pair in pairs for port in pair]
+    if min(ports) < 1:
+        raise ClusterError("a port is a positive number: choose other ports")
+    if max(ports) > MAX_PORT:
+        kind = "HTTP" if max(ports) == pairs[-1][0] else "RPC"
+        raise ClusterError(f"the nodes would need the {kind} port {max(ports)}: choose a lower first one")
+    if len(set(ports)) < len(ports):
+        raise ClusterError(f"two servers would need the same port: http {spec.http_port}, rpc {spec.rpc_port}")
+    return pairs
+
+
+def _uuid(data_dir: Path) -> str:
+    try:
+        return read_node_id(data_dir / "server" / NODE_ID) or str(uuid.uuid4())
+    except ConfigError as error:
+        raise ClusterError(str(error)) from None

@@ -1,0 +1,98 @@
+"""The status of a cluster's nodes, and why they cannot start."""
+
+from __future__ import annotations
+
+import errno
+import os
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import Any, Final
+
+from raftsim.agent.process import DEAD, RUNNING, DeferredSignals
+from raftsim.local_cluster.cluster_spec import Plan, load_plan
+from raftsim.local_cluster.credentials import Credentials
+from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.local_cluster.state_folder import ClusterError, cluster_dir, cluster_names
+
+
+@dataclass(frozen=True, slots=True)
+class NodeStatus:
+    """The process of one node, and the response of its server (None: no response)."""
+
+    name: str
+    pid: int | None  # None: no process
+    process: str  # RUNNING, PAUSED or DEAD
+    http_address: str
+    rpc_address: str
+    raft: dict[str, Any] | None  # the body of /v1/raftsim/status
+
+    @property
+    def role(self) -> str | None:
+        return self.raft["role"] if self.raft else None
+
+    @property
+    def term(self) -> int:
+        """The server's term, 0 when it does not answer."""
+        return self.raft["term"] if self.raft else 0
+
+    def plain(self) -> dict[str, Any]:
+        """The output of `raftsim cluster status -json` for this node. Without a response its Raft fields are null."""
+        of_process = asdict(self)
+        said = of_process.pop("raft") or {}
+        keys = ("id", "role", "term", "leader", "commit_index", "applied_index")
+        return of_process | {key: said.get(key) for key in keys}
+
+
+def ask_all(nodes: Sequence[ClusterNode], credentials: Credentials) -> list[NodeStatus]:
+    """The status of every node, in their order. Takes at most about `STATUS_TIMEOUT_S`.
+
+    Ctrl-C is deferred meanwhile. While Python starts a thread, an interrupt can leave a lock closed for ever; while it
+    shuts down the thread pool, the interrupt would be lost.
+    """
+    statuses: list[NodeStatus] = []
+    with DeferredSignals():
+        statuses += _ask_each(nodes, credentials)
+    return statuses
+
+
+def _ask_each(nodes: Sequence[ClusterNode], credentials: Credentials) -> list[NodeStatus]:
+    with ThreadPoolExecutor(max_workers=max(1, len(nodes))) as pool:
+        return list(pool.map(lambda node: _ask(node, credentials), nodes))
+
+
+def _ask(node: ClusterNode, credentials: Credentials) -> NodeStatus:
+    process = node.process()
+    state = process.state() if process else DEAD
+    return NodeStatus(
+        name=node.plan.name,
+        pid=process.pid if process and state != DEAD else None,
+        process=state,
+        http_address=node.plan.http_address,
+        rpc_address=node.plan.rpc_address,
+        raft=node.status(credentials) if state == RUNNING else None,
+    )
+
+
+# Explains why the servers of a cluster cannot listen, and what to do.
+
+FREE_PORTS: Final = "choose free ports with -http-port=0 -rpc-port=0"
+
+
+def explain_start(directory: Path, plan: Plan, failure: str) -> str:
+    """The `failure` to start the servers of this `plan`, in other words if another cluster has one of their ports."""
+    wanted = {port for node in plan.nodes for port in (node.http_port, node.rpc_port)}
+    for name in cluster_names():
+        other = cluster_dir(name)
+        if other == directory:
+            continue
+        with suppress(ClusterError):  # a damaged plan tells nothing
+            for node in load_plan(other).nodes:
+                taken = wanted & {node.http_port, node.rpc_port}
+                if taken and ClusterNode(node, other / node.name, tied=False).state() != DEAD:
+                    is_tied = (other / "owner").exists()
+                    end = "press Ctrl-C in its terminal" if is_tied else f"run 'raftsim cluster stop -name={name}'"
+                    return f"cluster {name} has port {min(taken)}: {end}, or {FREE_PORTS}"
+    return f"{failure}: {FREE_PORTS}" if os.strerror(errno.EADDRINUSE) in failure else failure

@@ -1,0 +1,331 @@
+"""Merges the events of all servers of a local cluster into one live trace, and keeps its last minutes."""
+
+from __future__ import annotations
+
+import json
+import re
+import secrets
+import threading
+import time
+from collections.abc import Generator, Iterator
+from contextlib import closing, suppress
+from dataclasses import dataclass
+from datetime import datetime
+from http.client import HTTPException
+from pathlib import Path
+from queue import SimpleQueue
+from typing import Any, Final, Self
+
+from raftsim import __version__
+from raftsim.agent.process import DEAD, PAUSED, RUNNING
+from raftsim.local_cluster import cluster_faults, local_node
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_faults import LinkFaults, ServerFaults, server_changes, server_faults
+from raftsim.local_cluster.cluster_spec import Plan
+from raftsim.local_cluster.credentials import Credentials
+from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.products import ProductNode
+from raftsim.server.secret_filter import SecretFilter
+from raftsim.trace.events import COMMIT, CONFIG, CRASH, FAULT, PAUSE, RESUME, START, SYNCED
+from raftsim.trace.file import Header
+from raftsim.trace.kept_events import KeptEvents, without_number
+from raftsim.trace.server_event_buffer import Merge, Record
+from raftsim.trace.state_so_far import StateSoFar
+
+# The history of a local cluster, from the log of actions on its nodes and from the logs of its servers.
+
+ROLE: Final = "role"  # `detail` is the new role of the server
+REQUEST: Final = "request"  # a client's request: `detail` is method, path and status
+MEMBERS: Final = "members"  # `detail` is the logged configuration
+RECOVERY: Final = "recovery"  # the server started from the members in `detail`, a peers.json
+
+_TIME: Final = r"^ *(\S+) \[[A-Z]+\] +"
+_LINES: Final = {
+    ROLE: re.compile(_TIME + r"[\w.]+\.raft: entering (\S+) state:"),
+    REQUEST: re.compile(_TIME + r"raftsim\.http: answered: method=(\S+ path=\S+ status=\d+)"),
+    MEMBERS: re.compile(_TIME + r"raftsim\.raft: configuration in force: (index=\d+ .*)"),
+    RECOVERY: re.compile(
+        _TIME + r"(?:raftsim\.agent: (?=.*: followed\. )|\S+ (?=found |raft recovery))(.*peers\.json)"
+    ),
+}
+
+
+@dataclass(frozen=True, slots=True)
+class HistoryEvent:
+    """One event. `what` is an action in local_node.py, or one of the above from the log of server `node`."""
+
+    time: float  # seconds since 1970
+    what: str
+    node: str
+    detail: str = ""
+
+
+def moments(directory: Path, plan: Plan) -> list[HistoryEvent]:
+    """The whole history, in order."""
+    events = [HistoryEvent(doing.time, doing.what, doing.node) for doing in local_node.read(directory)]
+    for node in plan.nodes:
+        for name in ("agent.log.1", "agent.log"):  # the older one first
+            events += _logged(directory / node.name / name, node.name)
+    return sorted(events, key=lambda moment: moment.time)
+
+
+def _logged(path: Path, node: str) -> Iterator[HistoryEvent]:
+    try:
+        with path.open(encoding="utf-8", errors="replace") as log:
+            for line in log:
+                for what, pattern in _LINES.items():
+                    if match := pattern.match(line):
+                        yield HistoryEvent(datetime.fromisoformat(match[1]).timestamp(), what, node, match[2])
+    except FileNotFoundError:
+        return
+
+
+@dataclass(frozen=True, slots=True)
+class Membership:
+    """A logged configuration, by server ids."""
+
+    index: int
+    voters: frozenset[str]
+    others: frozenset[str]
+
+    @property
+    def all(self) -> frozenset[str]:
+        return self.voters | self.others
+
+
+def membership(detail: str) -> Membership | None:
+    """The configuration in a MEMBERS event. None for a joint one, during which the one before still counts."""
+    parts = dict(word.partition("=")[::2] for word in detail.split())
+    if "outgoing" in parts:
+        return None
+    voters, others = (frozenset(filter(None, parts.get(key, "").split(","))) for key in ("voters", "non-voters"))
+    return Membership(int(parts["index"]), voters, others)
+
+
+PATH: Final = "/v1/raftsim/events"
+LATE_S: Final = 0.09  # and a window later all servers have reported an event
+WINDOW_S: Final = 0.03
+POLL_S: Final = 0.2  # between two statuses of another product
+FAULTS_S: Final = 0.25  # interval between two checks for changed faults
+IDLE_WINDOW_S: Final = 0.25  # while no page follows, fewer and larger steps save most of the CPU time
+AT_ONCE_S: Final = 0.005  # a server that has nothing new answers later
+IDLE_FAULTS_S: Final = 1.0
+SILENT_S: Final = 40.0  # a server sends a sign of life at least every 15 s
+_NEWS: Final = (None, ROLE, CONFIG, COMMIT)  # None: the whole state of a server
+_MAX_LINE_BYTES: Final = 64 << 20
+_AT_ONCE_BYTES: Final = 1 << 20
+
+Received = tuple[str, dict[str, Any]]  # a server's name and the data of one of its events
+
+
+class MergedEvents:
+    """The events of the last minutes, as a live trace. Inside a `with` block, a thread collects them.
+
+    Servers report their own events. Crashes, pauses and faults are observed from outside. The events of a cluster with
+    ACLs have no secrets. `news` is set when a server reports a role, a configuration or a commit.
+    """
+
+    def __init__(self, cluster: LocalCluster) -> None:
+        self._cluster = cluster
+        self._first = list(cluster.nodes.values())
+        self._without_secrets = SecretFilter(secrets.token_bytes()) if cluster.plan.spec.acl else None
+        self._state = StateSoFar()
+        servers = {node.plan.name: node.plan.id for node in self._first}
+        self._kept = KeptEvents(Header("", "", 0, servers, __version__), self._so_far)
+        self._received: SimpleQueue[Received] = SimpleQueue()
+        self._ended = threading.Event()
+        self.news = threading.Event()
+        self._now_s = 0.0  # of the newest event
+        self._thread = threading.Thread(target=self._collect, daemon=True)
+
+    def __enter__(self) -> Self:
+        self._thread.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._ended.set()
+        self._kept.close()
+        self._thread.join()
+
+    def follow(self) -> Generator[list[str], None, None]:
+        """See `KeptEvents.follow`. Several threads may follow."""
+        return self._kept.follow()
+
+    def recorded(self) -> Generator[list[str], None, None]:
+        """Yields the lines of a complete trace of the last minutes."""
+        return self._kept.recorded()
+
+    @property
+    def _window_s(self) -> float:
+        return WINDOW_S if self._kept.followed else IDLE_WINDOW_S
+
+    def _collect(self) -> None:
+        merge = Merge(time.time())
+        watches: dict[str, _Watch] = {}
+        threading.Thread(target=self._look_at_faults, daemon=True).start()
+        while not self._ended.wait(self._window_s):
+            for name, node in list(self._cluster.nodes.items()):
+                if name not in watches and (node in self._first or node.state() != DEAD):  # a new node is down at first
+                    watches[name] = _Watch(node)
+                    listen = self._poll if isinstance(node, ProductNode) else self._listen
+                    threading.Thread(target=listen, args=(node,), daemon=True).start()
+            while not self._received.empty():  # no other thread takes from it
+                name, message = self._received.get()
+                if "events" in message:
+                    merge.begin(name)
+                for record in message.get("events", [message]):
+                    if self._without_secrets is not None:
+                        record["fields"] = self._without_secrets(record["fields"])
+                    if name:
+                        watches[name].heard(record)
+                    merge.add(record)
+            for watch in watches.values():
+                for record in watch.look():
+                    merge.add(record)
+            for record in merge.take(time.time() - LATE_S - self._window_s):
+                self._keep(record)
+            self._kept.turn()
+
+    def _keep(self, record: Record) -> None:
+        self._now_s = record["time"]
+        event = record["time"], record["node"], record["kind"], record["fields"]
+        self._state.note(*event)
+        self._kept.add(self._now_s, record["cause"], without_number(*event))
+
+    def _so_far(self) -> Iterator[str]:
+        """The present state, as the events that lead to it."""
+        now_s = self._now_s
+        return (without_number(now_s, *event) for event in self._state.told(now_s))
+
+    def _look_at_faults(self) -> None:
+        """Report changed faults of links and servers as `fault` events, as in a trace of the simulator."""
+        began = time.monotonic()
+        links: LinkFaults = {}
+        servers: dict[str, ServerFaults] = {}
+        while not self._ended.wait(FAULTS_S if self._kept.followed else IDLE_FAULTS_S):
+            links_before, links = links, cluster_faults.link_faults(self._cluster)
+            changes = list(cluster_faults.link_changes(links_before, links))
+            for name, node in list(self._cluster.nodes.items()):
+                before, servers[name] = servers.get(name, ServerFaults()), server_faults(node)
+                changes += server_changes(name, before, servers[name], began, time.monotonic())
+            for words in changes:
+                self._received.put(("", _seen("", FAULT, words, time.time())))
+
+    def _listen(self, node: ClusterNode) -> None:
+        """Put the events of a server into the queue while it runs."""
+        while not self._ended.wait(WINDOW_S):
+            if node.state() != RUNNING:
+                continue
+            with suppress(OSError, HTTPException, ValueError):  # the server has stopped or is starting
+                last = None
+                while last := self._listen_from(node, last):
+                    pass
+
+    def _poll(self, node: ProductNode) -> None:
+        """Another product has no events, so the changes of its status stand for them."""
+        told: dict[str, Any] = {}
+        process = None
+        while not self._ended.wait(POLL_S if self._kept.followed else IDLE_FAULTS_S):
+            if node.state() == RUNNING and (status := node.status(self._cluster.credentials)):
+                facts = _facts(status)
+                if process != (process := node.process()):
+                    told, hard = {}, {"type": "HardState", "term": status["term"], "vote": None}
+                    log = {"entries": [], "base_index": 0, "base_term": 0, "snapshot": None}
+                    facts = {START: {"type": "Restored", "hard": hard, **log}, **facts}
+                for kind, fields in facts.items():
+                    if told.get(kind) != fields:
+                        self._received.put((node.plan.name, _seen(node.plan.name, kind, fields, time.time())))
+                        self.news.set()
+                told |= facts
+
+    def _listen_from(self, node: ClusterNode, last: str | None) -> str | None:
+        """Listen after the event with the id `last`. Returns the last id when the first page comes or the last goes.
+
+        Only an open page gets the heartbeats of an idle cluster, which cost more than the cluster itself.
+        """
+        followed, asked = self._kept.followed, time.monotonic()
+        for lines in _said(node.plan.http_port, self._cluster.credentials, last, heartbeats=followed):
+            for line in lines:
+                if line.startswith(b"data: "):
+                    self._received.put((node.plan.name, said := json.loads(line[6:])))
+                    if said.get("kind") in _NEWS:
+                        self.news.set()
+                elif line.startswith(b"id: "):
+                    last = line[4:].decode()
+            if followed != self._kept.followed:
+                return last
+            is_behind = time.monotonic() - asked < AT_ONCE_S  # there may be more that waits to be read
+            if self._ended.wait(0 if followed or is_behind else IDLE_WINDOW_S):
+                break
+            asked = time.monotonic()
+        return None
+
+
+class _Watch:
+    """Watches the process of one server and reports crash, pause and resume.
+
+    The other servers may elect a leader before the next look, and that election must not come before its cause. So a
+    crash gets the time of the last look at the running process, or of its last event. It is reported one look later,
+    when that event has arrived.
+    """
+
+    def __init__(self, node: ClusterNode) -> None:
+        self._node = node
+        self._state = RUNNING
+        self._looked_s = time.time()
+        self._ended: tuple[float, float] | None = None  # a crash that is not reported yet: its earliest and latest time
+        self._last_s = 0.0  # the time of the server's last event
+        self._durable = 0  # the last write that the server reported as durable
+
+    def heard(self, record: dict[str, Any]) -> None:
+        self._last_s = record["time"]
+        if record["kind"] == SYNCED:
+            self._durable = record["fields"]
+
+    def look(self) -> Iterator[dict[str, Any]]:
+        name, now_s = self._node.plan.name, time.time()
+        if self._ended is not None:
+            earliest_s, latest_s = self._ended
+            yield _seen(name, CRASH, self._durable, min(max(earliest_s, self._last_s), latest_s))
+            self._ended = None
+        before, self._state = self._state, self._node.state()
+        if self._state == DEAD and before != DEAD:
+            self._ended = self._looked_s, now_s
+        elif self._state == PAUSED and before != PAUSED:
+            yield _seen(name, PAUSE, None, now_s)
+        elif self._state == RUNNING and before == PAUSED:
+            yield _seen(name, RESUME, None, now_s)
+        self._looked_s = now_s
+
+
+def _facts(status: dict[str, Any]) -> dict[str, Any]:
+    """The fields of the events that lead to a status, by their kind."""
+    role, servers = {"role": status["role"], "term": status["term"]}, status["configuration"]["servers"]
+    config = {
+        "type": "Config",
+        "voters": [one["id"] for one in servers if one["voter"]],
+        "outgoing": [],
+        "learners": [one["id"] for one in servers if not one["voter"]],
+        "servers": [{"type": "Server", "id": one["id"], "address": one["address"]} for one in servers],
+    }
+    changed = {"type": "ConfigChanged", "index": status["configuration"]["index"], "config": config}
+    return ({CONFIG: changed} if servers else {}) | {
+        ROLE: {"type": "RoleChanged", **role, "leader": status["leader"]},
+        COMMIT: {"type": "Committed", "index": status["commit_index"], **role},
+    }
+
+
+def _seen(name: str, kind: str, fields: object, time_s: float) -> dict[str, Any]:
+    return {"time": time_s, "seq": 0, "node": name, "kind": kind, "cause": None, "fields": fields}
+
+
+def _said(port: int, credentials: Credentials, last: str | None, *, heartbeats: bool) -> Iterator[list[bytes]]:
+    """The lines of the server's next events, each event complete. Raises OSError and HTTPException."""
+    with closing(credentials.connection(port, SILENT_S)) as connection:
+        headers = {**credentials.headers, "Last-Event-ID": last or ""}
+        connection.request("GET", PATH if heartbeats else f"{PATH}?heartbeats=false", headers=headers)
+        answer = connection.getresponse()
+        rest = b""
+        while answer.status == 200 and len(rest) <= _MAX_LINE_BYTES and (some := answer.read1(_AT_ONCE_BYTES)):
+            complete, _, rest = (rest + some).rpartition(b"\n\n")
+            yield complete.split(b"\n")

@@ -1,0 +1,343 @@
+"""A node whose server is a program of another product. It shows that server to raftsim as one of its own."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shutil
+import socket
+import subprocess
+import sys
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
+from functools import cache
+from http.client import HTTPException
+from math import ceil
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, TypeVar
+
+from raftsim.agent.addresses import LOOPBACK, reach_loopback
+from raftsim.agent.process import DEAD, RUNNING, ProcessId
+from raftsim.base import system
+from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
+from raftsim.local_cluster.credentials import NO_CREDENTIALS, Credentials
+from raftsim.local_cluster.local_node import BLOCKED, STATUS_TIMEOUT_S, ClusterNode, blocked_peers, write_whole
+from raftsim.local_cluster.server_starters import Start, execute
+from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.raft.messages import CANDIDATE, LEADER, PRE_CANDIDATE
+
+if TYPE_CHECKING:
+    from raftsim.local_cluster.relay import Relay
+
+T = TypeVar("T")
+Answer = tuple[int, bytes]  # the status and the body of a response
+
+FAILURES: Final = (OSError, HTTPException, ValueError, LookupError, TypeError)  # no answer, or another one
+PATIENCE_S: Final = 60.0  # for a product to form its cluster, or to add a server
+REQUEST_S: Final = 15.0  # longer than the products look for a leader
+PROBE: Final = "raftsim/probe"  # a key that raftsim deletes to see that a majority answers
+_AGAIN_S: Final = 0.1
+_ADDRESSES: Final = ("NOMAD_ADDR", "CONSUL_HTTP_ADDR", "VAULT_ADDR", "ETCDCTL_ENDPOINTS")  # `raftsim why` reads all
+_INHERITED: Final = ("PATH", "HOME", "TMPDIR", "TZ")  # other variables could name proxies, clouds or real clusters
+_SILENT: Final = {"CHECKPOINT_DISABLE": "1", "OPTOUT_LICENSE_REPORTING": "true"}
+# Starts a program that ends with the thread that started it, also after kill -9.
+_TIED: Final = (
+    "import os, sys; from raftsim.base.system import die_with_parent; die_with_parent();"
+    " os.getppid() == int(sys.argv[1]) and os.execv(sys.argv[2], sys.argv[2:])"
+)
+
+
+class Member(NamedTuple):
+    id: str
+    address: str
+    voter: bool
+
+
+class RaftState(NamedTuple):
+    """A server's own account. `leader`: an id, None for none. `members`: () if it does not tell them."""
+
+    role: str
+    term: int
+    leader: str | None
+    members: tuple[Member, ...]
+    commit_index: int
+    applied_index: int
+    last_log_index: int
+    last_log_term: int
+    serves: bool = True  # False: a leader is not ready for clients
+
+
+class ProductNode(ClusterNode, ABC):
+    """`nodes` returns all nodes of the cluster. Methods that ask the server raise one of FAILURES."""
+
+    product: ClassVar[str]
+    arguments: ClassVar[tuple[str, ...]]  # before the name of the configuration file
+    address_variable: ClassVar[str]  # of its command line
+    raft_folder: ClassVar[str]  # in the data directory
+    paths: ClassVar[tuple[str, ...]] = ()  # the beginnings of the paths of Nomad's API that it serves
+    lacks: ClassVar[tuple[str, ...]] = ()  # steps and conditions, in the words of scenario/live/on_product.py
+    slack: ClassVar[float] = 5.0  # it needs up to so many times as long as raftsim with the same election timeouts
+
+    def __init__(
+        self, plan: NodePlan, directory: Path, spec: ClusterSpec, nodes: Callable[[], Iterable[ClusterNode]]
+    ) -> None:
+        super().__init__(plan, directory, tied=True)
+        self.spec = spec
+        self.relay: Relay | None = None
+        self.has_moved = False  # then its configuration does not name the others
+        self._nodes = nodes
+        self._followed = 0  # its term before it stood for election; a pre-vote does not raise it
+        self._first_seen: dict[str, tuple[object, int]] = {}
+
+    # The adapter of a product has these methods.
+
+    @abstractmethod
+    def configuration(self) -> dict[str, Any]:
+        """The content of the configuration file for the next start."""
+
+    @abstractmethod
+    def raft_state(self, timeout_s: float) -> RaftState: ...
+
+    @abstractmethod
+    def get(self, key: str) -> tuple[str | None, int]:
+        """The value of a key by the product's most consistent read, and its version; None and 0 without one."""
+
+    @abstractmethod
+    def put(self, key: str, value: str, version: int | None) -> int:
+        """Write a key, if it has this version or `version` is None. Returns the new version, 0 if it had another."""
+
+    @abstractmethod
+    def delete(self, key: str, timeout_s: float = REQUEST_S) -> None: ...
+
+    @abstractmethod
+    def remove(self, id: str) -> Answer: ...
+
+    @abstractmethod
+    def transfer(self, id: str) -> Answer: ...
+
+    def promote(self, id: str) -> Answer:
+        """The autopilot gives the vote."""
+        return self.await_member(id, voter=True)
+
+    def join(self, other: NodePlan) -> Answer:
+        """Tell this server the address of another one."""
+        return 501, f"{self.product} cannot be told the address of {other.name}".encode()
+
+    def prepare(self) -> None:
+        """Make a started server ready. It is called again until it raises nothing."""
+        self.raft_state(STATUS_TIMEOUT_S)
+
+    def client_environment(self) -> dict[str, str]:
+        """The variables with which the product's command line asks this server. Those of another cluster become empty.
+
+        Some come before the address, such as VAULT_AGENT_ADDR, and would send a trainee's repairs to a real cluster.
+        """
+        of_clients = (self.address_variable.partition("_")[0] + "_", *_ADDRESSES)
+        others = {name: "" for name, value in os.environ.items() if value and name.startswith(of_clients)}
+        return others | {self.address_variable: f"http://{self.plan.http_address}", **reach_loopback(os.environ)}
+
+    @classmethod
+    def election_s(cls, wanted_s: float) -> float:
+        """The least election timeout that comes next to the wanted one; the most is twice as long."""
+        return min(10, ceil(wanted_s))  # hashicorp/raft has multiples of 1 s
+
+    @classmethod
+    @cache
+    def version(cls, program: str) -> str:
+        """Raises ClusterError."""
+        with suppress(OSError, ValueError, subprocess.SubprocessError):
+            said = subprocess.check_output([program, "--version"], env=_environment(), text=True, timeout=PATIENCE_S)
+            if found := re.match(rf"(?i){cls.product}\D+(\d+\.\d+\.\d+)", said):
+                return found[1]
+        raise ClusterError(f"{program} is not {cls.product}: '{program} --version' does not say so")
+
+    # the process
+
+    @property
+    def raft_dir(self) -> Path:
+        return Path(self.plan.data_dir, self.raft_folder)
+
+    @property
+    def faults_path(self) -> Path:
+        return self.directory / "faults.json"
+
+    @property
+    def peers(self) -> list[ProductNode]:
+        return [node for node in self._nodes() if isinstance(node, ProductNode) and node is not self]
+
+    def launch(self, start: Start = execute) -> None:  # noqa: ARG002 - it starts another program
+        from raftsim.local_cluster.relay import Relay  # with asyncio, which takes time to import
+
+        socket.create_server((LOOPBACK, self.plan.http_port)).close()  # else the user's own server would get requests
+        Path(self.plan.data_dir).mkdir(mode=0o700, exist_ok=True)
+        self.write_config(self.configuration() | dict(self.spec.config))
+        (self.directory / BLOCKED).unlink(missing_ok=True)
+        self.wait(0)
+        self._first_seen = {}
+        relay = Relay(self, self._nodes)
+        command = [self.spec.program, *self.arguments, str(self.directory / "agent.json")]
+        with self.log_path.open("ab") as log:
+            self._log_start = log.tell()
+            self._child = subprocess.Popen(
+                [sys.executable, "-P", "-c", _TIED, str(os.getpid()), *command],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                env=_environment() | {"PYTHONPATH": os.pathsep.join(sys.path)},
+                start_new_session=True,
+            )
+        write_whole(self.directory / "pid", f"{ProcessId.of(self._child.pid)}\n")
+        self.relay = relay
+        relay.start()
+
+    def await_ready(self, deadline: float) -> None:
+        self.retry(self.prepare, "does not get ready", deadline - time.monotonic())
+        if not self.sockets():  # then no relay knows its connections, and it would outlive raftsim
+            raise ClusterError(
+                f"{self.spec.program} runs its server as another process, or with rights of its own (setcap):"
+                " give -on a plain copy of the program itself"
+            )
+
+    def abandon(self) -> None:
+        if self._child is not None and self._child.poll() is None:
+            system.signal_group(self._child.pid, system.SIGKILL)  # the program may be a script with a child
+        super().abandon()
+
+    def await_formed(self) -> None:
+        """Wait until all nodes have a vote, and this one takes writes. Raises ClusterError."""
+        for node in (self, *self.peers):
+            self.await_member(node.plan.id, voter=True)
+        self.retry(lambda: (self.put(PROBE, "-", None), self.delete(PROBE)), "takes no write")
+
+    def has_majority(self, timeout_s: float) -> bool:
+        """Whether this server gets a change committed in time. The change leaves no value."""
+        try:
+            self.delete(PROBE, timeout_s)
+        except FAILURES:
+            return False
+        return True
+
+    def wait(self, timeout_s: float) -> bool:
+        if (ended := super().wait(timeout_s)) and self.relay is not None:
+            self.relay.join()
+        return ended
+
+    def move_to(self, plan: NodePlan) -> None:
+        self.plan, self.has_moved = plan, True
+
+    def wipe(self) -> None:
+        shutil.rmtree(self.plan.data_dir, ignore_errors=True)
+
+    # the server, as raftsim's own servers show themselves
+
+    def status(self, credentials: Credentials, timeout_s: float = STATUS_TIMEOUT_S) -> dict[str, Any] | None:  # noqa: ARG002
+        try:
+            state = self.raft_state(timeout_s)
+        except FAILURES:
+            return None
+        members_at = self._appended_by("members", state.members, state)
+        term_at = self._appended_by("term", (state.term, state.last_log_term), state)
+        has_committed = state.last_log_term == state.term and state.commit_index >= term_at
+        if state.role != CANDIDATE:
+            self._followed = state.term
+        return state._asdict() | {
+            "role": PRE_CANDIDATE if state.role == CANDIDATE and state.term == self._followed else state.role,
+            "id": self.plan.id,
+            "cluster_id": self.product,
+            "ready": state.role == LEADER and state.serves and has_committed,
+            "autopilot": None,
+            "configuration": {
+                "index": members_at,
+                "committed": bool(state.members) and state.commit_index >= members_at,
+                "servers": [{**member._asdict(), "name": member.id} for member in state.members],
+            },
+        }
+
+    def _appended_by(self, fact: str, value: object, state: RaftState) -> int:
+        """The end of the log when the fact first had this value. No product tells the index of the entry itself."""
+        seen, index = self._first_seen.get(fact, (None, 0))
+        self._first_seen[fact] = value, min(index, state.last_log_index) if seen == value else state.last_log_index
+        return self._first_seen[fact][1]
+
+    def change_faults(self, wishes: Mapping[str, Any], credentials: Credentials) -> dict[str, Any]:  # noqa: ARG002
+        """The relays take the faults from `faults_path`."""
+        for node in (self, *self.peers) if wishes else ():
+            if node.relay is not None:
+                node.relay.read_faults()
+        effects = dict(self.relay.effects) if self.relay else {}
+        links = [[*effect, count] for effect, count in effects.items()]
+        return {"links": links, "holds": {}, "disk": {}, "applied_slowly": 0, "messages": 0}
+
+    def block(self, peer_ids: list[str], credentials: Credentials) -> int:
+        write_whole(self.directory / BLOCKED, json.dumps(peer_ids))
+        return sum(count for *_, count in self.change_faults({"links": {}}, credentials)["links"])
+
+    def blocked(self, credentials: Credentials) -> list[str]:  # noqa: ARG002
+        return blocked_peers(self)
+
+    # for adapters
+
+    def request(self, method: str, path: str, body: object = None, timeout_s: float = REQUEST_S) -> Answer:
+        """`body`: bytes, or data for JSON. ConnectionRefusedError means that nothing was sent."""
+        data = body if body is None or isinstance(body, bytes) else json.dumps(body)
+        return self.send(method, path, data, NO_CREDENTIALS, timeout_s)[:2]
+
+    def ask(self, method: str, path: str, body: object = None, timeout_s: float = REQUEST_S, none: int = 0) -> Any:
+        """The `decoded` response; None for the status `none`."""
+        status, content = self.request(method, path, body, timeout_s)
+        return None if status == none else decoded(status, content)
+
+    def retry(self, act: Callable[[], T], failure: str, within_s: float = PATIENCE_S) -> T:
+        """Call `act` until it raises none of FAILURES. Raises ClusterError."""
+        deadline = time.monotonic() + within_s
+        while True:
+            try:
+                return act()
+            except FAILURES as error:
+                if self.state() == DEAD:
+                    raise ClusterError(f"{self.plan.name} {failure}: {self.failure()}") from None
+                if time.monotonic() > deadline:
+                    raise ClusterError(f"{self.plan.name} {failure}: {error}") from None
+            time.sleep(_AGAIN_S)
+
+    def leader(self) -> tuple[ProductNode, RaftState]:
+        """The leader of the highest term."""
+        states = []
+        for node in (self, *self.peers):
+            with suppress(*FAILURES):
+                states += [(node, node.raft_state(STATUS_TIMEOUT_S))] if node.state() == RUNNING else []
+        if leaders := [(node, state) for node, state in states if state.role == LEADER]:
+            return max(leaders, key=lambda leader: leader[1].term)
+        raise LookupError("there is no leader")
+
+    def await_member(self, id: str, *, voter: bool) -> Answer:
+        """Wait until the leader has added a running server, as it does by itself. Raises ClusterError."""
+
+        def added() -> Answer:
+            if not any(one.id == id and one.voter >= voter for one in self.leader()[1].members):
+                raise LookupError(f"the leader has not added it{' as a voter' * voter}")
+            return 200, b""
+
+        return self.retry(added, f"waits in vain for {self.node_of(id).plan.name}")
+
+    def node_of(self, id: str) -> ProductNode:
+        return {node.plan.id: node for node in (self, *self.peers)}[id]
+
+    def id_at(self, address: str) -> str | None:
+        """The id of the server with this address or URL for its peers."""
+        nodes = self._nodes()
+        return next((node.plan.id for node in nodes if node.plan.rpc_address == address.rpartition("/")[2]), None)
+
+
+def decoded(status: int, content: bytes) -> Any:
+    """The JSON of a response, None for the status 204. Raises HTTPException for a status from 300 on."""
+    if status >= 300:
+        raise HTTPException(" ".join([str(status), *content.decode(errors="replace").split()])[:200])
+    return None if status == 204 else json.loads(content)
+
+
+def _environment() -> dict[str, str]:
+    return {name: os.environ[name] for name in _INHERITED if name in os.environ} | _SILENT

@@ -1,0 +1,186 @@
+"""Cuts and slows the links between the servers of a product, without root or a firewall.
+
+A server listens for its peers on BEHIND, and advertises the same ports of 127.0.0.1, where its relay listens. The
+sender of a connection is the process that owns its source port; the sender of a gossip packet has that port. Bytes wait
+during a cut, as TCP would send them again, and packets are lost.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+import struct
+import time
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable
+from contextlib import ExitStack, closing, suppress
+from functools import partial
+from math import inf
+from random import Random
+from threading import Lock, Thread
+from typing import Any, Final
+
+from raftsim.agent.addresses import LOOPBACK
+from raftsim.agent.process import DEAD
+from raftsim.local_cluster.cluster_spec import BEHIND
+from raftsim.local_cluster.local_node import ClusterNode, blocked_peers, faults_file_of
+from raftsim.server.faults.fault_json import model_of
+from raftsim.server.faults.link_model import CLOG, CUT, SENT, THIN, Link, NetworkModel
+
+_LOOK_S: Final = 0.05
+_READ_S: Final = 0.5  # for the faults that other commands set
+_AF_NETLINK, _NETLINK_SOCK_DIAG, _SOCK_DIAG_BY_FAMILY = 16, 4, 20
+_CONNECT_S: Final = 15.0  # the products have given up a connection by then
+_CHUNK_BYTES: Final = 1 << 16
+_CHUNKS: Final = 64  # on their way in one direction of a connection
+
+
+class Relay(Thread):
+    """The relay of one server process. It ends with that process, so that the ports of a dead server refuse.
+
+    The faults are in the files of the nodes, which other commands change too. Raises OSError if a port is taken.
+    """
+
+    def __init__(self, node: ClusterNode, nodes: Callable[[], Iterable[ClusterNode]]) -> None:
+        super().__init__(name=f"relay of {node.plan.name}", daemon=True)
+        self.effects: Counter[tuple[str, str, str]] = Counter()  # by source, target and effect
+        self._node, self._nodes, self._rng = node, nodes, Random()
+        self._free_at: defaultdict[Link, float] = defaultdict(float)  # when a link has sent all that is queued
+        self._connections: set[asyncio.Task[None]] = set()
+        self._reading = Lock()  # an older reading must not replace a newer one
+        with ExitStack() as opened:
+            ports = filter(None, (node.plan.rpc_port, node.plan.gossip_port))
+            self._listeners = [opened.enter_context(socket.create_server((LOOPBACK, port))) for port in ports]
+            self.packets = opened.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+            self.packets.bind((LOOPBACK, node.plan.gossip_port))
+            self.close = opened.pop_all().close
+        self.packets.settimeout(0)
+        self.read_faults()
+
+    def read_faults(self) -> None:
+        cuts: set[Link] = set()
+        clogs: dict[Link, float] = {}
+        models: dict[Link, NetworkModel] = {}
+        with self._reading:
+            for node in self._nodes():
+                links, id = faults_file_of(node).get("links", {}), node.plan.id
+                cuts.update(map(tuple, links.get("cuts", ())))
+                cuts.update(link for peer in blocked_peers(node) for link in ((id, peer), (peer, id)))
+                clogs.update(((src, dst), until) for src, dst, until in links.get("clogs", ()))
+                models.update(((id, peer), model_of(model)) for peer, model in links.get("models", {}).items())
+            self._cuts, self._clogs, self._models = cuts, clogs, models
+
+    def run(self) -> None:
+        try:
+            asyncio.run(self._serve())
+        finally:
+            self.close()
+
+    async def _serve(self) -> None:
+        process, read_at = self._node.process(), 0.0
+        asyncio.get_running_loop().add_reader(self.packets, self._pass_packet)
+        servers = [await asyncio.start_server(self._connected, sock=one) for one in self._listeners]
+        while process is not None and process.state() != DEAD:
+            await asyncio.sleep(_LOOK_S)
+            if time.monotonic() > read_at + _READ_S:
+                read_at = time.monotonic()
+                await asyncio.to_thread(self.read_faults)
+        for server in servers:
+            server.close()
+
+    def _pass_packet(self) -> None:
+        """Send a packet on from the relay of its sender, to which the answer then goes."""
+        with suppress(OSError):
+            data, (_, port) = self.packets.recvfrom(_CHUNK_BYTES)
+            for sender in self._nodes():
+                link = sender.plan.id, self._node.plan.id
+                if sender.plan.gossip_port == port and (relay := getattr(sender, "relay", None)):
+                    if self._is_held(link):
+                        return
+                    send = partial(_send, relay.packets, data, (BEHIND, self._node.plan.gossip_port))
+                    asyncio.get_running_loop().call_at(self._arrival(link, len(data)), send)
+
+    def _connected(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self._connections.add(task := asyncio.create_task(self._pass_connection(reader, writer)))
+        task.add_done_callback(self._connections.discard)
+        task.add_done_callback(lambda _: writer.close())
+
+    async def _pass_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        source, target = writer.get_extra_info("peername"), writer.get_extra_info("sockname")
+        with suppress(OSError, ExceptionGroup):  # one side has reset the connection, or given it up
+            there = await asyncio.to_thread(self._sender, source, target), self._node.plan.id
+            back = there[1], there[0]
+            await asyncio.wait_for(self._await_open(there, back), _CONNECT_S)
+            far_reader, far_writer = await asyncio.open_connection(BEHIND, target[1])
+            with closing(far_writer):
+                async with asyncio.TaskGroup() as tasks:
+                    for stream, sink, link in (reader, far_writer, there), (far_reader, writer, back):
+                        chunks: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue(_CHUNKS)
+                        tasks.create_task(self._receive(stream, chunks, link))
+                        tasks.create_task(self._deliver(chunks, sink, link))
+
+    async def _receive(self, source: asyncio.StreamReader, chunks: asyncio.Queue[Any], link: Link) -> None:
+        while data := await source.read(_CHUNK_BYTES):
+            await chunks.put((self._arrival(link, len(data)), data))
+        await chunks.put((0.0, b""))
+
+    async def _deliver(self, chunks: asyncio.Queue[Any], sink: asyncio.StreamWriter, link: Link) -> None:
+        while True:
+            arrival, data = await chunks.get()
+            if arrival > (now := time.monotonic()):
+                await asyncio.sleep(arrival - now)
+            await self._await_open(link)
+            if not data:
+                return sink.write_eof()
+            sink.write(data)
+            await sink.drain()
+
+    async def _await_open(self, *links: Link) -> None:
+        counts = True
+        while [link for link in links if self._is_held(link, counts=counts)]:
+            counts = False
+            await asyncio.sleep(_LOOK_S)
+
+    def _is_held(self, link: Link, *, counts: bool = True) -> bool:
+        effect = CUT if link in self._cuts else CLOG if self._clogs.get(link, 0.0) > time.monotonic() else ""
+        if effect and counts:
+            self.effects[*link, effect] += 1
+        return bool(effect)
+
+    def _arrival(self, link: Link, size: int) -> float:
+        now, model = time.monotonic(), self._models.get(link)
+        if model is None:
+            return now
+        self.effects[*link, SENT] += 1
+        self.effects[*link, THIN] += model.bytes_per_s < inf
+        self._free_at[link] = max(now, self._free_at[link]) + size / model.bytes_per_s
+        return self._free_at[link] + model.delay.draw(self._rng)
+
+    def _sender(self, source: tuple[str, int], target: tuple[str, int]) -> str:
+        """The id of the server that made this connection, "" for another program. Raises OSError."""
+        wanted = f"socket:[{_inode(source, target)}]"
+        for node in self._nodes():
+            if wanted in node.sockets():
+                return node.plan.id
+        _inode(source, target)  # a server may have closed it meanwhile
+        return ""
+
+
+def _inode(source: tuple[str, int], target: tuple[str, int]) -> int:
+    """The inode of a TCP socket, by sock_diag(7): to read /proc/net/tcp takes 20 ms, in which heartbeats wait.
+
+    Raises OSError if its process has closed it. Then the sender is unknown, and the bytes might cross a cut.
+    """
+    ends = struct.pack("!HH16s16s", source[1], target[1], socket.inet_aton(source[0]), socket.inet_aton(target[0]))
+    request = struct.pack("=BBxxi36sIq", socket.AF_INET, socket.IPPROTO_TCP, -1, ends, 0, -1)
+    with socket.socket(_AF_NETLINK, socket.SOCK_DGRAM, _NETLINK_SOCK_DIAG) as kernel:
+        kernel.send(struct.pack("=IHH8x", 16 + len(request), _SOCK_DIAG_BY_FAMILY, 1) + request)
+        kind, inode = struct.unpack_from("=4xH78xI", kernel.recv(1024))
+    if kind != _SOCK_DIAG_BY_FAMILY or not inode:
+        raise ConnectionAbortedError
+    return int(inode)
+
+
+def _send(packets: socket.socket, data: bytes, address: tuple[str, int]) -> None:
+    with suppress(OSError):  # the sender has ended meanwhile
+        packets.sendto(data, address)

@@ -1,0 +1,106 @@
+"""Runs the trials of an experiment and compares the results with the expected ones."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from concurrent.futures import Executor
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, Final
+
+from raftsim.measure.published import experiment_result, new_servers, throughput
+from raftsim.measure.published.elections import AVAILSIM, FIGURE_16, SPLIT_VOTES, leaderless_ms, majority_ms
+from raftsim.measure.published.experiment_result import Chart, Curve, Figure, Measured, Part, Report
+
+BATCH: Final = 100  # trials a worker does at a time
+SEEDS: Final = 1_000_000  # distance between the seeds of two series, so that they share none
+
+Progress = Callable[[int, int], None]
+
+
+@dataclass(frozen=True, slots=True)
+class Experiment:
+    """`trials`: the default number for each series. `trial(series, seed)` plays one of them."""
+
+    series: tuple[str, ...]
+    trials: int
+    trial: Callable[[str, int], Any]
+    judge: Callable[[Report, str, list[Any]], None]
+    chart: Chart = experiment_result.DISTRIBUTION
+
+
+def run(name: str, trials: int | None, seed: int, executor: Executor, progress: Progress) -> Report:
+    """Run all trials of the experiment `name`; `progress` is called with the number of finished trials and of all."""
+    experiment = EXPERIMENTS[name]
+    count = trials or experiment.trials
+    report = Report(name, count, chart=experiment.chart)
+    done, total = 0, count * len(experiment.series)
+    batches = [
+        (series, executor.map(partial(_batch, name, series), _seeds(seed + place * SEEDS, count)))
+        for place, series in enumerate(experiment.series)
+    ]
+    for series, results in batches:
+        outcomes: list[Any] = []
+        for result in results:
+            outcomes += result
+            done += len(result)
+            progress(done, total)
+        experiment.judge(report, series, outcomes)
+    return report
+
+
+def _seeds(first: int, count: int) -> Iterator[range]:
+    return (range(first + place, first + min(place + BATCH, count)) for place in range(0, count, BATCH))
+
+
+def _batch(name: str, series: str, seeds: Iterable[int]) -> list[Any]:
+    """Run some trials. The arguments are names, so that they can be sent to another process."""
+    trial = EXPERIMENTS[name].trial
+    return [trial(series, seed) for seed in seeds]
+
+
+def _judge_figure16(report: Report, series: str, outcomes: list[float]) -> None:
+    ours, theirs = _curves(report, series, outcomes)
+    pairs = {"p10": (ours.at(0.1), theirs.at(0.1)), "median": (ours.at(0.5), theirs.at(0.5))}
+    pairs["mean"] = ours.mean_ms, theirs.mean_ms
+    report.figures += [Figure(series, name, *pair, 0.1 * pair[1]) for name, pair in pairs.items()]
+    report.figures.append(Figure(series, "p90", ours.at(0.9), theirs.at(0.9), None))
+
+
+def _judge_availsim(report: Report, series: str, outcomes: list[float]) -> None:
+    ours, theirs = _curves(report, series, outcomes)
+    within = None if AVAILSIM[series].unequal else 0.03 * theirs.mean_ms
+    report.figures.append(Figure(series, "mean", ours.mean_ms, theirs.mean_ms, within))
+    shares = {"p10": 0.1, "median": 0.5, "p90": 0.9, "p99": 0.99}
+    report.figures += [Figure(series, name, ours.at(share), theirs.at(share), None) for name, share in shares.items()]
+
+
+def _curves(report: Report, series: str, outcomes: list[float]) -> tuple[Curve, Curve]:
+    ours, theirs = experiment_result.curve(outcomes), experiment_result.published(report.experiment)
+    report.published = theirs
+    report.simulated[series] = ours
+    return ours, theirs[series]
+
+
+def _of_parts(table: Mapping[str, Part], trials: int, chart: Chart) -> Experiment:
+    def trial(series: str, seed: int) -> Measured:
+        return table[series].trial(seed)
+
+    def judge(report: Report, series: str, outcomes: list[Measured]) -> None:
+        experiment_result.judge(report, series, table[series], outcomes)
+
+    return Experiment(tuple(table), trials, trial, judge, chart)
+
+
+EXPERIMENTS: Final = {
+    # Time without a leader, by the range of the timeouts (Figure 16 of the paper)
+    "figure16": Experiment(tuple(FIGURE_16), 1000, leaderless_ms, _judge_figure16),
+    # Elections over a wide area (AvailSim, dissertation chapter 9)
+    "availsim": Experiment(tuple(AVAILSIM), 10_000, majority_ms, _judge_availsim),
+    # How often an election splits, against the closed form (dissertation 9.1)
+    "split-votes": _of_parts(SPLIT_VOTES, 2000, experiment_result.DISTRIBUTION),
+    # A new server catches up in rounds (dissertation chapter 4)
+    "catch-up": _of_parts(new_servers.SERIES, new_servers.TRIALS, new_servers.CHART),
+    # Latency and throughput of a leader (LogCabin, dissertation chapter 10)
+    "throughput": _of_parts(throughput.SERIES, throughput.TRIALS, throughput.CHART),
+}

@@ -1,0 +1,209 @@
+"""Runs a drill: the faults of a scenario hit a local cluster, and the trainee has to find and repair them."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager, nullcontext, suppress
+from dataclasses import dataclass, replace
+from pathlib import Path
+from random import Random
+from threading import Event, Thread
+from typing import Any, Final
+
+from raftsim.agent.process import RUNNING
+from raftsim.local_cluster.cluster import LocalCluster, entry_point, remove_abandoned
+from raftsim.local_cluster.credentials import NO_CREDENTIALS
+from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.products import ProductNode
+from raftsim.report.story import HARMLESS
+from raftsim.scenario import runner
+from raftsim.scenario.language.load import load, only_simulated
+from raftsim.scenario.language.yaml_fields import BadScenario
+from raftsim.scenario.library import names
+from raftsim.scenario.live.live_faults import LiveFaults
+from raftsim.scenario.live.live_target import LiveTarget, removed_after_kill, spec_of
+from raftsim.scenario.live.on_product import on_product, refusal
+from raftsim.scenario.model.scenario_model import Scenario, Step
+from raftsim.scenario.steps.actions import Run
+from raftsim.scenario.steps.run_report import PASS, VACUOUS
+
+DRILLS: Final = ("lost-quorum", "remove-dead-peer", "leader-isolated")
+MARK: Final = "by=drill"  # in every request that the trainee did not send
+CALM_S: Final = (5.0, 20.0)  # before the first fault
+BREAKS: Final = ("crash", "isolate", "pause", "stop", "wipe", "partition")
+MENDS: Final = (
+    "restart", "start", "heal", "resume", "remove", "change", "transfer", "join", "promote", "demote", "peers_json",
+    "operator", "readdress", "restore",
+)  # fmt: skip
+_STATUS: Final = f"/v1/raftsim/status?{MARK}"
+_VARIABLE: Final = f"/v1/var/drill?{MARK}"
+_LOOK_EVERY_S: Final = 0.2
+_ASK_EVERY_S: Final = 0.25
+_PATIENCE_S: Final = 2.0
+
+
+class NoDrill(ValueError):
+    """The scenario is not suited for a drill; the message gives the reason."""
+
+
+def broken_by(scenario: Scenario, calm_s: float) -> Scenario:
+    """The scenario up to its last fault before the first repair, with `calm_s` of service before the first fault.
+
+    Raises NoDrill.
+    """
+    if scenario.program is not None:
+        raise NoDrill(f"{scenario.file} is a program, and what it breaks is not known before it does")
+    verbs = [step.verb for step in scenario.steps]
+    end = next((place for place, verb in enumerate(verbs) if verb in MENDS), len(verbs))
+    faults = [place for place, verb in enumerate(verbs[:end]) if verb in BREAKS]
+    if not faults:
+        raise NoDrill(f"{scenario.file} breaks nothing that could be mended by hand")
+    # A held message or a slow disk has an effect before the first server fails.
+    first = next(place for place, verb in enumerate(verbs) if verb not in HARMLESS)
+    last = faults[-1]
+    calm = Step(scenario.steps[first].line, "run", Run(calm_s, ()))
+    steps = (*scenario.steps[:first], calm, *scenario.steps[first : last + 1])
+    left = replace(scenario, steps=steps, clients=(), clocks=(), background=None, always=(), expect=())
+    if keys := only_simulated(left):
+        raise NoDrill(f"{scenario.file} needs virtual time, and a drill has real servers: {', '.join(keys)}")
+    if reason := refusal(left):
+        raise NoDrill(f"{scenario.file}: {reason}")
+    return left
+
+
+def suited(on: str = "") -> list[str]:
+    """The names of all scenarios that can be a drill. It reads their files, which takes a moment."""
+    found = []
+    for name, path in names().items():
+        with suppress(BadScenario, NoDrill):
+            broken_by(on_product(load(str(path)), on), 0.0)
+            found.append(name)
+    return found
+
+
+@dataclass(slots=True)
+class Course:
+    """The times of a drill, in seconds since 1970. `mended`: None if the cluster was never repaired."""
+
+    broken: float
+    told: list[str]  # the faults, as the account of the scenario describes them
+    mended: float | None
+    answers: list[float]  # the times of successful writes of the drill's client
+
+
+class Drill:
+    """Breaks a running cluster with `wreck`, and waits with `wait` until the trainee has repaired it."""
+
+    def __init__(self, scenario: Scenario, seed: int, cluster: LocalCluster, target: LiveTarget) -> None:
+        self.cluster = cluster
+        self._target = target
+        self._seed = seed
+        self._scenario = broken_by(scenario, Random(seed).uniform(*CALM_S))
+        self._answers: list[float] = []
+        self._over = Event()
+        self._client = Thread(target=self._ask, daemon=True)
+
+    def wreck(self) -> Course:
+        """Cause the faults of the scenario after some time of normal service.
+
+        Raises ClusterError if a step cannot be taken.
+        """
+        account: list[str] = []
+        self._client.start()
+        report = runner.run(self._scenario, self._target, self._seed, lambda line: account.append(line.text))
+        if report.verdict not in (PASS, VACUOUS):  # whether a cut had an effect is known later
+            raise ClusterError(f"the drill could not begin: {report.reason}")
+        faults = [line for line in account if line.startswith(BREAKS)]
+        return Course(time.time(), faults, None, self._answers)
+
+    def wait(self, course: Course, limit_s: float) -> None:
+        """Wait until the cluster is healthy, or for `limit_s`."""
+        deadline = time.monotonic() + limit_s
+        while time.monotonic() < deadline:
+            self.cluster.serve_requests()
+            running = [node for node in self.cluster.nodes.values() if node.state() == RUNNING]
+            statuses = {node.plan.id: _status(node) for node in running}
+            if is_well(statuses, self._answers, since=max(course.broken, time.time() - 2 * _PATIENCE_S)):
+                course.mended = time.time()
+                return
+            time.sleep(_LOOK_EVERY_S)
+
+    def close(self) -> None:
+        self._over.set()
+        if self._client.is_alive():
+            self._client.join()
+
+    def _ask(self) -> None:
+        """Write a variable all the time: to the server that accepted the last write, then to any other."""
+        last = ""
+        while not self._over.wait(_ASK_EVERY_S):
+            for name in sorted(self.cluster.nodes, key=last.__ne__):
+                if self._over.is_set():
+                    return
+                node = self.cluster.nodes[name]
+                if node.state() == RUNNING and _takes_write(node):
+                    self._answers.append(time.time())
+                    last = name
+                    break
+
+
+@contextmanager
+def drill(scenario: Scenario, seed: int, directory: Path, http_port: int, rpc_port: int) -> Iterator[Drill]:
+    """Start a healthy cluster for a drill, and remove it at the end of the block. Raises ClusterError and NoDrill."""
+    broken_by(scenario, 0.0)
+    remove_abandoned(directory)
+    spec = spec_of(scenario)
+    config = {} if scenario.on else {**spec.config, "log_level": "DEBUG"}  # logs the requests of the trainee
+    cluster = LocalCluster.create(
+        directory, replace(spec, http_port=http_port, rpc_port=rpc_port, config=config), tied=True
+    )
+    try:
+        faults = LiveFaults(cluster, scenario)
+        with removed_after_kill(str(directory)) if scenario.on else nullcontext():
+            cluster.start()
+            cluster.await_leader(30.0)
+            with (
+                closing(LiveTarget(cluster, faults, seed, 3.0)) as target,
+                closing(Drill(scenario, seed, cluster, target)) as made,
+            ):
+                yield made
+    finally:
+        cluster.destroy()
+
+
+def is_well(statuses: Mapping[str, Mapping[str, Any] | None], answers: Sequence[float], since: float) -> bool:
+    """Whether there is a leader, a write succeeded after `since`, and each member follows with nearly the whole log."""
+    leaders = [(status["term"], id) for id, status in statuses.items() if status and status["role"] == "leader"]
+    if not leaders or not answers or answers[-1] < since:
+        return False
+    leader = max(leaders)[1]
+    said = statuses[leader]
+    assert said is not None
+    members = [statuses.get(server["id"]) for server in said["configuration"]["servers"]]
+    return bool(members) and all(
+        status is not None and status["leader"] == leader and status["commit_index"] >= said["commit_index"] - 2
+        for status in members
+    )
+
+
+def first_address(cluster: LocalCluster) -> str:
+    """The HTTP address that a trainee uses first."""
+    return entry_point(cluster.status()).http_address
+
+
+def _status(node: ClusterNode) -> dict[str, Any] | None:
+    if isinstance(node, ProductNode):
+        return node.status(NO_CREDENTIALS, _PATIENCE_S)
+    with suppress(ClusterError):
+        return dict(node.exchange(_STATUS, None, NO_CREDENTIALS, _PATIENCE_S))
+    return None
+
+
+def _takes_write(node: ClusterNode) -> bool:
+    if isinstance(node, ProductNode):
+        return node.has_majority(_PATIENCE_S)
+    with suppress(ClusterError):
+        return bool(node.exchange(_VARIABLE, {"Items": {"alive": "yes"}}, NO_CREDENTIALS, _PATIENCE_S))
+    return False

@@ -1,0 +1,195 @@
+"""An answer for each incident: its cause, its outcome, the next step and the proof."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from heapq import nsmallest
+from string import Template
+from typing import Any, Final
+
+from raftsim.ops.logs.causes import CAUSES, FAULT, HARMLESS, UNEXPLAINED, Cause, Proofs
+from raftsim.ops.logs.events import ELECTION_S, UNNAMED, Event, Logs, clock, clusters
+from raftsim.ops.logs.incidents import STANDS, incidents, leader_of
+from raftsim.ops.logs.lines import TABLE, seconds
+from raftsim.ops.why.status_verdict import SENTENCES
+from raftsim.products.facts import PRODUCTS
+from raftsim.report.html import count, lasted
+from raftsim.scenario.language import yaml_output
+from raftsim.trace.sentences import Names, phrase, printable
+
+SHOWN: Final = 30  # answers, as text and on the page
+PROOF_LINES: Final = 4
+SHOWN_CHARS: Final = 300  # of a line of proof in a terminal
+LEVELS: Final = (FAULT, UNEXPLAINED, HARMLESS)
+_SHARED: Final = SENTENCES | {
+    "stopped": phrase("fault", "stop", ["", "{server}"], Names({})),
+    "cut_off": phrase("cuts", "apart", {"few": ["{server}"], "others": ["{peers}"]}, Names({})),
+}
+
+
+@dataclass(slots=True)
+class Answer:
+    """`level`: that of the cause, but an incident that lasts, or ends without a leader, is not harmless.
+
+    `subject`: the servers and the cause, by which `repeats` are found: later incidents with the same answer.
+    """
+
+    incident: Proofs
+    cause: Cause
+    level: str
+    product: str
+    time: float
+    says: str
+    next: str
+    proof: list[Event]
+    subject: tuple[str, ...]
+    is_unfinished: bool
+    repeats: list[Answer] = field(default_factory=list)
+
+    def remarks(self) -> list[str]:
+        """The outcome, the repeats, the next step, other faults that one message proves, and harmless messages."""
+        remarks = [self.incident.outcome()]
+        if self.repeats:
+            last = clock(self.repeats[-1].time, date=True)
+            remarks.append(f"The same happened {count(len(self.repeats), 'more time')}, last at {last}.")
+        remarks.append(self.next and f"Next: {self.next}")
+        for cause in CAUSES:
+            proof = (cause.messages or cause.also) and cause is not self.cause and self.incident.prove(cause)
+            if proof and not (cause.level == UNEXPLAINED and self.cause.messages):
+                event = proof[0][0]
+                remarks.append(f"Also: {_filled(cause.says, event, **proof[1])} ({event.file}:{event.number})")
+        return [*filter(None, remarks), *_harmless(self.incident.events)]
+
+    def plain(self) -> dict[str, Any]:
+        return {
+            "Cause": self.cause.name,
+            "Level": self.level,
+            "Product": self.product,
+            "Times": [clock(one.time, date=True) for one in (self, *self.repeats) if one.time],
+            "Says": self.says,
+            "Outcome": self.incident.outcome(),
+            "Unfinished": self.is_unfinished,
+            "Next": self.next,
+            "Remarks": self.remarks(),
+            "Proof": [{"File": event.file, "Line": event.number, "Text": event.text} for event in self.proof],
+        }
+
+    def lines(self) -> Iterator[str]:
+        when = f"{clock(self.time, date=True)}  " * bool(self.time)
+        yield f"{when}{'Harmless: ' * (self.level == HARMLESS)}{self.says}"
+        yield from (f"  {remark}" for remark in self.remarks())
+        for event in self.proof:
+            yield f"    {event.file}:{event.number}  {event.text[:SHOWN_CHARS]}{'…' * (len(event.text) > SHOWN_CHARS)}"
+
+
+def answers(logs: Logs) -> list[Answer]:
+    """The unfinished and the gravest come first. One host may run several products, which are separate clusters."""
+    by_product = defaultdict[str, list[Event]](list)
+    servers = {event.product for event in logs.events if event.kind in ("candidate", "leader", "start", "unreachable")}
+    named = next((event.product for event in logs.events if event.product in servers or not servers), "")
+    for event in logs.events:
+        by_product[event.product if event.product in servers - {""} else named].append(event)
+    by_subject: dict[tuple[str, ...], Answer] = {}
+    for product, events in ((product, one) for product, every in by_product.items() for one in clusters(every)):
+        last_led = max((event.time for event in events if leader_of(event) or event.kind == "late"), default=0)
+        for incident in incidents(events):
+            proofs = Proofs(incident.leader_before, incident.config, incident.events)
+            answer = _answer(proofs, product, is_unfinished=proofs.is_open and last_led <= incident.events[-1].time)
+            if answer and (first := by_subject.setdefault(answer.subject, answer)) is not answer:
+                first.repeats.append(answer)
+    return sorted(
+        by_subject.values(),
+        key=lambda one: (not one.is_unfinished, LEVELS.index(one.level), CAUSES.index(one.cause), one.time),
+    )
+
+
+def _answer(incident: Proofs, product: str, *, is_unfinished: bool) -> Answer | None:
+    cause, found = next(((cause, found) for cause in CAUSES if (found := incident.prove(cause))), (None, None))
+    if not (cause and found):
+        return None
+    (first, *_), proven = found
+    outcome = incident.elections[:1] or incident.of(*STANDS)[-1:]
+    shown = {(event.file, event.number): event for event in [*found[0], *outcome]}
+    servers = {first.server, first["peer"]} - {""}  # a single line gets the nearest one by or about the same servers
+    near = (e for e in incident.events if {e.server, e["peer"]} & servers and (e.file, e.number) not in shown)
+    shown |= {(e.file, e.number): e for e in nsmallest(2 - len(shown), near, key=lambda e: abs(e.time - first.time))}
+    proof = sorted(list(shown.values())[:PROOF_LINES], key=lambda event: (event.time, event.number))
+    time = min(event.time for event in [*found[0], *outcome] if event is first or not event.voters)
+    values = {**proven, "old": incident.old or "of that time", **_commands(product, first)}
+    since = max(time - 30 - seconds(first["duration"]), 1)  # a duration ends at the time of its line
+    values |= {"since": clock(since, date=time - since > 3600) if time else "before these lines"}
+    level, next_step = cause.level, cause.next
+    trouble = incident.of(*STANDS, "no-leader", "no-commit", "behind")
+    if level == HARMLESS and (is_unfinished or (trouble and trouble[-1].time - trouble[0].time > 2 * ELECTION_S)):
+        level, next_step = UNEXPLAINED, "Read all logs from {since}: this does not explain why the trouble lasts."
+    says, next_step = (_filled(words, first, **values) for words in (cause.says, next_step))
+    about = (incident.old or first.server, first["peer"] * ("{peer}" in cause.says), str(values.get("peers")))
+    subject = (product, cause.name, *about, str(is_unfinished))
+    return Answer(incident, cause, level, product, time, says, next_step, proof, subject, is_unfinished)
+
+
+def _filled(template: str, event: Event, **values: object) -> str:
+    known = {"what": "index", "peer": "a peer", "has": "has", "hears": "hears", "server": event.server, **event.fields}
+    values["took"] = lasted(seconds(event["duration"]))
+    words = Template(template).substitute(_SHARED).format_map(defaultdict(lambda: "unknown", known | values))
+    return re.sub(f"^{UNNAMED}", UNNAMED.capitalize(), words.replace(f"leader {UNNAMED}", "leader"))
+
+
+def _harmless(events: Sequence[Event]) -> list[str]:
+    rows = TABLE["harmless"]
+    first = {event.kind: event for event in reversed(events) if event.kind in rows}
+    return [f"Harmless: {_filled(rows[kind]['says'], e)} ({e.file}:{e.number})" for kind, e in first.items()]
+
+
+def _commands(product: str, event: Event) -> dict[str, str]:
+    """The commands of the product. Those of Nomad stand for an unknown one, without the name of the program."""
+    facts = PRODUCTS[product or "nomad"]
+    promote = [step for step in facts.commands["promote"] if step.startswith("`")]  # etcd has no autopilot
+    add, remove = (
+        ", then ".join(steps).replace("on {name}: ", "").format(name="NAME", id="ID")
+        for steps in ([*facts.commands["add"], *promote], facts.commands["remove"])
+    )
+    commands = {
+        **{name: getattr(facts, name) for name in ("members", "look", "health")},
+        "restore": facts.restore if product else "recover with the file peers.json",  # its place depends on the product
+        "add": add,
+        "remove": remove,
+        "replace": f"Remove {event.server} with {remove}, empty its data directory, and add it again: {add}.",
+    }
+    return commands if product else {key: words.replace("nomad ", "") for key, words in commands.items()}
+
+
+def text(logs: Logs, found: list[Answer]) -> str:
+    """For a terminal, which the logs must not control."""
+    paragraphs = [list(answer.lines()) for answer in found[:SHOWN]] or [nothing_found(logs)]
+    paragraphs.append(notes(logs, found))
+    return "\n\n".join("\n".join(printable(_plain(line)) for line in lines) for lines in paragraphs if lines)
+
+
+def _plain(line: str) -> str:
+    return line.replace("\N{NO-BREAK SPACE}", " ").replace("\t", " ")
+
+
+def notes(logs: Logs, found: Sequence[Answer]) -> list[str]:
+    more = f"These are the first {SHOWN} of {len(found):,} answers; -json has all."
+    return logs.notes + [more] * (len(found) > SHOWN)
+
+
+def nothing_found(logs: Logs) -> list[str]:
+    return [f"No election and no fault that raftsim knows, in {count(logs.lines, 'line')}.", *_harmless(logs.events)]
+
+
+def scenario(answer: Answer) -> str:
+    """The cause on three servers with the default times of the product; "" if it has no steps."""
+    if not answer.cause.steps:
+        return ""
+    cluster: dict[str, object] = {"nodes": 3, **(answer.cause.cluster or {})}
+    if facts := PRODUCTS.get(answer.product):
+        cluster |= {"product": answer.product, "heartbeat": facts.heartbeat, "election": list(facts.election)}
+    first = {"until": {"leader": "one"}, "as": "old", "within": "60s"}
+    steps = [first, *yaml_output.read(answer.cause.steps)]
+    document = {"name": answer.cause.name, "about": _plain(answer.says), "cluster": cluster, "steps": steps}
+    return yaml_output.write(document, [f"The incident of {clock(answer.time, date=True)}, on three servers."])

@@ -1,0 +1,346 @@
+"""Reads logs into events in one order of time, in which servers have names in place of addresses and ids."""
+
+from __future__ import annotations
+
+import os
+import re
+import zlib
+from bisect import bisect
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from itertools import pairwise
+from pathlib import Path
+from typing import Final
+
+from raftsim.ops.logs.lines import LINE_BYTES, NO_YEAR, TABLE, Line, blocks, first_time, known_lines
+from raftsim.trace.file import unpacked
+
+MAX_EVENTS: Final = 20_000  # the newest ones are kept
+REPEATS: Final = 10  # of one message about one peer, all are kept; further ones only every REPEAT_S
+REPEAT_S: Final = 30
+ELECTION_S: Final = 15  # one election takes less, with the default times of every product
+STDIN: Final = "-"
+UNNAMED: Final = "the server"
+
+_NEW_ROLE: Final = frozenset({"leader", "follows", "follower", "quorum-lost", "start", "stop"})
+_NO_LEADER: Final = ("no-leader", "no-peers", "not-member")
+_ID_AND_ADDRESS: Final = re.compile(r"\{(?:Suffrage:)?(Voter|Nonvoter|Staging) (?:ID:)?(\S+) (?:Address:)?([^\s}]+)\}")
+_ID_AND_ADDRESS_IN_JSON: Final = re.compile(r'"ID":"([^"]+)","Address":"([^"]+)"')
+_SUFFIXES: Final = re.compile(r"(?:\.(?:log|txt|jsonl?|out|err|gz)(?:\.\d+)?|-\d{8,})+$")
+_NO_NAME: Final = re.compile(r"(?:nomad|consul|vault|etcd|server|agent|syslog|messages|journal|logs?|out|\d*|-)")
+_PRODUCT: Final = re.compile("|".join(rf"\b(?P<{name}>{signs})" for name, signs in TABLE["products"].items()))
+
+
+class Unreadable(Exception):
+    """A file that cannot be read. The message names it."""
+
+
+@dataclass(slots=True, eq=False)
+class Event:
+    """`words`: the part of the message that has no names. `voters`: of a configuration."""
+
+    time: float
+    server: str
+    kind: str
+    fields: dict[str, str]
+    file: str
+    number: int
+    text: str
+    words: str
+    product: str
+    voters: tuple[str, ...] = ()
+
+    def __getitem__(self, name: str) -> str:
+        return self.fields.get(name, "")
+
+
+@dataclass(slots=True)
+class Logs:
+    """`notes`: what a reader must know about the input. `is_log`: some line has a time."""
+
+    events: list[Event] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    lines: int = 0
+    is_log: bool = False
+
+
+def clock(time: float, *, date: bool = False, start: float = 0) -> str:
+    """A time as the logs show it. One that is far from the `start` of an incident has its date."""
+    if not time:
+        return "an unknown time"
+    moment, date = datetime.fromtimestamp(time, UTC), date or 0 < start < time - 3600
+    return moment.strftime(("%b %d " if moment.year == NO_YEAR else "%Y-%m-%d ") * date + "%H:%M:%S")
+
+
+def read_logs(paths: Sequence[str], progress: Callable[[str, int], None] = lambda _path, _bytes: None) -> Logs:
+    """`progress` gets the file and the number of its bytes that are read. Raises Unreadable."""
+    reader = _Reader()
+    for path, server in zip(paths, _file_names(paths), strict=True):
+        try:
+            reader.read(path, server, progress)
+        except (OSError, EOFError, zlib.error) as error:
+            raise Unreadable(f"{path}: cannot be read: {getattr(error, 'strerror', None) or error}") from None
+    reader.forget_oldest()
+    logs, by_source = reader.logs, defaultdict[tuple[str, str], list[Event]](list)
+    _complete_years(logs.events)
+    for event in logs.events:
+        by_source[event.file, event.server].append(event)
+    for events in by_source.values():
+        _order(events)
+        _tell_servers_apart(events)
+    logs.events = [event for events in by_source.values() for event in events]
+    _name_peers(logs.events, reader.addresses)
+    logs.notes += [note for cluster in clusters(logs.events) for note in _align_clocks(cluster)]
+    logs.events.sort(key=lambda event: event.time)
+    if reader.kept_from:
+        logs.notes.append(f"Lines before {clock(reader.kept_from, date=True)} are left out: there are too many events.")
+    return logs
+
+
+def _file_names(paths: Sequence[str]) -> list[str]:
+    """The server that each file is named after: `n1.log`, or `n1/nomad.log`."""
+    stems = [_SUFFIXES.sub("", Path(path).name) for path in paths]
+    folders = [Path(path).absolute().parent.name for path in paths]
+    if len(set(stems)) < len(set(zip(folders, stems, strict=True))):
+        return folders if len(set(stems)) == 1 else [f"{a}/{b}" for a, b in zip(folders, stems, strict=True)]
+    return [UNNAMED if len(set(stems)) == 1 and _NO_NAME.fullmatch(stem) else stem for stem in stems]
+
+
+class _Reader:
+    def __init__(self) -> None:
+        self.logs = Logs()
+        self.addresses: dict[str, str] = {}  # by id
+        self.kept_from = 0.0
+        self._zone: float | None = None  # the first one that a line names; all times are shown in it
+        self._repeats = defaultdict[str, dict[tuple[str, ...], tuple[int, float]]](dict)  # by server: count, time
+
+    def read(self, path: str, server: str, progress: Callable[[str, int], None]) -> None:
+        lines = size = 0
+        time, product = 0.0, ""
+        with unpacked(os.dup(0) if path == STDIN else path) as file:
+            for block in blocks(file):
+                self.logs.is_log = self.logs.is_log or first_time(block[:LINE_BYTES]) is not None
+                for line in known_lines(block, lines):
+                    if line.time is None and time and line.message.kind == "stop":
+                        continue  # printed at the very end, an unknown time after the line before
+                    time = self._time(line) or time
+                    if not self._is_repeated(line, line.host or server, time):
+                        named = _PRODUCT.search(line.text)
+                        product = (named and named.lastgroup) or product
+                        self._add(line, path, line.host or server, time, product)
+                lines, size = lines + block.count(b"\n") + (not block.endswith(b"\n")), size + len(block)
+                progress(path, size)
+                if len(self.logs.events) > 2 * MAX_EVENTS:
+                    self.forget_oldest()
+        self.logs.lines += lines
+
+    def _time(self, line: Line) -> float | None:
+        if line.time is None or line.zone is None:
+            return line.time
+        self._zone = line.zone if self._zone is None else self._zone
+        return line.time - line.zone + self._zone
+
+    def _is_repeated(self, line: Line, server: str, time: float) -> bool:
+        repeats = self._repeats[server]
+        if line.message.kind in _NEW_ROLE:
+            repeats.clear()
+        key = (line.message.words, line.fields.get("peer", ""), line.fields.get("reason", ""))
+        count, kept = repeats.get(key, (0, time))
+        if count >= REPEATS and abs(time - kept) < REPEAT_S:
+            return True
+        repeats[key] = (count + 1 if abs(time - kept) < 2 * REPEAT_S else 1), time
+        return False
+
+    def _add(self, line: Line, path: str, server: str, time: float, product: str) -> None:
+        kind = "follows" if line.message.kind == "follower" and line.fields.get("leader") else line.message.kind
+        event = Event(time, server, kind, line.fields, path, line.number, line.text, line.message.label, product)
+        servers = _ID_AND_ADDRESS.findall(line.text)
+        self.addresses.update((id, address) for _, id, address in servers)
+        self.addresses.update(_ID_AND_ADDRESS_IN_JSON.findall(line.text))
+        if kind in ("config", "change"):
+            ids = [f"{int(id):x}" for id in line.fields.pop("ids", "").split()]  # etcd prints them in decimal here
+            event.voters = (*ids, *(address for suffrage, _, address in servers if suffrage == "Voter"))
+        self.logs.events.append(event)
+
+    def forget_oldest(self) -> None:
+        events = self.logs.events
+        if len(events) > MAX_EVENTS:
+            newest = sorted(events, key=lambda event: event.time)[-MAX_EVENTS:]
+            self.kept_from, kept = newest[0].time, set(newest)
+            events[:] = [event for event in events if event in kept]
+            self._repeats.clear()
+            self.addresses = dict(list(self.addresses.items())[-MAX_EVENTS:])
+
+
+def _complete_years(events: Sequence[Event]) -> None:
+    """Give the times of syslog the year of the other lines."""
+    moments = {event: datetime.fromtimestamp(event.time, UTC) for event in events if event.time}
+    year = max((moment.year for moment in moments.values()), default=NO_YEAR)
+    for event, moment in moments.items():
+        if moment.year == NO_YEAR:
+            event.time += (moment.replace(year=year, day=1) - moment.replace(day=1)).total_seconds()
+
+
+def _order(events: list[Event]) -> None:
+    """Put the oldest line first. A line with whole seconds stays behind the lines before it."""
+    times = [(a.time, b.time) for a, b in pairwise(events)]
+    steps = Counter(b > a for a, b in times if a != b and min(a, b) != int(max(a, b)))
+    if steps[False] > steps[True]:
+        events.sort(key=lambda event: -event.number)
+    # After a start, gossip repeats old news of a leader.
+    events[:] = [a for a, b in pairwise([*events, events[-1]]) if a.kind != "announced" or b.kind not in _NO_LEADER]
+    first = next((event.time for event in events if event.time), 0.0)
+    product = next((event.product for event in events if event.product), "")
+    last = 0.0
+    for event in events:
+        event.time = last = last if 0 < last - event.time < 1 else event.time or first
+        event.product = event.product or product
+
+
+def _tell_servers_apart(events: Sequence[Event]) -> None:
+    """Name a server by its own address or id if the file gives no name, or has the lines of several servers."""
+    own = [n for n, event in enumerate(events) if event["me"]]
+    if not own or len({event.product for event in events}) > 1:
+        return
+    changes = [(a, b) for a, b in pairwise(own) if events[a]["me"] != events[b]["me"]]
+    steps = [0, *(b.time - a.time for a, b in pairwise(events))]
+    # One server gets another address or id only when it starts, and its time goes on.
+    if all(min(steps[a + 1 : b + 1]) > -1 and any(e.kind == "start" for e in events[a : b + 2]) for a, b in changes):
+        for event in events:
+            event.server = events[own[-1]]["me"] if event.server == UNNAMED else event.server
+        return
+    # The lines of one server end where the time goes back, or else at the longest pause.
+    seams = [max(range(a + 1, b + 1), key=lambda n: (steps[n] < -1, steps[n])) for a, b in changes]
+    names = [events[own[0]]["me"], *(events[b]["me"] for _, b in changes)]
+    for n, event in enumerate(events):
+        event.server = names[bisect(seams, n)]
+
+
+def _name_peers(events: Sequence[Event], addresses: dict[str, str]) -> None:
+    """Replace ids and addresses by the names of servers. The field `address` keeps that of the peer."""
+    names = {event["me"]: event.server for event in events if event["me"]}
+    servers = {event.server for event in events}
+    # Logs in JSON omit the own address. If every server has a log, it is the only one that this log names nowhere.
+    for server in sorted(servers - set(names.values())) * 2 if len(servers) == len(set(addresses.values())) > 2 else ():
+        peers = {event[key] for event in events if event.server == server for key in ("peer", "leader")}
+        free = set(addresses.values()) - {addresses.get(peer, peer) for peer in peers} - names.keys()
+        if len(free) == 1 and server not in names.values():
+            names[free.pop()] = server
+    # Or it is the leader that the others had missed when this server stepped down.
+    roles = [event for event in events if event.kind in ("leader", "deposed") or event["leader"]]
+    missed = None
+    for event in sorted(roles, key=lambda event: event.time):
+        if event.kind == "timeout" and event["leader"] not in names:
+            missed = event
+        elif missed and event.server not in (missed.server, *names.values()) and event.kind in ("leader", "deposed"):
+            is_old = event.kind == "deposed" and event.time - missed.time < 2 * REPEAT_S
+            names.setdefault(missed["leader"] if is_old else event.server, event.server)
+
+    def name(word: str) -> str:
+        address = addresses.get(word, word)
+        return word if word in servers else names.get(address, address)
+
+    for id, address in addresses.items():
+        if len(id) < 30 and id != address:  # a name that an operator chose, no UUID
+            names.setdefault(address, id)
+    for event in events:
+        event.voters = tuple(map(name, event.voters))
+        event.fields["address"] = addresses.get(event["peer"], event["peer"])
+        event.fields |= {key: name(event[key]) for key in ("peer", "leader") if event[key]}
+        if event.kind == "timeout" and event["leader"] == event.server:
+            event.kind = "deposed"
+
+
+def clusters(events: Sequence[Event]) -> list[list[Event]]:
+    """Separate groups of servers that never name each other, if two of them have known voters or several logs."""
+    named = defaultdict[str, set[str]](set)
+    for event in events:
+        named[event.server] |= {event.server, event["peer"], event["leader"], *event.voters} - {""}
+    groups: list[set[str]] = []
+    for names in (names for names in named.values() if len(names) > 1):
+        groups = [*(one for one in groups if not one & names), names.union(*(one for one in groups if one & names))]
+    groups = [one for one in groups if len(one & named.keys()) > 1 or any(e.voters and e.server in one for e in events)]
+    groups = [*groups, set(named).difference(*groups)] if len(groups) > 1 else [set(named)]
+    return [[event for event in events if event.server in group] for group in groups]
+
+
+def _witnesses(events: Sequence[Event]) -> Iterator[tuple[Event, Event, bool]]:
+    """Pairs of events of two servers that happened at the same moment: one saw an election end, the other won it.
+
+    The flag tells whether that is certain. A pre-vote raises no term, so there the same term proves it only together
+    with a vote that one of the two has just refused to the other.
+    """
+    wins = defaultdict[tuple[str, str], list[Event]](list)
+    stood: dict[str, Event] = {}
+    seen: list[tuple[Event, str]] = []
+    refusals: dict[str, Event] = {}  # the last one of each server
+    refused: dict[Event, str] = {}  # by the end of an election: the peer whose vote request was refused in it
+    for event in events:
+        before = stood.pop(event.server, None) if event.kind in _NEW_ROLE else None
+        term = event["term"] or (before["term"] if before and event.time - before.time < ELECTION_S else "")
+        if (refusal := refusals.get(event.server)) and event.time - refusal.time < ELECTION_S:
+            refused[event] = refusal["peer"]
+        if event.kind in ("candidate", "has-leader"):
+            (stood if event.kind == "candidate" else refusals)[event.server] = event
+        elif event.kind == "leader" and term:
+            wins[event.product, event.fields.setdefault("term", term)].append(event)
+        elif event.kind in ("vote", "follows") or (event.kind == "follower" and not event["term"]):
+            seen.append((event, term))
+    has_pre_vote = any(event.kind == "pre-vote" for event in events)
+    for event, term in seen:
+        named = event["leader"] or event["peer"]
+        match wins.get((event.product, term)):
+            case [win] if win.server != event.server and named in ("", win.server):
+                have_met = refused.get(win) == event.server or refused.get(event) == win.server
+                yield event, win, bool(event["term"]) or not has_pre_vote or have_met
+
+
+def _align_clocks(events: Sequence[Event]) -> list[str]:
+    """Shift the times of a server that saw the end of an election at another time than its winner.
+
+    A server that sees a leader late may have been frozen or cut off. So a delay counts only if the server took part in
+    that election, or if it is the difference of two time zones.
+    """
+    notes, aligned = [], set[str]()
+    for seen, win, is_certain in sorted(_witnesses(events), key=lambda pair: abs(pair[0].time - pair[1].time)):
+        ahead = seen.time - win.time
+        is_zone = abs(ahead) > 1000 and abs((ahead + 450) % 900 - 450) < 5
+        is_early = ahead < (-ELECTION_S if seen.kind == "follower" else -1.5)
+        is_late = ahead > ELECTION_S and (seen.kind == "vote" or not seen["term"])
+        is_wrong = is_zone or (is_certain and (is_early or is_late))
+        if not {seen.server, win.server} <= aligned and (is_wrong or abs(ahead) <= ELECTION_S):
+            moved, fixed, by = (win, seen, ahead) if seen.server in aligned else (seen, win, -ahead)
+            aligned |= {seen.server, win.server}
+            if is_wrong:
+                notes += [f"The times of {moved.server} are shifted by {by:+,.0f} s, to the clock of {fixed.server}."]
+                for event in events:
+                    event.time += by if event.server == moved.server else 0
+    return notes
+
+
+def anonymize(logs: Logs) -> None:
+    """Replace names, addresses and ids. Lines keep only their known parts, since the rest can name anything."""
+    aliases = defaultdict[str, dict[str, str]](dict)
+
+    def alias(kind: str, word: str) -> str:
+        if not word or (kind == "address" and re.fullmatch(r"(?:127[\d.]+|0\.0\.0\.0|\[::1?\]|localhost):\d+", word)):
+            return word
+        port = ":0" * (kind == "address" and ":" in word)
+        return aliases[kind].setdefault(word, f"{kind}-{len(aliases[kind]) + 1}{port}")
+
+    kinds = {"peer": "server", "leader": "server", "me": "address", "address": "address"}
+    for event in logs.events:
+        event.server, event.file = alias("server", event.server), alias("file", event.file)
+        event.voters = tuple(alias("server", voter) for voter in event.voters)
+        event.fields = {
+            key: alias(kinds[key], value) if key in kinds else value
+            for key, value in event.fields.items()
+            if value
+            and (key in (*kinds, "reason", "what") or re.fullmatch(r"(?:\d+(?:\.\d+)?[a-zµ]{0,2}){1,3}", value))
+        }
+        shown = (f"{key}={value}" for key, value in event.fields.items() if key not in ("me", "address"))
+        event.text = " ".join((clock(event.time), event.words, *shown))
+    named = re.compile(r"(?<=times of ).*(?= are shifted)|(?<=clock of ).*(?=\.$)")
+    logs.notes = [named.sub(lambda name: alias("server", name[0]), note) for note in logs.notes]

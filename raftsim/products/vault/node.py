@@ -1,0 +1,147 @@
+"""The servers of Vault with integrated storage. The keys are in a KV engine of version 2, at `secret/`.
+
+raftsim initializes the cluster, and unseals each server after its start. No API tells a server's role or term, so they
+are read from its log.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from collections.abc import Mapping
+from datetime import datetime
+from pathlib import Path
+from threading import Lock
+from types import MappingProxyType
+from typing import Any, Final
+
+from raftsim.local_cluster.cluster_spec import BEHIND
+from raftsim.local_cluster.credentials import read_secret, write_secret
+from raftsim.local_cluster.local_node import STATUS_TIMEOUT_S
+from raftsim.local_cluster.product_node import REQUEST_S, Answer, Member, ProductNode, RaftState, decoded
+from raftsim.raft.messages import FOLLOWER, LEADER
+
+_ROLE: Final = re.compile(rb"storage\.raft: (?:entering (follower|candidate) state|election won: term=(\d+))")
+_KNOWN_S: Final = 1.0  # until then a standby may still send clients to the server that was active before
+_reading: Final = Lock()
+
+
+class Vault(ProductNode):
+    product = "vault"
+    arguments = ("server", "-config")
+    address_variable = "VAULT_ADDR"
+    raft_folder = "raft"
+    # `step-down` takes no heir
+    lacks = ("transfer", "readdress", "settings.autopilot", "role: candidate", "term without role: leader")
+    _logged = 0, FOLLOWER, 0  # the bytes of the log that are read, the last role in them, and the last term won
+    _term = 0
+    _said: Mapping[str, Any] = MappingProxyType({})  # the last answer on its leader
+
+    def configuration(self) -> dict[str, Any]:
+        plan = self.plan
+        others = [{"leader_api_addr": f"http://{node.plan.http_address}"} for node in self.peers]
+        is_first = not self._keys() and not any(node.process() for node in self.peers)
+        listener = {"address": plan.http_address, "cluster_address": f"{BEHIND}:{plan.rpc_port}", "tls_disable": True}
+        storage = {
+            "path": plan.data_dir,
+            "node_id": plan.id,
+            "performance_multiplier": str(self.election_s(self.spec.election_timeout_min_s)),
+            "autopilot_reconcile_interval": "2s",  # of 10 s, for which the first votes would wait
+            **({"retry_join": others} if others and not is_first else {}),
+        }
+        return {
+            "disable_mlock": True,
+            "api_addr": f"http://{plan.http_address}",
+            "cluster_addr": f"https://{plan.rpc_address}",
+            "listener": {"tcp": listener},
+            "storage": {"raft": storage},
+        }
+
+    def prepare(self) -> None:
+        if not self._keys():
+            keys = self.ask("PUT", "/v1/sys/init", {"secret_shares": 1, "secret_threshold": 1}, 4 * REQUEST_S)
+            write_secret(self._keys_path, json.dumps(keys))
+        if self.ask("PUT", "/v1/sys/unseal", {"key": self._keys()["keys_base64"][0]})["sealed"]:
+            raise LookupError("it is still sealed")  # until it has joined
+
+    def await_formed(self) -> None:
+        engine = {"type": "kv", "options": {"version": "2"}}
+        self.retry(lambda: self.ask("POST", "/v1/sys/mounts/secret", engine, none=400), "mounts no KV engine")
+        super().await_formed()
+
+    def headers(self) -> dict[str, str]:
+        return {"X-Vault-Token": self._keys().get("root_token", "")}
+
+    def client_environment(self) -> dict[str, str]:
+        return super().client_environment() | {"VAULT_TOKEN": self._keys()["root_token"]}
+
+    def raft_state(self, timeout_s: float) -> RaftState:
+        """The term is that of the last leader that it has named. It tells the end of its log as `committed`."""
+        try:
+            said = self._said = self.ask("GET", "/v1/sys/leader", None, min(timeout_s, STATUS_TIMEOUT_S))
+        except TimeoutError:  # it does not answer while it takes over, for up to 20 s
+            said = {**self._said, "is_self": False}
+        role, won = self._read_log()
+        leader = self.plan.id if role == LEADER else self.id_at(said["leader_cluster_address"])
+        named = [node._read_log()[1] for node in self.peers if isinstance(node, Vault) and node.plan.id == leader]
+        term = self._term = max(self._term, won, *named)
+        members: tuple[Member, ...] = ()
+        serves = False
+        if role == LEADER and said["is_self"]:
+            serves = time.time() - datetime.fromisoformat(said["active_time"]).timestamp() > _KNOWN_S
+            listed = self.ask("GET", "/v1/sys/storage/raft/configuration", None, timeout_s)["data"]["config"]["servers"]
+            members = tuple(Member(one["node_id"], one["address"], one["voter"]) for one in listed)
+        applied, last = said.get("raft_applied_index", 0), said.get("raft_committed_index", 0)
+        return RaftState(role, term, leader, members, applied, applied, last, term, serves)
+
+    def get(self, key: str) -> tuple[str | None, int]:
+        value, version = self._read(key)
+        return value, 0 if value is None else version
+
+    def put(self, key: str, value: str, version: int | None) -> int:
+        if version != 0:
+            return self._write(key, value, version)
+        before, version = self._read(key)  # a deleted key has a version, too
+        if before is None and not (version := self._write(key, value, version)):
+            raise ConnectionRefusedError("the key has changed, and may be deleted again")
+        return version if before is None else 0
+
+    def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
+        """Writes a null. Vault's own `delete` keeps the version, with which a check-and-set would still succeed."""
+        self.ask("POST", f"/v1/secret/data/{key}", {"data": {"value": None}}, timeout_s)
+
+    def remove(self, id: str) -> Answer:
+        return self.leader()[0].request("POST", "/v1/sys/storage/raft/remove-peer", {"server_id": id})
+
+    def transfer(self, id: str) -> Answer:  # noqa: ARG002 - for `leave` any other server will do
+        return self.request("PUT", "/v1/sys/step-down")
+
+    def _read(self, key: str) -> tuple[str | None, int]:
+        status, content = self.request("GET", f"/v1/secret/data/{key}")
+        if status == 404 and json.loads(content)["errors"] == []:  # with an error the engine is not mounted yet
+            return None, 0
+        said = decoded(status, content)["data"]
+        return said["data"]["value"], said["metadata"]["version"]
+
+    def _write(self, key: str, value: str, version: int | None) -> int:
+        body = {"data": {"value": value}, "options": {} if version is None else {"cas": version}}
+        status, content = self.request("POST", f"/v1/secret/data/{key}", body)
+        return 0 if status == 400 and b"check-and-set" in content else int(decoded(status, content)["data"]["version"])
+
+    def _read_log(self) -> tuple[str, int]:
+        with _reading, self.log_path.open("rb") as log:
+            read, role, won = self._logged
+            log.seek(read)
+            lines = log.read().rpartition(b"\n")[0]
+            for entered, term in _ROLE.findall(lines):
+                role, won = entered.decode() or LEADER, int(term or won)
+            self._logged = read + len(lines), role, won
+        return role, won
+
+    @property
+    def _keys_path(self) -> Path:
+        return self.directory.parent / "vault-keys.json"
+
+    def _keys(self) -> dict[str, Any]:
+        return dict(json.loads(read_secret(self._keys_path) or "{}"))

@@ -1,0 +1,376 @@
+"""Selects scenes: the short intervals of a run in which more happens than heartbeats and routine replication."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections import OrderedDict, deque
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from math import log10
+from typing import Any, Final
+
+from raftsim.report.html import Html, clock, count, join, lasted, lasting, tag
+from raftsim.report.report_model import Mark, Message, Scene, Span, Told, Trace
+from raftsim.report.sections import legend, scroll, told
+from raftsim.trace import events
+from raftsim.trace.file import Record
+from raftsim.trace.highlights import INCIDENTS
+from raftsim.trace.sentences import Names, loss_text, message_text, phrase
+
+BEFORE: Final = 6  # messages shown before the first event of a scene
+AFTER: Final = 6  # messages shown after its last event, for each server
+MAX_MESSAGES: Final = 12  # for each server, in one scene
+REST_S: Final = 0.02  # after a pause this long, the next event may begin a new scene
+ENOUGH, REST = 24, 4  # a scene ends at such a pause if its messages, and REST for each pause, add up to ENOUGH
+MAX_FIRST, MAX_LAST = 6, 8  # scenes that are kept from the start and from the end
+MAX_FLYING: Final = 10_000
+_DRAWN: Final = {"Vote", "VoteReply", "Append", "AppendReply", "Install", "InstallReply", "TimeoutNow"}
+
+
+@dataclass(slots=True)
+class _Message:
+    record: Record
+    arrived_s: float | None = None
+    lost: str = ""
+
+
+@dataclass(slots=True)
+class _Scene:
+    messages: list[_Message]
+    from_s: float
+    to_s: float
+    marks: list[Mark] = field(default_factory=list)
+    left: int = 0  # messages until the scene ends
+    left_out: int = 0
+    rests: int = 0
+
+
+class Scenes:
+    def __init__(self) -> None:
+        self._first: list[_Scene] = []
+        self._last: deque[_Scene] = deque(maxlen=MAX_LAST)
+        self._count = 0
+        self._scene: _Scene | None = None
+        self._recent: deque[_Message] = deque(maxlen=BEFORE)
+        self._flying: OrderedDict[int, _Message] = OrderedDict()
+        self._servers: set[str] = set()
+        self._roles: dict[str, str] = {}
+        self._beats: dict[str, int] = {}  # server -> delivery of its last heartbeat
+        self._config: object = None
+
+    def note(self, record: Record) -> None:
+        match record.kind:
+            case events.SEND:
+                self._send(record)
+            case events.DELIVER:
+                self._deliver(record)
+            case events.DROP:
+                if (message := self._flying.get(record.cause or 0)) is not None:
+                    message.lost, message.arrived_s = record.fields[1], record.time
+            case events.ROLE:
+                self._role(record)
+            case events.CONFIG:
+                if record.fields["config"] != self._config:
+                    if self._config is not None:
+                        self._turn(record)
+                    self._config = record.fields["config"]
+            case events.COMMIT:
+                if self._scene is not None and record.fields["role"] == "leader":
+                    index = record.fields["index"]
+                    self._mark(record, "commit", f"commits up to {index}")
+            case events.START:
+                self._servers.add(record.node)
+                if record.time > 0:
+                    self._turn(record)
+            case kind if kind in INCIDENTS:
+                self._turn(record)
+
+    def finish(self, names: Names) -> tuple[tuple[Scene, ...], int]:
+        """The scenes, and the number of scenes left out. `names` must know all servers."""
+        self._close()
+        kept = [*self._first, *self._last]
+        return tuple(_told(scene, names) for scene in kept), self._count - len(kept)
+
+    def _turn(self, record: Record) -> None:
+        """Begin a scene at an interesting event, or extend the present one."""
+        if self._scene is not None and record.time > self._scene.to_s + REST_S:
+            self._scene.rests += 1
+            if len(self._scene.messages) + self._scene.rests * REST >= ENOUGH:
+                self._close()
+        if self._scene is None:
+            messages = list(self._recent)
+            self._scene = _Scene(messages, messages[0].record.time if messages else record.time, record.time)
+        self._scene.left = AFTER * len(self._servers)
+        self._scene.to_s = record.time
+
+    def _mark(self, record: Record, what: str, text: str) -> None:
+        assert self._scene is not None
+        self._scene.marks.append(Mark(record.time, record.node, what, text))
+        self._scene.to_s = record.time
+
+    def _role(self, record: Record) -> None:
+        role = record.fields["role"]
+        before, self._roles[record.node] = self._roles.get(record.node, "follower"), role
+        if role != before:
+            self._turn(record)
+            again = f"follows again in term {record.fields['term']}"
+            self._mark(record, role, again if role == "follower" else phrase("role", role, record.fields, Names({})))
+
+    def _send(self, record: Record) -> None:
+        fields = record.fields
+        beat = fields["type"] == "Append" and not fields["entries"]
+        answers_beat = fields["type"] == "AppendReply" and record.cause == self._beats.get(record.node)
+        if beat or answers_beat or fields["type"] not in _DRAWN:
+            if self._scene is not None:
+                self._scene.left_out += 1
+            return
+        message = _Message(record)
+        self._flying[record.seq] = message
+        if len(self._flying) > MAX_FLYING:
+            self._flying.popitem(last=False)
+        self._recent.append(message)
+        if self._scene is not None:
+            self._scene.messages.append(message)
+            self._scene.to_s = record.time
+            self._scene.left -= 1
+            if not self._scene.left or len(self._scene.messages) >= MAX_MESSAGES * len(self._servers):
+                self._close()
+
+    def _deliver(self, record: Record) -> None:
+        message = self._flying.get(record.cause or 0)
+        if message is not None:
+            message.arrived_s = record.time
+        elif record.fields["type"] == "Append" and not record.fields["entries"]:
+            self._beats[record.node] = record.seq
+
+    def _close(self) -> None:
+        if self._scene is None:
+            return
+        self._count += 1
+        if len(self._first) < MAX_FIRST:
+            self._first.append(self._scene)
+        else:
+            self._last.append(self._scene)
+        self._scene = None
+        self._recent.clear()  # a message belongs to one scene only
+
+
+def _told(scene: _Scene, names: Names) -> Scene:
+    messages = tuple(_message(message, names) for message in scene.messages)
+    arrivals = [message.arrived_s for message in messages if message.arrived_s is not None]
+    ends = [time for time in arrivals if time < scene.to_s + 0.05]
+    return Scene(scene.from_s, max([scene.to_s, *ends]), tuple(scene.marks), messages, scene.left_out)
+
+
+def _message(sent: _Message, names: Names) -> Message:
+    fields = sent.record.fields
+    kind, label = _label(fields)
+    ends = names(fields["src"]), names(fields["dst"])
+    answer = fields["type"].endswith("Reply")
+    return Message(kind, answer, label, *ends, sent.record.time, sent.arrived_s, sent.lost, message_text(fields, names))
+
+
+def _label(fields: Mapping[str, Any]) -> tuple[str, str]:
+    """The kind of a message, and a short label for it."""
+    match fields["type"]:
+        case "Vote":
+            return "vote", "pre-vote?" if fields["pre"] else "vote?"
+        case "VoteReply":
+            return "vote", "yes" if fields["granted"] else "no"
+        case "Append":
+            first, count = fields["prev_index"] + 1, len(fields["entries"])
+            return "append", f"entry {first}" if count == 1 else f"entries {first}-{first + count - 1}"
+        case "AppendReply":
+            return "append", f"has {fields['index']}" if fields["ok"] else f"not {fields['index']}"
+        case "Install":
+            return "snapshot", f"snapshot {fields['meta']['index']}"
+        case "InstallReply":
+            return "snapshot", "has it" if fields["done"] else "go on"
+    return "transfer", "stand now"
+
+
+# Draws the messages of a scene: a lane for each server, time from left to right. Long gaps are folded.
+
+LEFT, RIGHT, TOP, LANE = 56, 72, 34, 58
+FOLD_S: Final = 0.02  # longer times without events are folded
+FOLD: Final = 64  # pixels
+LETTER: Final = 5.8  # estimated width in pixels
+LOST_AT: Final = 0.7  # part of its way at which a lost message ends
+ROLES: Final = {"leader": "leader", "candidate": "candidate", "pre-candidate": "candidate"}
+
+
+class _Axis:
+    """Maps times to places. Longer gaps take more room, but less than in proportion."""
+
+    def __init__(self, scene: Scene) -> None:
+        times = {scene.from_s, scene.to_s, *(mark.time_s for mark in scene.marks)}
+        for message in scene.messages:
+            times.add(message.sent_s)
+            if message.arrived_s is not None and message.arrived_s <= scene.to_s:
+                times.add(message.arrived_s)
+        self._times = sorted(times)
+        self._places = [float(LEFT + 12)]
+        self.folds: list[tuple[float, float]] = []  # centre and duration
+        for before, after in zip(self._times, self._times[1:], strict=False):
+            gap = after - before
+            if gap > FOLD_S:
+                self.folds.append((self._places[-1] + FOLD / 2, gap))
+            self._places.append(self._places[-1] + (FOLD if gap > FOLD_S else 6 + 15 * log10(1 + gap * 1e4)))
+        self.width = self._places[-1] + RIGHT
+
+    def __call__(self, time_s: float) -> float:
+        """Interpolates between two events. Times outside of the scene are at its ends."""
+        after = bisect_right(self._times, time_s)
+        if after == 0:
+            return self._places[0]
+        if after == len(self._times):
+            return self._places[-1]
+        left, right = self._times[after - 1], self._times[after]
+        share = (time_s - left) / (right - left)
+        return self._places[after - 1] + share * (self._places[after] - self._places[after - 1])
+
+
+def lanes(scene: Scene, trace: Trace, label: str) -> Html:
+    axis = _Axis(scene)
+    tops = {name: float(TOP + LANE * number) for number, name in enumerate(trace.servers)}
+    height = TOP + LANE * (len(trace.servers) - 1) + 34
+    return tag(
+        "svg",
+        *_folds(axis, height),
+        *(_lane(name, top, axis) for name, top in tops.items()),
+        *(_span(span, scene, axis, tops[span.server]) for span in trace.roles if span.what in ROLES),
+        *(_span(span, scene, axis, tops[span.server]) for span in trace.faults if span.server in tops),
+        *_messages(scene, axis, tops),
+        *_marks(scene.marks, axis, tops),
+        *(_broken(rule.violation.time_s, scene, axis, height) for rule in trace.invariants if rule.violation),
+        width=axis.width,
+        height=height,
+        viewBox=f"0 0 {axis.width:.0f} {height:.0f}",
+        class_="lanes",
+        role="img",
+        aria_label=label,
+    )
+
+
+def _lane(name: str, top: float, axis: _Axis) -> Html:
+    return join(
+        tag("line", x1=LEFT, x2=axis.width - 8, y1=top, y2=top, class_="idle"),
+        tag("text", name, x=LEFT - 10, y=top + 4, class_="server"),
+    )
+
+
+def _folds(axis: _Axis, height: float) -> Iterator[Html]:
+    for x, gap in axis.folds:
+        yield tag("rect", x=x - FOLD / 2 + 6, y=16, width=FOLD - 12, height=height - 24, class_="fold")
+        yield tag("text", lasted(gap), x=x, y=11, class_="tick")
+
+
+def _broken(time_s: float, scene: Scene, axis: _Axis, height: float) -> Html | None:
+    if not scene.from_s <= time_s <= scene.to_s:
+        return None
+    x = axis(time_s)
+    return join(
+        tag("line", x1=x, x2=x, y1=16, y2=height - 8, class_="broken"),
+        tag("text", "\N{MULTIPLICATION X} violated", x=x + 6, y=height - 10, class_="on-broken start"),
+    )
+
+
+def _span(span: Span, scene: Scene, axis: _Axis, top: float) -> Html | None:
+    """Draw the part of a role or a fault that lies in the scene."""
+    to_s = scene.to_s if span.to_s is None else span.to_s
+    if to_s < scene.from_s or span.from_s > scene.to_s:
+        return None
+    left, right = axis(span.from_s), axis(to_s)
+    kind = ROLES.get(span.what)
+    title = tag("title", lasting(span))
+    if kind is not None:
+        return tag("rect", title, x=left, y=top - 4, width=max(3.0, right - left), height=8, rx=2, class_=kind)
+    if left == right:
+        return tag("path", title, d=f"M{left:.1f} {top + 5:.1f}l4 9h-8z", class_="fault moment")
+    return join(
+        tag("rect", title, x=left, y=top + 6, width=max(3.0, right - left), height=5, class_="fault"),
+        tag("text", span.what, x=right, y=top + 21, class_="note") if right - left > 40 else None,
+    )
+
+
+def _messages(scene: Scene, axis: _Axis, tops: Mapping[str, float]) -> Iterator[Html]:
+    labelled: dict[tuple[str, bool], float] = {}  # (server, below its lane) -> end of the last label
+    for message in scene.messages:
+        if message.src not in tops or message.dst not in tops:
+            continue
+        x1, y1, y2 = axis(message.sent_s), tops[message.src], tops[message.dst]
+        reach = 1.0
+        end_s = scene.to_s if message.arrived_s is None else min(message.arrived_s, scene.to_s)
+        if message.lost:
+            reach = LOST_AT
+        x2 = x1 + (max(axis(end_s), x1 + 8) - x1) * reach
+        y2 = y1 + (y2 - y1) * reach
+        kind = f"{message.kind}{' answer' * message.answer}"
+        loss = f" (lost: {loss_text(message.lost)})" if message.lost else ""
+        title = tag("title", f"{message.src} to {message.dst}: {message.text}{loss}")
+        yield tag("path", title, d=f"M{x1:.1f} {y1:.1f}L{x2:.1f} {y2:.1f}", class_=f"message {kind}")
+        if message.lost:
+            yield tag("path", d=f"M{x2 - 4:.1f} {y2 - 4:.1f}l8 8m0-8l-8 8", class_="lost")
+        elif message.arrived_s is not None and message.arrived_s <= scene.to_s:
+            yield tag("circle", cx=x2, cy=y2, r=3, class_=f"end {message.kind}")
+        down = y2 > y1
+        if x1 >= labelled.get((message.src, down), 0.0):  # a message to several servers gets one label
+            labelled[message.src, down] = x1 + len(message.label) * LETTER
+            yield tag("text", message.label, x=x1 + 9, y=y1 + (17 if down else -10), class_=f"label {message.kind}")
+
+
+def _marks(marks: Sequence[Mark], axis: _Axis, tops: Mapping[str, float]) -> Iterator[Html]:
+    """Draw role changes and commits as signs on the lanes."""
+    for mark in marks:
+        x, y = axis(mark.time_s), tops[mark.server]
+        title = tag("title", f"{mark.server} {mark.text}")
+        if mark.what == "commit":
+            yield tag("path", title, d=f"M{x:.1f} {y - 6:.1f}v12", class_="commit")
+        elif mark.what == "leader":
+            yield tag("rect", title, x=x - 6, y=y - 6, width=12, height=12, class_="leader sign")
+        elif mark.what == "follower":
+            yield tag("circle", title, cx=x, cy=y, r=6, class_="follower sign")
+        else:
+            yield tag("path", title, d=f"M{x:.1f} {y - 8:.1f}l8 8l-8 8l-8-8z", class_="candidate sign")
+
+
+# The section on messages: each scene as a diagram and in words.
+
+KINDS: Final = (
+    ("vote", "vote asked and given"),
+    ("append", "entries and answers"),
+    ("snapshot", "snapshots"),
+    ("transfer", "leadership handed over"),
+)
+
+
+def messages(trace: Trace, *, drawn: bool) -> tuple[Html, ...]:
+    if not drawn:
+        return (tag("p", "Too many runs to draw them all. Run this one alone to see its messages."),)
+    left_out = f" {count(trace.scenes_left_out, 'scene')} in the middle are left out." if trace.scenes_left_out else ""
+    how = f"Only where something happens; heartbeats are left out.{left_out} A lost message ends in a cross."
+    scenes = (_scene(scene, trace, number) for number, scene in enumerate(trace.scenes, 1))
+    return tag("p", how), legend(KINDS), *scenes
+
+
+def _scene(scene: Scene, trace: Trace, number: int) -> Html:
+    label = f"Messages of scene {number}"
+    caption = tag(
+        "figcaption", tag("b", f"{clock(scene.from_s)} to {clock(scene.to_s)}"), f" {_happened(scene, trace)}"
+    )
+    said = [Told(message.sent_s, f"{message.src} sends {message.dst} {message.text}") for message in scene.messages]
+    done = [Told(mark.time_s, f"{mark.server} {mark.text}") for mark in scene.marks]
+    words = tag("ol", *map(told, sorted([*said, *done], key=lambda line: line.time_s)), class_="told")
+    folded = tag("details", tag("summary", f"{count(len(said), 'message')} in words"), words)
+    return tag("figure", caption, scroll(lanes(scene, trace, label), label), folded)
+
+
+def _happened(scene: Scene, trace: Trace) -> str:
+    """Faults that began, new leaders, and servers that became followers, each with the servers concerned."""
+    faults = [(span.from_s, span.server, f"{span.what} {span.detail}".rstrip()) for span in trace.faults]
+    turns = [(mark.time_s, mark.server, mark.text) for mark in scene.marks if mark.what in ("leader", "follower")]
+    servers: dict[str, list[str]] = {}
+    for time_s, server, what in sorted([*faults, *turns]):
+        if scene.from_s <= time_s <= scene.to_s:
+            servers.setdefault(what, []).append(server)
+    return "; ".join(f"{', '.join(dict.fromkeys(names))}: {what}" for what, names in servers.items())

@@ -1,0 +1,123 @@
+"""Takes single steps on a running local cluster for a user of the web page."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from itertools import permutations
+from typing import Final, NamedTuple
+
+from raftsim.agent.process import DEAD, PAUSED
+from raftsim.local_cluster import local_node
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_faults import CUT, LinkFaults, link_faults
+from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.scenario.interactive.user_steps import NAME, InteractiveSteps, cluster_of
+from raftsim.scenario.language.read_scenario import headed
+from raftsim.scenario.language.yaml_output import Step
+from raftsim.scenario.live.live_faults import LiveFaults
+from raftsim.scenario.live.live_target import LiveTarget
+from raftsim.web.page_actions import Refused
+
+SLACK: Final = 1.0
+
+
+class Seen(NamedTuple):
+    """The servers that are down, paused or isolated."""
+
+    crashed: frozenset[str] = frozenset()
+    paused: frozenset[str] = frozenset()
+    isolated: frozenset[str] = frozenset()
+
+
+class LiveInteractiveSteps:
+    """Implements `web.page_actions.StepRunner`.
+
+    One thread takes all steps: a server process may be tied to the thread that started it, and ends with it.
+    """
+
+    steps = InteractiveSteps.steps
+
+    def __init__(self, cluster: LocalCluster) -> None:
+        self._cluster = cluster
+        self._head = {"cluster": cluster_of(cluster.plan.spec)}
+        self._faults = LiveFaults(cluster, headed({"name": NAME, **self._head}, NAME))
+        self._target: LiveTarget | None = None
+        self._steps: InteractiveSteps | None = None
+        self._seen = Seen()  # after the last step
+        self._hand = ThreadPoolExecutor(1, "desk")
+
+    @property
+    def script(self) -> str:
+        return self._steps.script if self._steps is not None else ""
+
+    @property
+    def holds(self) -> dict[str, Step]:
+        return self._steps.holds if self._steps is not None else {}
+
+    def do(self, step: Step, *, follows: bool = False) -> Future[str]:  # noqa: ARG002 - real servers cannot go back
+        return self._hand.submit(self._take, step)
+
+    def close(self) -> None:
+        """Take no more steps. If there were any, stop the servers."""
+        if self._target is not None:
+            self._target.close()
+        self._hand.shutdown(cancel_futures=True)
+
+    def _take(self, step: Step) -> str:
+        try:
+            return self._take_beside_others(step)
+        except ClusterError as error:
+            raise Refused(str(error)) from None
+
+    def _take_beside_others(self, step: Step) -> str:
+        """Other commands may have changed the cluster since the last step."""
+        if self._steps is None:
+            self._target = LiveTarget(self._cluster, self._faults, 0, SLACK)
+            spec = self._cluster.plan.spec
+            self._steps = InteractiveSteps(self._target, self._head, acl=spec.acl, on=spec.program)
+        links, table = link_faults(self._cluster), self._steps.fault_table
+        if not links:
+            table.end(table.of("links"))  # others have repaired them
+        now = seen(self._cluster, links)
+        for deed in changes(self._seen, now):
+            self._steps.notice(deed)
+        table.observe("down", now.crashed)
+        table.observe("pause", now.paused)
+        table.observe("links", now.isolated)
+        if "heal" in step:
+            self._cluster.heal()
+        try:
+            reply = self._steps.do(step)
+        finally:
+            self._seen = seen(self._cluster, link_faults(self._cluster))
+        isolated = {fault.server for fault in table.of("links") if fault.server}
+        for name in sorted(isolated - now.isolated):  # the cluster itself records the other actions
+            local_node.note(self._cluster.directory, local_node.Action(time.time(), local_node.ISOLATE, name))
+        return reply
+
+
+def seen(cluster: LocalCluster, links: LinkFaults) -> Seen:
+    """The present faults of the servers."""
+    states = {name: node.state() for name, node in cluster.nodes.items()}
+    whole = {name for link in permutations(states, 2) if links.get(link) != CUT for name in link}
+    return Seen(
+        frozenset(name for name, state in states.items() if state == DEAD),
+        frozenset(name for name, state in states.items() if state == PAUSED),
+        frozenset(states) - whole if links else frozenset(),
+    )
+
+
+def changes(before: Seen, now: Seen) -> Iterator[Step]:
+    """The steps that lead from one set of faults to another."""
+    for verb, names in (
+        ("resume", before.paused - now.paused - now.crashed),
+        ("restart", before.crashed - now.crashed),
+        ("crash", now.crashed - before.crashed),
+        ("pause", now.paused - before.paused),
+    ):
+        yield from ({verb: name} for name in sorted(names))
+    if before.isolated - now.isolated:
+        yield {"heal": "all"}
+    yield from ({"isolate": name} for name in sorted(now.isolated - before.isolated))

@@ -1,0 +1,181 @@
+"""Takes the steps that a user asks for on the page, between two events of the simulation."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Awaitable, Callable, Coroutine
+from concurrent.futures import Future
+from contextlib import suppress
+from dataclasses import fields
+from functools import partial
+from typing import Any, Final
+
+from raftsim.raft.messages import Message
+from raftsim.scenario.interactive.paced_target import MAX_STEP_S, InputLog, PacedTarget
+from raftsim.scenario.interactive.user_steps import InteractiveSteps, cluster_section
+from raftsim.scenario.language.yaml_output import Document, Step
+from raftsim.scenario.model.scenario_model import Cluster, Scenario
+from raftsim.scenario.model.target import InvariantBroken
+from raftsim.scenario.steps.run_context import RunContext
+from raftsim.server.faults.link_model import kind_of
+from raftsim.trace.events import recorded_name
+from raftsim.web.page_actions import Refused
+
+# The step that catches a single message on its way: the one that a user clicked on.
+CATCH: Final = "catch"  # {"catch": {"type": "Vote", "src": ..., ...}, "fate": "drop"}; for "delay" with "by_ms": 300
+FATES: Final[dict[str, tuple[str, tuple[str, ...]]]] = {  # the result in words, and the steps that follow a `hold`
+    "hold": ("waits as {}", ()),
+    "drop": ("is lost", ("drop",)),
+    "deliver": ("arrives next", ("deliver",)),
+    "duplicate": ("arrives twice", ("duplicate", "deliver")),
+    "delay": ("is late, as {}", ()),
+}
+
+
+def _says(message: Message, wanted: dict[str, Any]) -> bool:
+    values = {field.name: getattr(message, field.name) for field in fields(message)}
+    values["type"] = recorded_name(type(message))
+    return all(name in values and values[name] == value for name, value in wanted.items())
+
+
+MAX_WAITING: Final = 16  # steps that may wait, while another takes time or time stands still
+AGAIN_S: Final = 0.3  # a step that was not possible is tried again after this time
+GONE: Final = "the cluster was taken back to its past"
+
+
+def _cluster(scenario: Scenario) -> Document:
+    """The `cluster` section of a scenario with these servers."""
+    names, zones = scenario.cluster.names, scenario.cluster.zone_of
+    settings = scenario.cluster.settings
+    election_s = settings.election_timeout_min_s, settings.election_timeout_max_s
+    cluster = cluster_section(len(names), settings.heartbeat_interval_s, election_s, scenario.cluster.raft_protocol)
+    if zones or names != Cluster.numbered(len(names)):
+        cluster["nodes"] = [{"id": name, **({"zone": zones[name]} if name in zones else {})} for name in names]
+    return cluster
+
+
+class SimulatedSteps:
+    """Implements `page_actions.StepRunner`. `stage` tells the story of the cluster; `done` is called after a step.
+
+    While a step takes time, the next ones wait, and `go_on` continues it again and again.
+    """
+
+    steps = (*InteractiveSteps.steps, CATCH)
+
+    def __init__(
+        self, stage: RunContext, target: PacedTarget, scenario: Scenario, input_log: InputLog, done: Callable[[], None]
+    ) -> None:
+        self._stage = stage
+        self._target = target
+        self._input_log = input_log
+        self._done = done
+        head = {"cluster": _cluster(scenario)}
+        self._desk = InteractiveSteps(target, head, target.now, acl=scenario.cluster.acl, fault_table=stage.fault_table)
+        self._caught: dict[str, dict[str, Any]] = {}  # by the name of its hold, the fields of a message
+        self._asked: deque[tuple[Step, bool, Future[str]]] = deque()
+        self._taken: Coroutine[Any, None, None] | None = None  # the step that takes time
+        self._closed = False
+
+    @property
+    def script(self) -> str:
+        return self._desk.script
+
+    @property
+    def holds(self) -> dict[str, Step]:
+        holds, caught = self._desk.holds, self._caught
+        return {name: {**wish, CATCH: caught[name]} if name in caught else wish for name, wish in holds.items()}
+
+    def do(self, step: Step, *, follows: bool = False) -> Future[str]:
+        answer: Future[str] = Future()
+        if len(self._asked) < MAX_WAITING:
+            self._asked.append((step, follows, answer))
+        else:
+            answer.set_exception(Refused(f"{MAX_WAITING} steps wait already"))
+        if self._closed:
+            self.close()
+        return answer
+
+    def take(self) -> None:
+        """Take all waiting steps, one after another, up to the first that takes time."""
+        while self._asked and self._taken is None:
+            step, follows, answer = self._asked.popleft()
+            if answer.set_running_or_notify_cancel():
+                self.begin(step, answer, follows=follows)
+
+    def begin(self, step: Step, answer: Future[str], *, follows: bool) -> None:
+        """Take a step now. `answer` gets its result."""
+        self._taken = self._answer(self._take(step, follows=follows), answer)
+        self.go_on()
+
+    def go_on(self) -> bool:
+        """Continue the step that takes time for a moment. Returns False if there is none."""
+        if self._taken is None:
+            return False
+        try:
+            self._taken.send(None)
+        except StopIteration:
+            self._taken = None
+        return True
+
+    def close(self) -> None:
+        """Refuse all steps from now on, also the one that takes time."""
+        self._closed = True
+        if self._taken is not None:
+            self._taken.close()
+        while self._asked:
+            self._asked.popleft()[2].set_exception(Refused(GONE))
+
+    async def _answer(self, reply: Awaitable[str], answer: Future[str]) -> None:
+        try:
+            answer.set_result(await reply)
+        except Refused as refused:
+            answer.set_exception(refused)
+        except BaseException:
+            answer.set_exception(Refused(GONE))
+            raise
+
+    async def _take(self, step: Step, *, follows: bool) -> str:
+        entry = self._input_log.note(lambda cluster: cluster.repeat_step(step, follows=follows))
+        try:
+            with self._target.owned():
+                reply = await (self._catch(step) if CATCH in step else self._desk.take(step))
+        except InvariantBroken as broken:
+            raise Refused(f"this cluster has broken an invariant: {broken}") from None
+        entry.deed = not follows
+        self._stage.say(reply)
+        self._done()
+        return reply
+
+    async def _catch(self, step: Step) -> str:
+        """Take the message that has all these fields out of the network, by steps that the desk records."""
+        world, wanted, fate = self._target.world, step[CATCH], step.get("fate", "hold")
+        if not isinstance(wanted, dict) or not isinstance(fate, str) or fate not in FATES:
+            raise Refused(f"a message is caught by what it says, then there is {', '.join(FATES)}")
+        by_ms = step.get("by_ms", 0)
+        if fate == "delay" and not (isinstance(by_ms, int | float) and 0 < by_ms <= 1000 * MAX_STEP_S):
+            raise Refused(f"a message is late by more than 0 and at most {1000 * MAX_STEP_S:,.0f} ms")
+        caught = next((caught for caught in world.network.on_their_way() if _says(caught[0], wanted)), None)
+        if caught is None:
+            raise Refused("this message is not on its way any more")
+        message, entry = caught
+        src, dst = map(world.name_of, (message.src, message.dst))
+        await self._desk.take({"hold": {"kind": kind_of(message), "from": src, "to": dst, "limit": 1}})
+        name = list(self._desk.holds)[-1]
+        world.network.holds[-1].fetch(entry)
+        self._caught[name] = wanted
+        fate_words, steps = FATES[fate]
+        for verb in steps:
+            await self._desk.take({verb: name})
+        if fate == "delay":
+            world.after(by_ms / 1000, partial(self._deliver, name))
+        return f"the {kind_of(message)} from {src} to {dst} {fate_words.format(name)}"
+
+    def _deliver(self, name: str) -> None:
+        """Deliver a late message, unless it was released by hand. While a step takes time, it has to wait a little
+        more.
+        """
+        if self._taken is not None:
+            self._target.world.after(AGAIN_S, partial(self._deliver, name))
+        elif name in self.holds:
+            with suppress(Refused, InvariantBroken):
+                self._stage.say(self._desk.do({"deliver": name}))

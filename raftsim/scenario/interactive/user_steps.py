@@ -1,0 +1,275 @@
+"""Takes single steps for a user of the web page, and writes the scenario that repeats them."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from math import ceil
+from typing import TYPE_CHECKING, Final
+
+from raftsim.scenario.language.read_scenario import MAX_STEPS, headed
+from raftsim.scenario.language.yaml_fields import BadScenario
+from raftsim.scenario.language.yaml_output import Document, Step, duration, write
+from raftsim.scenario.model.fault_table import FaultTable
+from raftsim.scenario.model.target import Reply, Target, TargetError
+from raftsim.scenario.python_api import Cluster
+from raftsim.scenario.steps import operator_actions, run_phases
+from raftsim.scenario.steps.fault_actions import Disk, Release
+from raftsim.scenario.steps.operator_actions import Operator, ask
+from raftsim.scenario.steps.run_context import Ended, Line, RunContext, run_until_complete
+from raftsim.scenario.steps.run_report import Report
+from raftsim.web.page_actions import Refused
+
+if TYPE_CHECKING:
+    from raftsim.local_cluster.cluster_spec import ClusterSpec  # it needs sockets, which a browser does not have
+
+# Records steps that a user took by hand as the steps of a scenario, with the pauses between them.
+#
+# A new run may elect another leader. So after each change of the leader, the scenario transfers leadership to the
+# server that led.
+
+MAX_PAUSE_S: Final = 10.0  # between two steps; an idle cluster does nothing new after this time
+MAX_DEEDS: Final = 60
+LONGEST: Final = 12  # scenario steps that one recorded step and the end may need
+ONE_LEADER: Final[Step] = {"until": {"leader": "one"}}
+
+
+class RecordedSteps:
+    def __init__(self, beginning: Iterable[Step]) -> None:
+        self.steps: list[Step] = list(beginning)
+        self.deeds = 0
+        self._last_s: float | None = None  # the end of the last recorded step
+        self._leadership = 0  # the number of the last leader that the scenario has followed
+        self._handed_to = ""  # the server that leadership was transferred to since
+
+    @property
+    def is_full(self) -> bool:
+        """Whether there is no room for another step: the length of a scenario is limited."""
+        return self.deeds >= MAX_DEEDS or len(self.steps) > MAX_STEPS - LONGEST
+
+    def add(
+        self, deed: Iterable[Step], time_s: float, leader: str | None, leadership: int, done_s: float | None = None
+    ) -> None:
+        """Record a step that began at `time_s`, while `leader` led, and ended at `done_s` or at once.
+
+        `leadership`: a number that changes with every new leader.
+        """
+        steps = list(deed)
+        if not steps or self.is_full:
+            return
+        self.pass_time(time_s)
+        if "transfer" in steps[0]:
+            self._handed_to = steps[0]["transfer"]
+        elif leader is not None and leadership != self._leadership:
+            self._leadership = leadership
+            if leader != self._handed_to:
+                self.steps += [ONE_LEADER] * (self.steps[-1] != ONE_LEADER) + hand_to(leader)
+            self._handed_to = ""
+        self.steps += steps
+        self.deeds += 1
+        self._last_s = time_s if done_s is None else done_s
+
+    def pass_time(self, now_s: float) -> None:
+        """Add a pause as long as the time since the last step, in tenths of a second. It is never shorter: a step may
+        depend on the effect of the last one, such as the promotion of a server that has just joined.
+        """
+        if self._last_s is not None and (passed_ms := round(1000 * min(now_s - self._last_s, MAX_PAUSE_S))) > 0:
+            self.steps.append({"run": duration(ceil(passed_ms / 100) / 10)})
+
+
+def hand_to(name: str) -> list[Step]:
+    return [{"transfer": name}, {"until": {"leader": name}}]
+
+
+def cluster_of(spec: ClusterSpec) -> Document:
+    """The `cluster` of a scenario for a local cluster."""
+    election_s = spec.election_timeout_min_s, spec.election_timeout_max_s
+    return cluster_section(spec.nodes, spec.heartbeat_interval_s, election_s, spec.raft_protocol)
+
+
+def cluster_section(nodes: int, heartbeat_s: float, election_s: Iterable[float], raft_protocol: int) -> Document:
+    """The `cluster` of a scenario."""
+    cluster = {"nodes": nodes, "heartbeat": duration(heartbeat_s), "election": [duration(time) for time in election_s]}
+    return cluster | ({"raft_protocol": raft_protocol} if raft_protocol != 2 else {})
+
+
+NAME: Final = "by-hand"
+STEPS: Final = {  # the reply for the page; {} are the selected servers, "" stands for the last line of the account
+    "crash": "{} was killed",
+    "restart": "{} runs again",
+    "stop": "{} has stopped",
+    "pause": "{} is frozen",
+    "resume": "{} goes on",
+    "isolate": "{} is cut off",
+    "heal": "every link is mended",
+    "link": "the link {} has changed",
+    "disk": "the disk of {} has changed",
+    "clock": "the clock of {} has changed",
+    "wipe": "{} has lost its disk",
+    "partition": "",
+    "transfer": "{} leads",
+    "remove": "{} was removed",
+    "change": "the membership was changed",
+    "promote": "{} has a vote",
+    "demote": "the membership was changed",
+    "join": "",
+    "put": "",
+    "get": "",
+    "operator": "",
+    "hold": "",
+    "deliver": "",
+    "drop": "",
+    "duplicate": "",
+}
+COMMENT: Final = ("What was done by hand, told again: raftsim run FILE", "On real servers: raftsim run -live FILE")
+FULL: Final = "It has no room for more."
+VARIABLES: Final = "/v1/var/"
+SECRET: Final = "(secret)"  # shown in place of a value
+SEEN: Final[Step] = {"run": "1s"}  # gives the last fault time to have an effect
+
+
+class InteractiveSteps:
+    """Takes steps on a `target`.
+
+    `head` has the keys above the steps of its scenario; `now` gives the time of each step. `acl`: the cluster has ACLs.
+    Its steps need no token, so they tell no secrets: of the operator API there are only variables, without the values
+    that others have written. `fault_table`: that of a scenario on the same target. `on`: see `Scenario`.
+    """
+
+    steps = tuple(STEPS)
+
+    def __init__(
+        self,
+        target: Target,
+        head: Document,
+        now: Callable[[], float] = time.monotonic,
+        *,
+        acl: bool = False,
+        fault_table: FaultTable | None = None,
+        on: str = "",
+    ) -> None:
+        self._acl = acl
+        self._head = {"name": NAME, **head}
+        self._now = now
+        self._lines: list[Line] = []
+        self._context = RunContext(target, Report(NAME, NAME, 0), self._lines.append, fault_table=fault_table)
+        self._cluster = Cluster(self._context, replace(headed(self._head, NAME), on=on))
+        self._script = RecordedSteps([ONE_LEADER])
+        self._hold_arguments: dict[str, Step] = {}  # of each hold that a user has begun, by its name
+        self._broken_disks: set[str] = set()  # servers with a broken disk, which may stop by themselves
+
+    @property
+    def fault_table(self) -> FaultTable:
+        return self._context.fault_table
+
+    @property
+    def script(self) -> str:
+        """The steps so far as a scenario file, "" before the first step."""
+        if not self._script.deeds:
+            return ""
+        comment = (*COMMENT, FULL) if self._script.is_full else COMMENT
+        head, steps = self._head, [*self._script.steps, SEEN]
+        if any("link" in step for step in steps):  # a link between two followers may carry no other messages
+            head = {**head, "cluster": {**head.get("cluster", {}), "pings": True}}
+        return write({**head, "steps": steps}, comment)
+
+    @property
+    def holds(self) -> dict[str, Step]:
+        """See `web.page_actions.StepRunner`."""
+        holds = [(name, wish, self._context.holds.get(name)) for name, wish in list(self._hold_arguments.items())]
+        return {name: wish for name, wish, held in holds if held is not None and not held.over}
+
+    def do(self, step: Step) -> str:
+        """See `web.page_actions.StepRunner.do`.
+
+        Not safe for threads: the target's time must not pass during the call.
+        """
+        return run_until_complete(self.take(step))
+
+    async def take(self, step: Step) -> str:
+        """As `do`, for a caller that does other work while the step takes time."""
+        view = self._context.view()
+        leader, now = view.leader(), self._now()
+        leadership = int((view.statuses[leader] or {})["term"]) if leader is not None else 0
+        self._lines.clear()
+        try:
+            reply, deed = await self._take(step)
+        except BadScenario as bad:
+            raise Refused("; ".join(problem.text for problem in bad.problems)) from None
+        except (Ended, TargetError) as error:
+            raise Refused(str(error).partition("; there is: ")[0]) from None
+        self._script.add(deed, now, leader, leadership, self._now())
+        return reply
+
+    def notice(self, step: Step) -> None:
+        """Record a step that was taken elsewhere.
+
+        A crash of a server with a broken disk is not recorded: it is no step.
+        """
+        if step.get("crash") not in self._broken_disks:
+            self._script.add([step], self._now(), None, 0)
+
+    async def _take(self, words: Step) -> tuple[str, list[Step]]:
+        """Take a step. Returns the reply for the page, and the steps that repeat it."""
+        if "hold" in words:  # it gets a name, so that later steps can release it
+            hold = f"m{len(self._hold_arguments) + 1}"
+            self._hold_arguments[hold], words = words["hold"], {**words, "as": hold}
+        context, step = self._context, self._cluster.read(words)
+        if step.verb not in STEPS:
+            raise Refused(f"{step.verb!r} is nothing to do by hand: there is {', '.join(STEPS)}")
+        if isinstance(step.action, Operator):
+            if self._acl and ("?" in step.action.target or not step.action.target.startswith(VARIABLES)):
+                raise Refused("this request needs a token: with ACLs, the page only reads and writes variables")
+            name, reply = await ask(context, step.action)
+            if not reply.status:
+                raise Refused(f"{name} does not answer")
+            words = _without_values(words, step.action) if self._acl else words
+            recorded = words if reply.status < 300 else {**words, "status": reply.status}
+            return _answer(name, step.action, reply, secret=self._acl), [recorded]
+        before: list[Step] = []
+        if isinstance(step.action, Release) and context.holds[step.action.hold].held:
+            before = [{"until": {"held": step.action.hold}}]  # messages may take longer in a later run
+        idle, felt = len(context.vacuous), (len(context.report.faults), len(context.fault_table.rows))
+        await run_phases.take(context, step)
+        nothing_new = (len(context.report.faults), len(context.fault_table.rows)) == felt
+        if len(context.vacuous) > idle and nothing_new and not isinstance(step.action, Release):
+            raise Refused(context.vacuous[-1])  # the step had no effect
+        account = [line.text for line in self._lines]
+        meant = next((text.partition(" = ")[2] for text in account if text.startswith(f"{step.verb} ")), "")
+        if isinstance(step.action, Disk):
+            mended = step.action.fault == "mend"
+            (self._broken_disks.difference_update if mended else self._broken_disks.update)(meant.split(", "))
+        if step.verb == "transfer":  # the API answers before the transfer is complete
+            handed = hand_to(meant)
+            await run_phases.take(context, self._cluster.read(handed[1]))
+            return f"{meant} leads", handed
+        return STEPS[step.verb].format(meant) or account[-1], [*before, words]
+
+
+def _without_values(words: Step, action: Operator) -> Step:
+    """The step as it is recorded in a cluster with ACLs, without values: the page shows it without a token."""
+    if not action.send:
+        return words
+    try:
+        items = dict.fromkeys(json.loads(action.send)["Items"], SECRET)
+    except (ValueError, TypeError, KeyError):
+        items = {}
+    return {**words, "operator": {**words["operator"], "send": {"Items": items}}}
+
+
+def _answer(name: str, action: Operator, reply: Reply, *, secret: bool) -> str:
+    """`n1 answers: user=alice` for a variable, and what became of a write; else the response.
+
+    `secret`: without the values that were read, and without a lock.
+    """
+    try:
+        variable = json.loads(reply.body)
+        items = variable.get("Items", {}) if secret and "Path" in variable else variable["Items"]
+        if secret and action.method == "GET":
+            items = dict.fromkeys(items, SECRET)
+        written = "" if action.method == "GET" else " is written, and a majority has it"
+        return f"{name} answers: {', '.join(f'{key}={value}' for key, value in items.items())}{written}"
+    except (ValueError, TypeError, KeyError, AttributeError):
+        return f"{name} answers {operator_actions.shown_reply(reply)}"

@@ -1,0 +1,269 @@
+"""Converts the `cluster` of a scenario into the specification of a local cluster."""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections.abc import Callable, Iterator, Mapping
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from dataclasses import replace
+from pathlib import Path
+from subprocess import DEVNULL, PIPE, Popen
+from tempfile import TemporaryDirectory
+
+from raftsim.agent.config_values import MAX_SERVERS
+from raftsim.agent.import_state_machine import NamedMachine, absolute, import_state_machine
+from raftsim.agent.process import DEAD, RUNNING, poll_until
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import MACHINE, ClusterSpec
+from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.products import ProductNode
+from raftsim.raft.messages import LEADER
+from raftsim.scenario.live.live_clients import STATUS_TIMEOUT_S, LiveClients, LiveTicket, StatusReader, call
+from raftsim.scenario.live.live_faults import LiveFaults
+from raftsim.scenario.live.on_product import slack_of
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.model.target import (
+    MAX_CLIENTS,
+    Ask,
+    Call,
+    ClientGroup,
+    ClientRun,
+    Pairs,
+    Reply,
+    Status,
+    TargetError,
+    request_of,
+)
+from raftsim.sim.reference_machine import Samples
+
+
+def spec_of(scenario: Scenario) -> ClusterSpec:
+    """The local cluster for a scenario, on free ports. The servers read all other settings from their fault files."""
+    cluster = scenario.cluster
+    settings = cluster.settings
+    machine = {MACHINE: absolute(scenario.machine.name)} if isinstance(scenario.machine, NamedMachine) else {}
+    spec = ClusterSpec(
+        nodes=cluster.nodes,
+        names=cluster.names,
+        http_port=0,
+        rpc_port=0,
+        raft_protocol=cluster.raft_protocol,
+        faults=True,
+        election_timeout_min_s=settings.election_timeout_min_s,
+        election_timeout_max_s=settings.election_timeout_max_s,
+        heartbeat_interval_s=settings.heartbeat_interval_s,
+        config={"raftsim.peer_protocol": cluster.peer_protocol, **machine},
+    )
+    if not scenario.on:
+        return spec
+    autopilot = cluster.node_settings.autopilot
+    return replace(spec, program=scenario.on, pre_vote=settings.pre_vote, autopilot=autopilot, config={})
+
+
+# Runs scenarios on real server processes, on free ports of 127.0.0.1 and in a temporary directory.
+
+POLL_S = 0.02
+PRODUCT_POLL_S = 0.1  # a status costs the products some milliseconds
+
+
+@contextmanager
+def live_target(scenario: Scenario, seed: int, slack: float) -> Iterator[LiveTarget]:
+    """A cluster for the scenario. The end of the block, also by an exception, ends all processes and removes all files.
+
+    Raises TargetError, also for failures of the cluster inside the block.
+    """
+    with (
+        TemporaryDirectory(prefix="raftsim-run-", ignore_cleanup_errors=True) as directory,
+        removed_after_kill(directory),
+    ):
+        try:
+            cluster = LocalCluster.create(Path(directory) / "cluster", spec_of(scenario), tied=True)
+            faults = LiveFaults(cluster, scenario)
+            try:
+                cluster.start()
+                with closing(LiveTarget(cluster, faults, seed, slack)) as target:
+                    yield target
+            finally:
+                cluster.kill_all()
+        except ClusterError as error:
+            raise TargetError(str(error)) from None
+
+
+@contextmanager
+def removed_after_kill(directory: str) -> Iterator[None]:
+    """If this process is killed in the block, another one removes the directory a second after the servers end."""
+    script = (  # the name is free for another cluster at once
+        "import os, shutil, sys, time; sys.stdin.read(); gone = f'{sys.argv[1]}~{os.getpid()}';"
+        " os.rename(sys.argv[1], gone); time.sleep(1); shutil.rmtree(gone, True)"
+    )
+    command = [sys.executable, "-I", "-S", "-c", script, directory]
+    with Popen(command, stdin=PIPE, stdout=DEVNULL, stderr=DEVNULL, start_new_session=True) as remover:
+        try:
+            yield
+        finally:
+            remover.kill()
+
+
+class LiveCall:
+    """A request to the operator API that runs in a thread."""
+
+    def __init__(self, future: Future[Reply]) -> None:
+        self._future = future
+
+    @property
+    def reply(self) -> Reply | None:
+        return self._future.result() if self._future.done() else None
+
+
+class LiveTarget:
+    """Implements `Target` for a cluster that has been started."""
+
+    invariants = ()  # no checker sees all events of real servers
+
+    def __init__(self, cluster: LocalCluster, faults: LiveFaults, seed: int, slack: float) -> None:
+        program = cluster.plan.spec.program
+        self.slack = slack * slack_of(program)
+        self._poll_s = PRODUCT_POLL_S if program else POLL_S
+        self._seed = seed
+        self.faults = faults
+        machine = cluster.plan.spec.machine
+        self.samples = Samples(import_state_machine(machine)) if machine else None
+        self._cluster = cluster
+        self._readers: dict[str, StatusReader] = {}
+        self._requests = ThreadPoolExecutor(MAX_CLIENTS + 1)
+        self._polls = ThreadPoolExecutor(MAX_SERVERS)
+        self._statuses: dict[str, Status | None] = {}
+        self._polled = 0.0  # the time of the last status requests
+        self._started = time.monotonic()
+        self._live_clients = LiveClients(cluster, self.now, self)
+        self._poll()
+
+    def close(self) -> None:
+        """End the servers and all running requests at once."""
+        self._cluster.kill_all()
+        self._live_clients.close()
+        for pool in (self._requests, self._polls):
+            pool.shutdown(cancel_futures=True)
+        for reader in self._readers.values():
+            reader.close()
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        return tuple(self._cluster.nodes)
+
+    @property
+    def ids(self) -> Mapping[str, str]:
+        return {name: node.plan.id for name, node in self._cluster.nodes.items()}
+
+    def address(self, name: str) -> str:
+        return self._cluster.nodes[name].plan.rpc_address
+
+    def now(self) -> float:
+        return time.monotonic() - self._started
+
+    def statuses(self) -> Mapping[str, Status | None]:
+        if time.monotonic() - self._polled > self._poll_s:  # a longer call may have changed every status
+            self._poll()
+        statuses = {name: self._statuses.get(name) for name in self.names}
+        if not self._cluster.plan.spec.program:
+            return statuses
+        cuts = {link for one in self.faults.fault_state.desired.values() for link in one.cuts}
+        return _with_followers(statuses, cuts)
+
+    def wait(self, predicate: Callable[[], bool], limit_s: float) -> bool:
+        return poll_until(predicate, limit_s, POLL_S)
+
+    async def wait_async(self, predicate: Callable[[], bool], limit_s: float) -> bool:
+        return self.wait(predicate, limit_s)
+
+    def is_up(self, name: str) -> bool:
+        return self._cluster.nodes[name].state() != DEAD
+
+    def halted(self, name: str) -> str:
+        return "" if self.is_up(name) else self._cluster.nodes[name].failure()
+
+    def crash(self, name: str) -> None:
+        self.faults.fault_state.ends(name)
+        self._cluster.kill(name)
+        self._polled = 0.0
+
+    def restart(self, name: str) -> None:
+        self.faults.fault_state.starts(name)
+        try:
+            self._cluster.restart(name)
+        except ClusterError:
+            if self.is_up(name):
+                raise
+            # The server found a problem on its disk and refuses to start; a scenario may expect that.
+
+    def lost(self) -> None:
+        return None
+
+    def caption(self, kind: str, text: str) -> None:
+        """Real servers have no trace."""
+
+    def submit(self, name: str, request: Ask) -> LiveTicket:
+        return self._live_clients.ask(name, request_of(request, time.time_ns(), self.samples))
+
+    def call(self, name: str, request: Call) -> LiveCall:
+        return LiveCall(self._requests.submit(call, self._cluster.nodes[name], request, self._cluster.credentials))
+
+    def clients(self, group: ClientGroup, name: str) -> ClientRun:
+        return self._live_clients.begin(group, name, f"{self._seed}/{name}", self.samples)
+
+    def leader(self) -> str | None:
+        leaders = [(one["term"], name) for name, one in self._statuses.items() if one and one["role"] == LEADER]
+        return max(leaders, default=(0, None))[1]
+
+    def zone_of(self, name: str) -> str | None:
+        return self.faults.zone_of.get(name)
+
+    def messages(self) -> int:
+        """The number of Raft messages that have arrived so far."""
+        return self.faults.fault_state.counts()[("messages",)]
+
+    def digest(self) -> str | None:
+        return None
+
+    def events(self) -> int | None:
+        return None
+
+    def _poll(self) -> None:
+        """Read the status of all servers in parallel.
+
+        After a new leader they are read again: its followers may have answered before they heard of it.
+        """
+        for _ in range(2):
+            before = _ready_leaders(self._statuses)
+            self._statuses.update(zip(self.names, self._polls.map(self._status, self.names), strict=True))
+            if _ready_leaders(self._statuses) <= before:
+                break
+        if any(not hold.over for hold in self.faults.holds):
+            self.faults.fault_state.look()
+        self._polled = time.monotonic()
+
+    def _status(self, name: str) -> Status | None:
+        if self._cluster.nodes[name].state() != RUNNING:
+            return None  # a paused server would not respond
+        if isinstance(node := self._cluster.nodes[name], ProductNode):
+            return node.status(self._cluster.credentials, STATUS_TIMEOUT_S)
+        if name not in self._readers:
+            self._readers[name] = StatusReader(node.plan.http_port, self._cluster.credentials)
+        return self._readers[name].read()
+
+
+def _with_followers(statuses: Mapping[str, Status | None], cuts: Pairs) -> dict[str, Status | None]:
+    """A leader of a product does not tell the progress of its followers, so their own accounts stand for it."""
+
+    def followers(id: str) -> Iterator[dict[str, object]]:
+        for one in filter(None, statuses.values()):
+            if one["id"] != id == one["leader"] and (id, one["id"]) not in cuts and (one["id"], id) not in cuts:
+                yield {"id": one["id"], "match_index": one["last_log_index"], "last_contact_s": 0.0}
+
+    return {name: one and {**one, "followers": [*followers(one["id"])]} for name, one in statuses.items()}
+
+
+def _ready_leaders(statuses: Mapping[str, Status | None]) -> set[tuple[str, int]]:
+    return {(name, status["term"]) for name, status in statuses.items() if status is not None and status["ready"]}

@@ -1,0 +1,167 @@
+"""Fits a scenario to the real servers of Nomad, Consul, Vault or etcd, and names the parts that they cannot do."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from typing import Final
+
+from raftsim.products import adapter_of
+from raftsim.products.facts import PRODUCTS, RAFTSIM, Product
+from raftsim.raft.config import REMOVE
+from raftsim.raft.messages import FOLLOWER, LEADER, PRE_CANDIDATE
+from raftsim.scenario.model.conditions import Answered, Condition, Number, Relative, Role, Unchanged
+from raftsim.scenario.model.scenario_model import Scenario, Step
+from raftsim.scenario.model.target import Action
+from raftsim.scenario.steps.actions import Check, Restart, Run, Until
+from raftsim.scenario.steps.fault_actions import Link
+from raftsim.scenario.steps.final_checks import ExactlyOnce, Undisturbed
+from raftsim.scenario.steps.operator_actions import Change, Join, Operator
+from raftsim.scenario.steps.run_phases import Repeat
+
+# Steps that reach into a server, or need to read its messages.
+_INSIDE: Final = ("hold", "deliver", "drop", "duplicate", "disk", "clock", "slow", "save", "restore")
+_NOT_ON_TCP: Final = ("loss", "duplicate")
+_OWN_TERM: Final = "term without role: leader"
+_FOLLOWER: Final = "role: follower without pre-vote"
+# A product can do these, unless its adapter `lacks` them.
+_OPTIONAL: Final = {
+    "transfer", "readdress", "peers_json", "settings.autopilot", "role: candidate", "last_index", _OWN_TERM, _FOLLOWER,
+}  # fmt: skip
+
+
+def product_of(program: str) -> Product:
+    """The facts of this program's release. Raises ClusterError."""
+    adapter = adapter_of(program)
+    return PRODUCTS[adapter.product].at(adapter.version(program))
+
+
+def on_product(scenario: Scenario, program: str) -> Scenario:
+    """The scenario for this program, "" for raftsim's own servers. Its steps no longer imitate a product."""
+    if not program:
+        return scenario
+    real, imitated = product_of(program), scenario.cluster.product
+    plain = replace(PRODUCTS[RAFTSIM], title=real.title, version=real.version)
+    product = replace(plain, adds_before_start=imitated.adds_before_start)
+    return replace(scenario, on=program, cluster=replace(scenario.cluster, product=product, raft_protocol=3))
+
+
+def as_simulated(scenario: Scenario) -> Scenario:
+    """The scenario for simulated servers with the timeouts and the habits that its product has."""
+    if not scenario.on:
+        return scenario
+    cluster, product = scenario.cluster, product_of(scenario.on)
+    least_s = adapter_of(scenario.on).election_s(cluster.settings.election_timeout_min_s)
+    times = replace(cluster.settings, election_timeout_min_s=least_s, election_timeout_max_s=2 * least_s)
+    settings = replace(times, pre_vote=pre_vote_on(scenario), check_quorum=True, fast_failover=False)
+    product = replace(product, adds_before_start=cluster.product.adds_before_start)
+    return replace(scenario, on="", cluster=replace(cluster, settings=settings, product=product))
+
+
+def slack_of(program: str) -> float:
+    """The factor for the limits of waits, which scenarios choose for raftsim's own servers."""
+    return adapter_of(program).slack if program else 1.0
+
+
+def settings_on(scenario: Scenario) -> str:
+    """The election timeouts that the product gets, and the settings of the scenario that it does not get."""
+    adapter, settings = adapter_of(scenario.on), scenario.cluster.settings
+    least_s = adapter.election_s(settings.election_timeout_min_s)
+    ignored = [key for key in scenario.cluster.settings_given if key != "autopilot"]
+    ignored += ["prevote"] * (pre_vote_on(scenario) != settings.pre_vote) + ["check_quorum"] * (
+        not settings.check_quorum
+    )
+    return f"election timeouts of {least_s:g} to {2 * least_s:g} s, every 'within' times {adapter.slack:g}" + (
+        f"; it keeps its own {', '.join(ignored)}" * bool(ignored)
+    )
+
+
+def pre_vote_on(scenario: Scenario) -> bool:
+    """Only etcd has a setting for it."""
+    product = product_of(scenario.on)
+    return scenario.cluster.settings.pre_vote if product.title == "etcd" else product.pre_vote
+
+
+def impossible(scenario: Scenario) -> list[str]:
+    """The keys of a scenario that its product does not support, beside those of `only_simulated`."""
+    if not scenario.on:
+        return []
+    adapter, cluster, network = adapter_of(scenario.on), scenario.cluster, scenario.network
+    models = [network.model, *network.zones.values()]
+    used = {
+        "machine": scenario.has_own_machine,
+        "clocks": scenario.clocks,
+        "disks": scenario.disks.given,
+        "voter: false": cluster.non_voters,
+        "transfer": cluster.leader,
+        "settings.autopilot": "autopilot" in cluster.settings_given and cluster.node_settings.autopilot,
+        "clients: same_id": any(group.same_id for group in scenario.clients),
+        **{f"network.{key}": any(getattr(model, key) for model in models) for key in _NOT_ON_TCP},
+    }
+    keys = [key for key, value in used.items() if value]
+    menu = scenario.background.menu if scenario.background else ()
+    keys += [f"background: {chance.kind}" for chance in menu if chance.kind in ("slow_disk", *_NOT_ON_TCP)]
+    keys += [
+        *_of_steps(scenario.steps, adapter.paths),
+        *_of_conditions(scenario.always + scenario.expect, adapter.paths),
+    ]
+    lacks = {*adapter.lacks, *["transfer"] * (not product_of(scenario.on).commands["transfer"])}
+    if "role: candidate" in lacks and not pre_vote_on(scenario):  # a candidate would count as a follower
+        lacks.add(_FOLLOWER)
+    return [key for key in dict.fromkeys(keys) if key in lacks or key not in _OPTIONAL]
+
+
+def refusal(scenario: Scenario) -> str:
+    """The sentence on the keys that are `impossible`, "" without any."""
+    keys = impossible(scenario)
+    return f"{', '.join(keys)} cannot be done on {product_of(scenario.on).name}" if keys else ""
+
+
+def _of_steps(steps: Iterable[Step], paths: tuple[str, ...]) -> Iterator[str]:
+    for step in steps:
+        if step.verb in (*_INSIDE, "transfer", "readdress", "peers_json"):
+            yield step.verb
+        yield from _of_action(step.action, paths)
+
+
+def _of_action(action: Action, paths: tuple[str, ...]) -> Iterator[str]:
+    match action:
+        case Repeat():
+            yield from _of_steps(action.steps, paths)
+        case Until():
+            yield from _of_conditions([action.condition], paths)
+        case Run(throughout=conditions) | Check(conditions=conditions):
+            yield from _of_conditions(conditions, paths)
+        case Link():
+            yield from (f"link: {key}" for key in _NOT_ON_TCP if action.changes.get(key))
+        case Restart() if action.peer_protocol is not None or not action.starts:
+            yield "restart: with a protocol, or without a start"
+        case Join(member=False):
+            yield "join: without membership"
+        case Change() if [op for op, _ in action.changes] != [REMOVE]:
+            yield "change"
+        case Operator() if not action.target.startswith(paths) or action.target.startswith("/v1/raftsim/"):
+            yield f"operator: {action.target.partition('?')[0]}"
+
+
+def _of_conditions(conditions: Iterable[Condition], paths: tuple[str, ...]) -> Iterator[str]:
+    for condition in conditions:
+        leads = any(isinstance(part, Role) and part.roles == (LEADER,) for part in condition.clauses)
+        for part in (*condition.clauses, *condition.unchanged, *condition.final_checks):
+            match part:
+                case Answered():
+                    yield from _of_action(part.request, paths)
+                case ExactlyOnce():  # its checker compares the indexes of writes, which no product tells
+                    yield "exactly_once"
+                case Role() if FOLLOWER in part.roles:
+                    yield _FOLLOWER
+                case Role() if LEADER not in part.roles:
+                    yield f"role: {'pre-' * (part.roles == (PRE_CANDIDATE,))}candidate"
+                case Undisturbed():
+                    yield _OWN_TERM
+                case Number(field="term") | Unchanged(field="term") if part.server is not None and not leads:
+                    yield _OWN_TERM
+                case Number(field="last_index") | Unchanged(field="last_index"):
+                    yield "last_index"
+                case Number(comparison=Relative(field="last_index")):
+                    yield "last_index"

@@ -1,0 +1,186 @@
+"""Commands whose server is down, hangs, drips bytes or speaks no HTTP end with one clear line."""
+
+import base64
+import hashlib
+import socket
+import subprocess
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext, suppress
+from types import SimpleNamespace
+
+import pytest
+
+from raftsim.api_client import client as api_client
+from raftsim.api_client import http_connection
+from raftsim.api_client.client import ApiError, Client
+from raftsim.cli.commands import monitor
+from raftsim.cli.main import main
+from raftsim.ops.why import collect_status
+from tests.api_client.test_http_connection import OK
+from tests.cli.stub import Stub
+from tests.cli.terminal import COMMAND, TIMEOUT_S, environment, run, run_on_terminal
+from tests.network.helpers import reserved_ports
+
+
+@pytest.fixture
+def dead_address() -> Iterator[str]:
+    with reserved_ports(1) as [closed]:
+        yield f"http://127.0.0.1:{closed}"
+
+
+def test_a_server_that_is_down(dead_address: str) -> None:
+    args = ("operator", "raft", "list-peers")
+    error = f"Failed to retrieve raft configuration: cannot reach {dead_address}: Connection refused\n"
+    assert run(*args, NOMAD_ADDR=dead_address) == (1, "", error)
+    code, shown = run_on_terminal(*args, NOMAD_ADDR=dead_address)
+    assert code == 1
+    assert shown.startswith(error + "Hint: is it running?")
+
+
+@pytest.mark.parametrize(
+    ("address", "error"),
+    [
+        ("http://", 'invalid address "http://": it has the form http://host:port'),
+        ("http://h:99999", 'invalid address "http://h:99999": Port out of range 0-65535'),
+        ("ftp://h:1", 'invalid address "ftp://h:1": it has the form http://host:port'),
+    ],
+)
+def test_a_bad_address(address: str, error: str) -> None:
+    assert run("var", "list", NOMAD_ADDR=address) == (1, "", f"Error initializing client: {error}\n")
+
+
+def test_a_server_that_does_not_speak_http() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        address = f"http://127.0.0.1:{server.getsockname()[1]}"
+        with subprocess.Popen(
+            [*COMMAND, "var", "list"], stderr=subprocess.PIPE, env=environment(NOMAD_ADDR=address), text=True
+        ) as process:
+            server.settimeout(TIMEOUT_S)
+            peer, _ = server.accept()
+            with peer:
+                peer.recv(4096)
+                peer.sendall(b"SSH-2.0-x\r\n")
+            _, err = process.communicate(timeout=TIMEOUT_S)
+    assert process.returncode == 1
+    assert err.startswith(f"Error retrieving vars: {address} does not speak HTTP: ")
+    assert err.count("\n") == 1
+
+
+def test_a_server_that_hangs(stub: Stub, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+    monkeypatch.setattr("raftsim.api_client.client.TIMEOUT_S", 0.01)
+    stub.hold = "/v1/vars"
+    assert main(["var", "list", f"-address={stub.address}"]) == 1
+    error = f"Error retrieving vars: no answer from {stub.address} within 0.01 s\n"
+    assert capsys.readouterr() == ("", error)
+
+
+@pytest.mark.parametrize("token", ["a\nb", "\udcff"])
+def test_a_token_that_cannot_be_sent(stub: Stub, token: str) -> None:
+    code, out, err = run("var", "list", f"-token={token}", NOMAD_ADDR=stub.address)
+    assert (code, out) == (1, "")
+    assert err == "Error initializing client: the token has a character that an HTTP header cannot have\n"
+    assert not stub.requests
+
+
+@contextmanager
+def dripping(begin: bytes, drip: bytes) -> Iterator[str]:
+    """Serve `begin`, then `drip` again and again until the client closes the connection."""
+    closed = threading.Event()
+
+    def serve() -> None:
+        connected, _ = listening.accept()
+        with connected, suppress(ConnectionError):
+            connected.recv(1 << 10)
+            connected.sendall(begin)
+            for _ in range(2000):
+                if closed.wait(0.01):
+                    break
+                connected.sendall(drip)
+
+    with socket.create_server(("127.0.0.1", 0)) as listening:
+        thread = threading.Thread(target=serve)
+        thread.start()
+        yield f"http://127.0.0.1:{listening.getsockname()[1]}"
+        closed.set()
+        thread.join(TIMEOUT_S)
+
+
+LONG = OK + b"Content-Length: 2000\r\n\r\n"
+
+
+@pytest.mark.parametrize(
+    ("begin", "drip"),
+    [
+        (b"HTTP/1.1 200 O", b"K"),
+        (OK, b"A: b\r\n"),
+        (LONG, b" "),
+        (OK + b"Transfer-Encoding: chunked\r\n\r\n", b"1\r\n \r\n"),
+    ],
+    ids=["status line", "headers", "body", "chunks"],
+)
+@pytest.mark.parametrize(
+    "command",
+    ["operator raft list-peers", "var list", "why", "twin", "server members"],
+)
+def test_a_command_gives_up_although_single_bytes_come(
+    command: str,
+    begin: bytes,
+    drip: bytes,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    """Each byte gave the server another 30 seconds."""
+    for module in (api_client, collect_status):
+        monkeypatch.setattr(module, "TIMEOUT_S", 0.2)
+    with dripping(begin, drip) as address:
+        assert main([*command.split(), f"-address={address}"]) == 1
+    assert capsys.readouterr().err.endswith(f"no answer from {address} within 0.2 s\n")
+
+
+def test_a_monitored_log_without_a_whole_line_ends(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr(monitor, "FRAME_TIMEOUT_S", 0.2)
+    with dripping(LONG, b" ") as address:
+        assert main(["monitor", f"-address={address}"]) == 1
+    error = "Error monitoring the log: the server sent no whole line of its log within 0.2 s\n"
+    assert capsys.readouterr().err == error
+
+
+@pytest.mark.parametrize(("part", "complete"), [(api_client.TRANSFER_PART_BYTES, True), (1 << 10, False)])
+def test_a_snapshot_may_take_long_while_it_makes_progress(
+    part: int, complete: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Each part takes two thirds of the time limit."""
+    now = 0.0
+    monkeypatch.setattr(http_connection, "time", SimpleNamespace(monotonic=lambda: now))
+    parts = [bytes(part)] * 5
+    digest = base64.b64encode(hashlib.sha256(b"".join(parts)).digest()).decode()
+    head = OK + f"Digest: sha-256={digest}\r\nContent-Length: {5 * part}\r\n\r\n".encode()
+    asked = threading.Semaphore(0)
+
+    def serve() -> None:
+        connected, _ = listening.accept()
+        with connected, suppress(ConnectionError):
+            connected.recv(1 << 10)
+            connected.sendall(head)
+            for each in parts:
+                connected.sendall(each)
+                asked.acquire(timeout=TIMEOUT_S)
+
+    with socket.create_server(("127.0.0.1", 0)) as listening:
+        thread = threading.Thread(target=serve)
+        thread.start()
+        received = 0
+        pieces = Client(f"http://127.0.0.1:{listening.getsockname()[1]}").download("/v1/operator/snapshot")
+        with nullcontext() if complete else pytest.raises(ApiError, match=r"no answer from \S+ within 600 s"):
+            for piece in pieces:
+                received += len(piece)
+                if received % part == 0:
+                    now += 400.0
+                    if complete or received == part:
+                        asked.release()
+        asked.release(5)
+        thread.join(TIMEOUT_S)
+    assert (received == 5 * part) == complete

@@ -1,0 +1,155 @@
+"""The HTTP client of the commands: the forms of a response, and connections that are used again, closed or lost."""
+
+from __future__ import annotations
+
+import os
+import re
+import socket
+import tempfile
+import threading
+from collections.abc import Sequence
+from pathlib import Path
+
+import pytest
+
+from raftsim.api_client.client import ApiError, Client
+from tests.cli.scripted_server import scripted
+from tests.cli.terminal import TIMEOUT_S
+
+OK = b"HTTP/1.1 200 OK\r\n"
+PROBE = OK + b"Raftsim: 1\r\nContent-Length: 0\r\n\r\n"
+DONE = OK + b"Content-Length: 4\r\n\r\ntrue"
+
+
+@pytest.mark.parametrize(
+    "response",
+    [
+        OK + b"Content-Length: 7\r\n\r\n[1, 23]",
+        OK + b"content-length:7\r\n\r\n[1, 23]and more",
+        OK + b"Transfer-Encoding: chunked\r\n\r\n3\r\n[1,\r\nA;of=it\r\n 23]      \r\n0\r\nDigest: x\r\n\r\n",
+        b"HTTP/1.0 200 OK\r\n\r\n[1, 23]",
+        b"HTTP/1.1 200\r\nConnection: close\r\n\r\n[1, 23]",
+        b"HTTP/1.1 103 Early Hints\r\nLink: x\r\n\r\n" + OK + b"Content-Length: 7\r\n\r\n[1, 23]",
+    ],
+    ids=["length", "lower case", "chunks", "HTTP/1.0", "until the end", "after an interim response"],
+)
+def test_the_forms_of_a_response(response: bytes) -> None:
+    with scripted([response]) as (address, requests):
+        assert Client(address, token="t").read("/v1/a b", region="r") == [1, 23]
+    assert requests[0].decode().split("\r\n") == [
+        "GET /v1/a%20b?region=r HTTP/1.1",
+        f"Host: {address.removeprefix('http://')}",
+        "Accept-Encoding: identity",
+        "X-Nomad-Token: t",
+        "",
+        "",
+    ]
+
+
+def test_a_response_without_body() -> None:
+    with scripted([PROBE, b"HTTP/1.1 204 No Content\r\n\r\n"]) as (address, _):
+        assert Client(address).write("DELETE", "/v1/x") is None
+
+
+@pytest.mark.parametrize(
+    "connections",
+    [
+        [[PROBE, DONE]],
+        [[OK + b"Raftsim: 1\r\nConnection: close\r\n\r\n"], [DONE]],
+        [[b"HTTP/1.0 200 OK\r\nRaftsim: 1\r\nContent-Length: 0\r\n\r\n"], [DONE]],
+    ],
+    ids=["kept", "closed", "HTTP/1.0"],
+)
+def test_a_change_uses_the_connection_again_unless_the_server_closes_it(connections: Sequence[Sequence[bytes]]) -> None:
+    with scripted(*connections) as (address, requests):
+        assert Client(address).write("PUT", "/v1/x", {"a": "ö"}) is True
+    probe, change = requests
+    assert probe.startswith(b"GET /v1/raftsim/status HTTP/1.1\r\n")
+    assert change.startswith(b"PUT /v1/x HTTP/1.1\r\n")
+    assert change.endswith('\r\nContent-Length: 11\r\n\r\n{"a": "ö"}'.encode())
+
+
+def test_a_change_without_a_document_has_an_empty_body() -> None:
+    with scripted([PROBE, DONE]) as (address, requests):
+        Client(address).write("PUT", "/v1/x")
+    assert b"\r\nContent-Length: 0\r\n" in requests[1]
+
+
+def test_a_redirect_repeats_the_request() -> None:
+    moved = b"HTTP/1.1 307 Temporary Redirect\r\nLocation: /v1/a/b\r\nContent-Length: 3\r\n\r\n..."
+    with scripted([PROBE, moved, DONE]) as (address, requests):
+        assert Client(address).write("PUT", "/v1/a//b", [1]) is True
+    assert [request.split(b" HTTP")[0] for request in requests[1:]] == [b"PUT /v1/a//b", b"PUT /v1/a/b"]
+    assert requests[2].endswith(b"\r\n\r\n[1]")
+
+
+@pytest.mark.parametrize(
+    ("response", "problem"),
+    [
+        (b"", r"cannot reach \S+: Remote end closed connection without response"),
+        (OK + b"Content-Length: 9\r\n\r\n[1]", r"the connection to \S+ was lost"),
+        (OK + b"Transfer-Encoding: chunked\r\n\r\n3\r\n[1]\r\n", r"the connection to \S+ was lost"),
+        (OK + b"Content-Le", r"the connection to \S+ was lost"),
+        (
+            OK + b"Transfer-Encoding: chunked\r\n\r\nx\r\n",
+            r"\S+ does not speak HTTP: .*'x' is not the size of a chunk.*",
+        ),
+        (b"SSH-2.0-x\r\n", r"\S+ does not speak HTTP: BadStatusLine\('SSH-2.0-x\\r\\n'\)"),
+        (OK + b"A: b\r\n" * 101 + b"\r\n", r"\S+ does not speak HTTP: .*more than 100 headers.*"),
+        (OK + b"A: " + b"b" * (64 << 10), r"\S+ does not speak HTTP: .*a line has more than 65536 bytes.*"),
+    ],
+    ids=["none", "short", "short in chunks", "short head", "odd chunk", "other protocol", "headers", "long header"],
+)
+def test_a_broken_response(response: bytes, problem: str) -> None:
+    with scripted([response]) as (address, _), pytest.raises(ApiError) as caught:
+        Client(address).read("/v1/x")
+    assert re.fullmatch(problem, str(caught.value)), caught.value
+
+
+def test_a_stream_is_read_as_it_comes() -> None:
+    begun = OK + b"Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n"
+    with scripted([begun, b"no further request comes"]) as (address, _):
+        pieces = Client(address).stream("/v1/agent/monitor")
+        assert next(pieces) == "{}"  # while the connection is open
+        pieces.close()
+
+
+@pytest.mark.linux  # on macOS tmp_path is too long for the path of a socket
+def test_a_unix_socket(tmp_path: Path) -> None:
+    path = str(tmp_path / "socket")
+    with scripted([DONE], path=path) as (address, requests):
+        assert Client(address).read("/v1/x") is True
+    assert requests[0].startswith(b"GET /v1/x HTTP/1.1\r\nHost: 127.0.0.1\r\n")
+    Path(path).unlink()
+    with pytest.raises(ApiError, match=f"cannot reach unix://{path}: No such file or directory"):
+        Client(f"unix://{path}").read("/v1/x")
+
+
+def test_an_upload_from_a_pipe_is_sent_in_chunks() -> None:
+    ours, theirs = os.pipe()
+    with open(theirs, "wb") as sink:
+        sink.write(b"state")
+    with scripted([PROBE, DONE]) as (address, requests), open(ours, "rb") as source:
+        Client(address).upload("PUT", "/v1/operator/snapshot", source)
+    assert requests[1].endswith(b"\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nstate\r\n0\r\n\r\n")
+
+
+def test_an_upload_that_is_refused_early_shows_the_reason() -> None:
+    """The server closes the connection while the file is still being sent."""
+    with socket.create_server(("127.0.0.1", 0)) as listening, tempfile.TemporaryFile() as file:
+        file.truncate(64 << 20)
+
+        def refuse() -> None:
+            connected, _ = listening.accept()
+            with connected:
+                connected.recv(1 << 10)
+                connected.sendall(PROBE)
+                connected.recv(1 << 10)
+                connected.sendall(b"HTTP/1.1 413 Too Large\r\nContent-Length: 8\r\n\r\ntoo much")
+
+        thread = threading.Thread(target=refuse)
+        thread.start()
+        client = Client(f"http://127.0.0.1:{listening.getsockname()[1]}")
+        with pytest.raises(ApiError, match=r"Unexpected response code: 413 \(too much\)"):
+            client.upload("PUT", "/v1/operator/snapshot", file)
+        thread.join(TIMEOUT_S)

@@ -1,0 +1,101 @@
+"""Commands behind an HTTP proxy. The servers' names do not resolve: only the proxy, on loopback, is contacted."""
+
+from __future__ import annotations
+
+import base64
+import socket
+
+import pytest
+
+from raftsim.api_client.client import Client
+from raftsim.api_client.http_proxy import HttpProxy, ProxyError, proxy_for
+from raftsim.cli.arguments.go_style_options import Failure
+from raftsim.cli.main import main
+from tests.cli.scripted_server import scripted
+from tests.cli.stub import Stub
+
+PROXY = "HTTP_PROXY", "proxy:3128"
+LOGIN = {"Proxy-Authorization": f"Basic {base64.b64encode(b'me:p@ss').decode()}"}
+
+
+@pytest.fixture(autouse=True)
+def no_proxy_of_this_machine(monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in ("http_proxy", "https_proxy", "no_proxy"):
+        monkeypatch.delenv(name, raising=False)
+        monkeypatch.delenv(name.upper(), raising=False)
+
+
+def test_a_plain_request_names_the_whole_url(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
+    server = "http://nomad.invalid:4646"
+    monkeypatch.setenv("HTTP_PROXY", stub.address.replace("//", "//me:p%40ss@"))
+    stub.on("GET", f"{server}/v1/status/leader", "moved", 307, Location="/v1/status")
+    stub.on("GET", f"{server}/v1/status", ["found", "it"])
+    stub.on("PUT", f"{server}/v1/x", None)
+    client = Client(server)
+    assert client.read("/v1/status/leader") == ["found", "it"]
+    client.write("PUT", "/v1/x", {})
+    assert stub.requests[-2].target == f"{server}/v1/raftsim/status"
+    assert all(request.headers.items() >= {"Host": "nomad.invalid:4646", **LOGIN}.items() for request in stub.requests)
+
+
+def test_a_server_of_this_machine_is_asked_directly(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("http_proxy", "http://127.0.0.1:9")
+    stub.on("GET", "/v1/status/leader", '"a"')
+    assert Client(stub.address).read("/v1/status/leader") == "a"
+
+
+def test_a_tunnel() -> None:
+    ours, theirs = socket.socketpair()
+    with ours, theirs:
+        theirs.sendall(b"HTTP/1.1 200 Connection established\r\nVia: me\r\n\r\nhello")
+        HttpProxy("p", 1, LOGIN).tunnel(ours, "::1", 4646)
+        assert ours.recv(9) == b"hello"
+        head, login = theirs.recv(999).split(b"\r\nProxy-Authorization: ")
+        assert head == b"CONNECT [::1]:4646 HTTP/1.1\r\nHost: [::1]:4646"
+        assert login == f"{LOGIN['Proxy-Authorization']}\r\n\r\n".encode()
+        theirs.sendall(b"HTTP/1.1 403 Forbidden\r\n\r\n")
+        with pytest.raises(ProxyError, match="the proxy p:1 refuses: 403 Forbidden"):
+            HttpProxy("p", 1).tunnel(ours, "a", 1)
+        theirs.shutdown(socket.SHUT_WR)
+        with pytest.raises(ProxyError, match="the proxy p:1 closed the connection"):
+            HttpProxy("p", 1).tunnel(ours, "a", 1)
+
+
+def test_errors_name_the_proxy(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+    with scripted([b"HTTP/1.1 407 Proxy Authentication Required\r\n\r\n"]) as (address, _):
+        monkeypatch.setenv("HTTPS_PROXY", address)
+        assert main(["server", "members", "-address=https://nomad.invalid:4646"]) == 1
+    where = address.removeprefix("http://")
+    assert f"the proxy {where} refuses: 407 Proxy Authentication Required" in capsys.readouterr().err
+    assert main(["server", "members", "-address=https://nomad.invalid:4646"]) == 1
+    assert f"the proxy {where}: Connection refused" in capsys.readouterr().err
+    monkeypatch.setenv("HTTPS_PROXY", "socks5://127.0.0.1:1080")
+    with pytest.raises(Failure, match="HTTPS_PROXY must have the form http://host:port"):
+        Client("https://nomad.invalid:4646")
+
+
+@pytest.mark.parametrize(
+    ("exceptions", "direct"),
+    [
+        ("", set()),
+        ("*", {"a.example.com:1", "example.com:2", "10.1.2.3:1", "[fd00::1]:1"}),
+        ("example.com", {"a.example.com:1", "example.com:2"}),
+        (" .example.com ,", {"a.example.com:1"}),
+        ("*.EXAMPLE.com", {"a.example.com:1"}),
+        ("example.com:2,ple.com", {"example.com:2"}),
+        ("10.0.0.0/8", {"10.1.2.3:1"}),
+        ("10.1.2.3:1,10.1.2.3:2,fd00::1", {"10.1.2.3:1", "[fd00::1]:1"}),
+        ("10.1.2.3:2,[fd00::1]:1", {"[fd00::1]:1"}),
+    ],
+)
+def test_the_exceptions_of_go(exceptions: str, direct: set[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("NO_PROXY", exceptions)
+    servers = ["a.example.com:1", "example.com:2", "10.1.2.3:1", "[fd00::1]:1"]
+    split = [(server.rpartition(":")[0].strip("[]"), int(server.rpartition(":")[2])) for server in servers]
+    assert {server for server, place in zip(servers, split, strict=True) if not proxy_for(*place, *PROXY)} == direct
+
+
+@pytest.mark.parametrize("host", ["127.9.9.9", "localhost", "::1"])
+def test_this_machine_needs_no_proxy(host: str) -> None:
+    assert proxy_for(host, 1, *PROXY) is None
+    assert proxy_for("example.com", 1, *PROXY) == HttpProxy("proxy", 3128)

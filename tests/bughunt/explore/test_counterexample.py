@@ -1,0 +1,137 @@
+"""The path to a violation as a scenario: it fails with the planted bug and passes without it."""
+
+from collections.abc import Callable
+from functools import partial
+from typing import Any
+
+import pytest
+
+from raftsim.bughunt.explore.cluster_states import DELIVER, Action, Bounds, Violation, World, Worlds
+from raftsim.bughunt.explore.counterexample import CannotBeTold, as_scenario
+from raftsim.bughunt.explore.server_transitions import TIMEOUT
+from raftsim.bughunt.explore.state_search import Explorer, Mapper
+from raftsim.check.all_checkers import Judges
+from raftsim.check.commitment import CommitQuorum, Durability
+from raftsim.check.elections import ElectionSafety, LeaderCompleteness
+from raftsim.raft.messages import Vote
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.steps.run_report import PASS, VIOLATED, Report
+from tests.bughunt.explore.planted import (
+    PLANTED,
+    Plant,
+    any_log_will_do,
+    figure_8,
+    refusals_ignored,
+    vote_forgotten,
+    vote_kept_into_later_terms,
+    vote_not_durable,
+    votes_counted_not_voters,
+)
+
+JUDGES: dict[str, type[Any]] = {  # invariant of the model checker -> the checker of the same invariant in a trace
+    "commit of the own term": CommitQuorum,
+    "election safety": ElectionSafety,
+    "leader completeness": LeaderCompleteness,
+}
+FIRST: dict[Plant, str] = {  # the invariant that all checkers together report first: often the cause of the other
+    figure_8: "commit quorum",
+    vote_not_durable: "durable before send",
+    vote_forgotten: "one vote per term",
+    any_log_will_do: "up-to-date votes",
+    votes_counted_not_voters: "voters only",
+}
+
+
+def told(bounds: dict[str, Any]) -> str:
+    explorer = Explorer(Bounds(**bounds))
+    result = explorer.run()
+    assert result.violation is not None
+    return as_scenario(explorer.worlds, result.story, result.violation)
+
+
+def play(text: str, seed: int = 7) -> Report:
+    return play_simulated(parse(text, "x.yaml"), seed, lambda _: None)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED)
+def test_it_leads_to_the_same_violation_and_passes_without_the_mistake(
+    plant: Plant, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with monkeypatch.context() as patch:
+        plant(patch)
+        text = told(bounds)
+        found = play(text)
+        assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {FIRST[plant]}")
+        patch.setattr("raftsim.sim.world.Judges", partial(Judges, invariants=(JUDGES[invariant], Durability)))
+        found = play(text)
+        assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {JUDGES[invariant].name}")
+    for seed in range(3):
+        assert play(text, seed).verdict == PASS
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("plant", "bounds", "condition"),
+    [
+        (vote_kept_into_later_terms, {"terms": 2, "entries": 0, "crashes": 0}, "{leader: one}"),
+        (refusals_ignored, {"terms": 2, "entries": 0, "crashes": 1, "nodes": 2}, "{converged: true}"),
+    ],
+)
+def test_a_dead_end_is_one_in_the_simulator_too(
+    plant: Plant, bounds: dict[str, Any], condition: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    with monkeypatch.context() as patch:
+        plant(patch)
+        mapper = Mapper(Bounds(**bounds))
+        result = mapper.run()
+        assert result.violation is not None
+        assert mapper.goal is not None
+        text = as_scenario(mapper.worlds, result.story, result.violation, mapper.goal.condition)
+        found = play(text)
+        assert (found.verdict, found.reason.split(" ran out")[0]) == (VIOLATED, f"until {condition}")
+    assert play(text).verdict == PASS
+
+
+def hand_made(*actions: Callable[[Worlds, World], Action], **bounds: Any) -> str:
+    """The scenario for a path that the test chooses."""
+    worlds = Worlds(Bounds(**bounds))
+    story, world = [], worlds.first()
+    for choose in actions:
+        action = choose(worlds, world)
+        story.append((world, action))
+        after = worlds.after(world, action)
+        assert isinstance(after, World)
+        world = after
+    return as_scenario(worlds, story, Violation("election safety", ""))
+
+
+def times_out(place: int) -> Callable[[Worlds, World], Action]:
+    return lambda worlds, world: next(
+        action for action in worlds.actions(world) if (action.kind, action.place) == (TIMEOUT, place)
+    )
+
+
+def receives(kind: type[Any], term: int) -> Callable[[Worlds, World], Action]:
+    def choose(worlds: Worlds, world: World) -> Action:
+        for action in worlds.actions(world):
+            message = worlds.table.messages[action.message] if action.kind == DELIVER else None
+            if isinstance(message, kind) and message.term == term:
+                return action
+        raise AssertionError("there is no such message")
+
+    return choose
+
+
+def test_a_link_of_two_messages_gives_the_oldest_or_the_newest() -> None:
+    newest = hand_made(times_out(0), times_out(0), receives(Vote, 2), receives(Vote, 1), nodes=2, terms=2, inflight=2)
+    assert newest.count("which: newest") == 1
+    assert play(newest).verdict == PASS
+
+
+def test_one_in_the_middle_cannot_be_told(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Worlds, "_is_idle", lambda *_: False)
+    way = [times_out(0)] * 3 + [receives(Vote, 2), receives(Vote, 1), receives(Vote, 3)]
+    with pytest.raises(CannotBeTold, match="of the messages that wait from n1 to n2, one in the middle is next"):
+        hand_made(*way, nodes=2, terms=3, inflight=3)

@@ -1,0 +1,108 @@
+"""`raftsim explore` finds each bug of the catalogue, or the table says why it cannot: a new bug needs a row."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from functools import cache
+from typing import Any
+
+import pytest
+
+from raftsim.bughunt.explore.cluster_states import Bounds
+from raftsim.bughunt.explore.state_search import GOALS, Mapper
+from raftsim.bughunt.mutants.catalogue import CATALOGUE
+from raftsim.bughunt.mutants.run_with_mutant import Copy, Planted
+
+TWO = {"nodes": 2, "terms": 1, "entries": 2, "crashes": 0, "inflight": 2}
+TWO_TERMS = {"terms": 2, "entries": 0, "crashes": 0}
+FOUND = {  # the bounds that suffice, and the rule that is broken first
+    "half-of-the-votes": (TWO, "election safety"),
+    "match-seeded": (TWO, "commit on a quorum"),
+    "half-is-enough": (TWO, "commit on a quorum"),
+    "unsorted-quorum": (TWO, "commit on a quorum"),
+    "commit-prior-term": (TWO, "commit of the own term"),
+    "any-append-cuts": (TWO, "commit on a quorum"),
+    "match-goes-back": (TWO, "ordering"),
+    "promise-before-sync": ({"nodes": 2, "terms": 2, "entries": 0, "crashes": 1}, "commit on a quorum"),
+    "replies-counted": ({"nodes": 4, "terms": 1, "entries": 0, "crashes": 0, "duplicate": True}, "election safety"),
+    "late-grants-counted": (TWO_TERMS, "election safety"),
+    "any-log-gets-the-vote": (TWO_TERMS, "leader completeness"),
+    "commit-beyond-verified": (TWO_TERMS, "state machine safety"),
+    "heartbeat-commits": (TWO_TERMS, "state machine safety"),
+}
+DEAD_ENDS = {"lower-terms-dropped": {"nodes": 2, "terms": 3, "entries": 0, "crashes": 1}}  # found by -reachable
+# Within these bounds the bugs below change nothing, unless they are in CHANGES.
+SMALL = {"nodes": 2, "terms": 2, "entries": 1, "crashes": 1}
+NOT_EXPLORED = {  # by the file of the mutant: what explore does not run
+    "autopilot": "the autopilot",
+    "clients": "requests, and the limit of uncommitted entries",
+    "durability": "disks: a write ends before the next input",
+    "liveness": "clocks",
+    "machines": "the state machine",
+    "membership": "membership changes",
+    "reads": "reads",
+    "recovery": "lost disks, and the files of a log",
+    "snapshots": "snapshots",
+    "transfer": "leadership transfers",
+}
+TOO_LARGE = {  # what the bug needs beyond bounds that can be explored in minutes
+    "vote-forgotten": "five servers",
+    "pre-votes-counted": "five servers",
+    "longer-log-gets-the-vote": "a third term",
+    "ack-last-index": "a second message on a link, with three servers",
+    "vote-asked-before-sync": "three servers, two terms and two crashes",
+}
+OTHERS = {
+    "repeated-request-refused": "the next term ends it",
+    "pre-vote-binds": "there are no pre-votes",
+    "non-voter-stands": "all servers are voters",
+    "stale-self-vote": "a write ends before the next input",
+    "no-opening-entry": "the next command of a client ends it",
+    "probe-stops": "a window has one Append",
+    "full-window-stays-full": "a window has one Append",
+    "late-stamp": "a write ends before the next input",
+    "lease-from-the-answer": "leases; only an unread time differs",
+    "loss-told-without-end": "lost disks",
+    "single-voter-without-patience": "leases",
+    "newest-is-enough": "all servers have one version",
+    "stale-write-completion": "a write ends before the next input",
+}
+
+
+def explore(package: Any, bounds: dict[str, Any], explorer: str = "Explorer") -> Any:
+    there = package.module("bughunt.explore.state_search")  # has both classes
+    return getattr(there, explorer)(there.Bounds(**bounds)).run()
+
+
+@cache
+def healthy() -> tuple[int, int]:
+    with closing(Copy()) as package:
+        result = explore(package, SMALL)
+    assert (result.violation, result.complete) == (None, True)
+    return result.states, result.steps
+
+
+@pytest.mark.parametrize("id", [pytest.param(id, marks=[pytest.mark.slow] * (id != "any-append-cuts")) for id in FOUND])
+def test_a_planted_bug_is_found(id: str) -> None:
+    bounds, rule = FOUND[id]
+    with closing(Planted(id)) as package:
+        assert explore(package, bounds).violation.invariant == rule
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("id", "bounds"), DEAD_ENDS.items())
+def test_a_dead_end_is_found(id: str, bounds: dict[str, Any]) -> None:
+    assert Mapper(Bounds(**bounds)).run().violation is None
+    with closing(Planted(id)) as package:
+        assert explore(package, bounds, "Mapper").violation.invariant == GOALS[1].name
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("id", [id for id in CATALOGUE if id not in FOUND.keys() | DEAD_ENDS])
+def test_another_one_is_out_of_reach(id: str) -> None:
+    file = CATALOGUE[id].plant.__module__.rpartition(".")[2]
+    assert TOO_LARGE.get(id) or OTHERS.get(id) or NOT_EXPLORED[file]
+    with closing(Planted(id)) as package:
+        result = explore(package, SMALL)
+    assert result.violation is None
+    assert id in {*TOO_LARGE, *OTHERS} or (result.states, result.steps) == healthy()

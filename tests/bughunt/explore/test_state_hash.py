@@ -1,0 +1,69 @@
+"""The model checker finds the same events and violations with and without its reductions."""
+
+from typing import Any
+
+import pytest
+
+from raftsim.bughunt.explore.cluster_states import Bounds, World
+from raftsim.bughunt.explore.server_transitions import View
+from raftsim.bughunt.explore.state_search import Explorer, Result
+from tests.bughunt.explore.planted import PLANTED, Plant
+
+Cluster = tuple[View, ...]
+
+
+class Watched(Explorer):
+    """Records the views of all servers in every state, without their names."""
+
+    def __init__(self, bounds: Bounds, *, reduced: bool) -> None:
+        super().__init__(bounds, reduced=reduced)
+        self.clusters: set[Cluster] = set()
+        self._seen_servers: set[tuple[int, ...]] = set()
+
+    def _is_new(self, world: World) -> bool:
+        if world.servers not in self._seen_servers:
+            self._seen_servers.add(world.servers)
+            self.clusters.add(tuple(sorted(self.worlds.views(world), key=repr)))
+        return super()._is_new(world)
+
+
+def watched(bounds: dict[str, Any], *, reduced: bool) -> tuple[Result, set[Cluster]]:
+    explorer = Watched(Bounds(**bounds), reduced=reduced)
+    return explorer.run(), explorer.clusters
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "bounds",
+    [
+        {"terms": 1, "entries": 1, "crashes": 0},
+        {"terms": 1, "entries": 0, "crashes": 1},
+        {"terms": 2, "entries": 0, "crashes": 1, "nodes": 2},
+        {"terms": 2, "entries": 1, "crashes": 0, "nodes": 2, "drop": True},
+        {"terms": 1, "entries": 0, "crashes": 1, "drop": True, "duplicate": True, "nodes": 2},
+        pytest.param({"terms": 1, "entries": 1, "crashes": 1}, marks=pytest.mark.soak),
+        pytest.param({"terms": 2, "entries": 0, "crashes": 0}, marks=pytest.mark.soak),
+        pytest.param({"terms": 2, "entries": 0, "crashes": 1}, marks=pytest.mark.soak),
+        pytest.param({"terms": 2, "entries": 1, "crashes": 0}, marks=pytest.mark.soak),
+    ],
+)
+def test_the_same_is_seen(bounds: dict[str, Any]) -> None:
+    (less, some), (more, every) = (watched(bounds, reduced=reduced) for reduced in (True, False))
+    assert less.states < more.states
+    assert some == every
+    assert less.seen == more.seen
+    assert less.complete
+    assert more.complete
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED)
+def test_the_same_is_violated_as_soon(
+    plant: Plant, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    plant(monkeypatch)
+    less, more = (Explorer(Bounds(**bounds), reduced=reduced).run() for reduced in (True, False))
+    assert less.violation is not None
+    assert more.violation is not None
+    assert less.violation.invariant == more.violation.invariant == invariant
+    assert len(less.story) == len(more.story)

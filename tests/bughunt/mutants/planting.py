@@ -1,0 +1,31 @@
+"""Plants a mutant in the real package, for tests that run it in their own simulations."""
+
+from __future__ import annotations
+
+import sys
+from inspect import getattr_static
+from types import ModuleType
+from typing import Any
+
+import pytest
+
+from raftsim.bughunt.mutants.catalogue import CATALOGUE
+from raftsim.bughunt.mutants.mutant import references
+from raftsim.bughunt.mutants.run_with_mutant import PACKAGE
+
+
+def plant(id: str, patch: pytest.MonkeyPatch) -> None:
+    """Plant the mutant until `patch` is undone."""
+
+    def replace(owner: Any, name: str, by: Any) -> None:
+        old = getattr_static(owner, name)
+        if not isinstance(owner, ModuleType):
+            patch.setattr(owner, name, by)
+            return
+        for place, key in references(PACKAGE, old):
+            patch.setitem(place, key, by)
+
+    mutant = CATALOGUE[id]
+    for module in (mutant.plant.__module__, "raftsim.bughunt.mutants.mutant"):  # the latter for `edit`
+        patch.setattr(sys.modules[module], "replace", replace, raising=False)
+    mutant.plant()

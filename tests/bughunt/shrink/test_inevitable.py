@@ -1,0 +1,57 @@
+"""When a failure became inevitable: with steps and bugs for which the answer is known."""
+
+from __future__ import annotations
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from raftsim.bughunt.mutants.catalogue import CATALOGUE
+from raftsim.bughunt.mutants.run_with_mutant import package, trap_file
+from raftsim.bughunt.shrink.inevitable import (
+    CHANCES,
+    OTHER_CHANCES,
+    Course,
+    Moment,
+    Otherwise,
+    Search,
+    Turn,
+)
+
+EVENTS = 1000
+
+
+@given(st.integers(0, EVENTS))
+def test_the_last_moment_with_a_good_future_and_the_next_one(lost: int) -> None:
+    """Events come in threes. Until event `lost` other random numbers can save the run; leaving out steps never does."""
+
+    def play(_: str, __: int, turn: Turn | None) -> Course:
+        if turn is None:
+            return Course("judge", "reason", passed=False, time_s=1.0, line=None, events=EVENTS, turned=0)
+        after = -(-turn.events // 3) * 3
+        saved = after < lost and turn.chance == CHANCES and not turn.alone
+        turned = 0 if after >= EVENTS else after
+        return Course("", "", passed=saved, time_s=1.0, line=None, events=EVENTS, turned=turned)
+
+    search = Search("", 0, play, lambda _: None)
+    last = (lost - 1) // 3 * 3
+    found = (Moment(last, OTHER_CHANCES), Moment(min(last + 3, EVENTS), ""))
+    assert search.run() == (found if lost else None)
+    assert search.runs <= 1 + 2 * CHANCES * 11
+
+
+def play_with(mutant: str) -> Otherwise:
+    otherwise: Otherwise = package(mutant).module("bughunt.shrink.inevitable").play
+    return otherwise
+
+
+@pytest.mark.slow
+def test_a_bug_that_needs_a_restart_and_one_that_needs_nothing() -> None:
+    restart = "entries-before-term"
+    search = Search(trap_file(CATALOGUE[restart]).read_text(), 1, play_with(restart), lambda _: None)
+    found = search.run()
+    assert found is not None
+    assert found[0].events == 113  # n3 is restarted
+    assert found[1].events == search.failed.events
+    election = "match-seeded"
+    assert Search(trap_file(CATALOGUE[election]).read_text(), 1, play_with(election), lambda _: None).run() is None

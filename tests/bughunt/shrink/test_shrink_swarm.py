@@ -1,0 +1,143 @@
+"""Failing runs of the swarm are written as short scenarios."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from raftsim.bughunt.shrink.play_candidate import play
+from raftsim.bughunt.shrink.shrink_swarm import NoScenario, SwarmShrinker, first_that_replays, scenario_of
+from raftsim.bughunt.shrink.shrinker import Budget, CandidateRunner, DoesNotFail, Shrinker
+from raftsim.bughunt.shrink.swarm_replay import Act, Recording
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.yaml_output import verb_of, write
+from raftsim.scenario.steps.run_report import DURABILITY, LIVENESS
+
+STORM_S = 4.0
+HEAD = {"name": "x", "cluster": {"nodes": 3, "raft_protocol": 3}}
+WELL = Recording(HEAD, (), 1.0, "", "")
+
+
+def told(seed: int, runner: CandidateRunner, runs: int) -> Shrinker:
+    """The scenario that a failing run of the swarm is shrunk to."""
+    budget = Budget(runs)
+    acts = SwarmShrinker(runner.record(seed, STORM_S), seed, runner, budget, lambda _: None)
+    acts.run()
+    shrinker = Shrinker(*acts.scenario(), runner, budget, lambda _: None)
+    shrinker.run()
+    return shrinker
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("seed", "mutant", "judge", "steps"),
+    [
+        (5, "count-own-unsynced", "commit quorum", 2),
+        (0, "any-log-gets-the-vote", "up-to-date votes", 4),
+        (9, "no-opening-entry", LIVENESS, 2),
+    ],
+)
+def test_a_swarm_failure_becomes_a_short_scenario(seed: int, mutant: str, judge: str, steps: int) -> None:
+    runner = CandidateRunner(mutant)
+    best = told(seed, runner, 40).best
+    assert len(best.document["steps"]) <= steps, best.text
+    again = runner.play(best.text, best.played.seed)
+    assert again is not None
+    assert again.judge == judge
+    healthy = play(best.text, best.played.seed)
+    assert healthy is not None
+    assert healthy.judge != judge
+
+
+@pytest.mark.slow
+def test_a_failure_that_needs_an_added_server_becomes_a_scenario() -> None:
+    """With this bug the copy of the new non-voter counts, while the voter n2 is down."""
+    head, runner = {"name": "x", "cluster": {"nodes": 2}}, CandidateRunner("learners-count")
+    acts = (
+        Act(2.0, "add", ("n3",)),
+        Act(2.0, "add", ("n4",)),
+        Act(2.0, "change", ("n1", (("learner", "n4"),))),
+        Act(3.0, "crash", ("n2",)),
+        Act(3.0, "put", ("n1",)),
+    )
+    failed = next(run for seed in range(9) if (run := runner.replay(head, acts, seed, "")).judge)
+    recording = Recording(head, acts, 3.0, failed.judge, failed.reason.partition(", ")[2])
+    shrinker = SwarmShrinker(recording, failed.seed, runner, Budget(40), lambda _: None)
+    shrinker.run()
+    text, _ = shrinker.scenario()
+    assert ("join: {ids: [n4], member: false}" in text, "n3" in text) == (True, False), text
+
+
+@pytest.mark.slow
+def test_a_failure_that_does_not_replay_gives_way_to_a_later_seed_that_fails_alike() -> None:
+    runner = CandidateRunner("count-own-unsynced")
+    failing = runner.record(5, 4.0)
+    by_chance = replace(failing, acts=(), head={"name": "x", "cluster": {"nodes": 1}})
+    later = {1: replace(by_chance, judge="", text=""), 2: replace(failing, text="at 1 s: another failure"), 3: failing}
+    assert first_that_replays(by_chance, 0, later.get, runner, Budget(400), lambda _: None).seed == 3
+    with pytest.raises(NoScenario, match="finds nothing when the same is done again"):
+        first_that_replays(by_chance, 0, lambda _: later[1], runner, Budget(400), lambda _: None)
+
+
+def test_every_act_has_its_steps() -> None:
+    acts = [
+        Act(0.5, "cut", (("n1", "n2"), ("n1", "n3"), ("n2", "n1"), ("n3", "n1"))),
+        Act(0.5, "cut", (("n2", "n3"),)),
+        Act(0.75, "disk", ("n2", "stall", float("inf"))),
+        Act(0.75, "disk", ("n3", "cut_power", 30)),
+        Act(0.75, "mend", ("n1", "n3", "n4")),
+        Act(0.75, "mend", ("n1", "n2", "n3", "n4")),
+        Act(0.75, "put", ("n2",)),
+        Act(0.75, "put", ("n2",)),
+        Act(0.75, "get", ("n2",)),
+        Act(0.75, "clock", ("n1", 1.125)),
+        Act(1.0, "transfer", ("n1", "n2")),
+        Act(1.0, "change", ("n1", (("learner", "n2"),))),
+        Act(1.0, "pause", ("n1",)),
+    ]
+    document = scenario_of(HEAD, acts, LIVENESS)
+    assert document["steps"] == [
+        {"run": "500ms"},
+        {"partition": [["n1"], ["n2", "n3"]]},
+        {"link": {"from": "n2", "to": "n3", "cut": True}},
+        {"run": "250ms"},
+        {"disk": {"node": "n2", "stall": "forever"}},
+        {"disk": {"node": "n3", "cut_power": 30}},
+        {"disk": {"node": "n1", "mend": True}},
+        {"disk": {"node": "n3", "mend": True}},
+        {"disk": {"node": "all", "mend": True}},
+        {"put": {"count": 2, "clients": 2}, "via": "n2", "wait": False},
+        {"get": {"count": 1, "every": "1s"}, "via": "n2", "wait": False},
+        {"clock": {"node": "n1", "rate": 1.125}},
+        {"run": "250ms"},
+        {"transfer": "n2", "via": "n1", "wait": False},
+        {"change": {"n2": "non-voter"}, "via": "n1", "wait": False},
+        {"pause": "n1"},
+        {"until": {"converged": True}, "within": "60s"},
+    ]
+    assert "expect" not in document
+    assert scenario_of(HEAD, [], DURABILITY)["expect"] == [{"acked": "present"}]
+    assert [verb_of(step) for step in scenario_of(HEAD, [], "log matching")["steps"]] == ["run"]
+    assert parse(write(document), "x")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("recording", "text"),
+    [
+        (replace(WELL, judge="fresh reads"), "needs the judge 'fresh reads', which scenarios do not have"),
+        (
+            replace(WELL, judge="log matching"),
+            "'log matching' finds nothing when the same is done again, with 50 seeds",
+        ),
+    ],
+)
+def test_the_reasons_why_a_run_has_no_scenario(recording: Recording, text: str) -> None:
+    with pytest.raises(NoScenario, match=text):
+        SwarmShrinker(recording, 1, CandidateRunner(), Budget(100), lambda _: None)
+
+
+def test_a_run_that_ends_well_is_not_shrunk() -> None:
+    with pytest.raises(DoesNotFail, match=r"nothing is violated in the swarm's run of seed 1"):
+        SwarmShrinker(WELL, 1, CandidateRunner(), Budget(1), lambda _: None)

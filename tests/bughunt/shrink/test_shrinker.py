@@ -1,0 +1,244 @@
+"""Shrinks scenarios with a planted bug and many unrelated steps: the result is short, and fails in the same way."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from raftsim.bughunt.shrink.play_candidate import Played, is_the_same, play
+from raftsim.bughunt.shrink.shrinker import Budget, CandidateRunner, DoesNotFail, Shrinker, result_of
+from raftsim.scenario.language.yaml_output import read, verb_of, with_steps, write
+from raftsim.scenario.steps.run_report import LIVENESS
+
+FOLDER = Path(__file__).parents[3] / "scenarios"
+EXACT = ("figure-8", "stale-vote-reply", "delayed-append")
+NOISE = """\
+  - until: {leader: one}
+  - run: 3s
+  - put: {count: 12, keys: 4, clients: 3}
+  - get: {count: 3, every: 100ms}
+    wait: false
+  - link: {from: leader, to: {others: leader}, loss: 10%}
+  - isolate: follower
+    as: noisy
+  - run: 1500ms
+  - heal: all
+  - crash: follower
+    as: unlucky
+  - run: 1s
+  - restart: unlucky
+  - pause: follower
+    as: frozen
+  - run: 200ms
+  - resume: frozen
+  - until: {converged: true}
+"""
+TRAPS = [  # scenario, mutant, judge, the largest number of steps and of servers
+    ("figure-8", "commit-prior-term", "commit quorum", 7, 5),
+    ("stale-vote-reply", "late-grants-counted", "voters only", 4, 5),
+    ("power-cut", "promise-before-sync", "durable before send", 1, 2),
+    ("delayed-append", "any-append-cuts", "committed is immutable", 9, 3),
+]
+LONG_TRAPS = [
+    ("disk-stall-leader", "leader-with-stuck-disk-stays", LIVENESS, 4, 3),
+    ("power-cut", "count-own-unsynced", "committed is durable", 4, 3),
+]
+
+
+def shrunk(text: str, seed: int, runner: CandidateRunner | None = None, runs: int = 2000) -> Shrinker:
+    shrinker = Shrinker(text, seed, runner or CandidateRunner(), Budget(runs), lambda _: None)
+    shrinker.run()
+    return shrinker
+
+
+def padded(name: str) -> str:
+    """The bundled scenario with unrelated steps before it, if it does not depend on indexes and bytes of the log."""
+    text = (FOLDER / f"{name}.yaml").read_text()
+    head, _, steps = text.partition("steps:\n")
+    return text if name in EXACT else f"{head}steps:\n{NOISE}{steps}"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "mutant", "judge", "steps", "servers"),
+    [*TRAPS, *(pytest.param(*trap, marks=pytest.mark.soak) for trap in LONG_TRAPS)],
+)
+def test_a_planted_bug_is_shrunk_to_a_few_steps(name: str, mutant: str, judge: str, steps: int, servers: int) -> None:
+    text, runner = padded(name), CandidateRunner(mutant)
+    seed = next(seed for seed in range(20) if (found := runner.play(text, seed)) and found.judge == judge)
+    best = shrunk(text, seed, runner, 60).best
+    assert len(best.document["steps"]) <= steps, best.text
+    assert best.played.condition.servers <= servers, best.text
+    again = runner.play(best.text, best.played.seed)
+    assert again is not None
+    assert again.judge == judge
+    healthy = play(best.text, best.played.seed)
+    assert healthy is not None
+    assert healthy.judge != judge, best.text
+
+
+DEMANDS = """
+name: demands
+cluster: {nodes: 3}
+settings: {fast_failover: false}
+steps:
+  - until: {leader: one}
+    as: old
+  - put: 5
+  - crash: old
+  - run: 300ms
+  - check: {leader: one, not: [old]}
+"""
+
+
+def test_a_demand_is_not_made_to_fail_by_asking_for_more() -> None:
+    """The demand must not be checked sooner, nor with more servers down, nor without the server that was to be
+    replaced.
+    """
+    document = read(DEMANDS)
+    first = play(write(document), 0)
+    assert first is not None
+    assert first.judge == "expectation"
+
+    def same(steps: list[int], nodes: int = 3) -> bool:
+        less = {**document, "cluster": {"nodes": nodes}, "steps": [document["steps"][number] for number in steps]}
+        other = play(write(less), 0)
+        assert other is not None
+        return other.judge == first.judge and is_the_same(first, other)
+
+    assert same([0, 1, 2, 3, 4])
+    assert same([0, 2, 3, 4])
+    assert not same([0, 2, 4])
+    assert not same([0, 3, 4])
+    assert not same([0, 1, 2, 3, 4], nodes=5)
+    assert [next(iter(step)) for step in shrunk(DEMANDS, 0).best.document["steps"]] == [
+        "until",
+        "crash",
+        "run",
+        "check",
+    ]
+
+
+def test_every_seed_that_fails_by_the_same_condition_is_counted() -> None:
+    impossible = "name: x\nsteps: [{until: {leader: one}}, {put: 5}]\nexpect: {elections: {max: 0}}\n"
+    assert shrunk(impossible, 1).seeds(5) == 5
+
+
+TWO_BUGS = """
+class Counter:
+    sample_requests = (b"one", ("count",))
+
+    def __init__(self):
+        self.count = 0
+
+    def check_command(self, data): ...
+
+    def apply(self, index, data):
+        self.count += 1
+        return 1 // (8 - self.count)
+
+    def query(self, query):
+        return self.count if self.count else {}["no command yet"]
+
+    def snapshot(self):
+        return iter([])
+
+    def restore(self, state):
+        yield
+
+    replace = restore
+"""
+
+
+def test_another_exception_is_another_failure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without the first commands, the machine fails sooner, but by its other bug."""
+    (tmp_path / "two_bugs.py").write_text(TWO_BUGS)
+    monkeypatch.chdir(tmp_path)
+    steps = "[{until: {leader: one}}, {put: 4}, {get: {count: 1, every: 1ms}}, {put: 4}]"
+    best = shrunk(f"name: x\nmachine: two_bugs.py:Counter\nsteps: {steps}\n", 1).best
+    assert "ZeroDivisionError" in best.played.reason
+
+
+STUCK = """
+name: stuck
+steps:
+  - until: {leader: one}
+    as: old
+  - disk: {node: old, stall: forever}
+  - put: 1
+    via: old
+    wait: false
+  - until: {leader: one, not: [old]}
+    within: 20s
+"""
+
+
+@pytest.mark.slow
+def test_a_failure_without_the_mutant_is_no_reduction() -> None:
+    """A leader without requests has no reason to notice that its disk hangs."""
+    runner, document = CandidateRunner("leader-with-stuck-disk-stays"), read(STUCK)
+    idle = write(with_steps(document, [step for step in document["steps"] if "put" not in step]))
+    assert [verb_of(step) for step in shrunk(STUCK, 0, runner, 20).best.document["steps"]] == [
+        "until",
+        "disk",
+        "put",
+        "until",
+    ]
+    first, without_the_put = runner.play(write(document), 0), runner.play(idle, 0)
+    assert first is not None
+    assert without_the_put is not None
+    assert is_the_same(first, without_the_put)
+    with pytest.raises(DoesNotFail, match="seed 0 without leader-with-stuck-disk-stays too"):
+        shrunk(idle, 0, runner)
+
+
+def test_no_more_disks_are_lost_than_a_quorum_can_bear() -> None:
+    def played(text: str) -> Played:
+        found = play(text, 1)
+        assert found is not None
+        return found
+
+    lost = "name: x\ncluster: {nodes: %d}\nsteps:\n  - until: {leader: one}\n  - put: 2\n  - wipe: n1\n  - run: 1s\n"
+    three, two = played(lost % 3), played(lost % 2)
+    assert is_the_same(three, three)
+    assert not is_the_same(three, two)
+
+
+def test_clocks_stay_within_the_drift_that_leases_allow() -> None:
+    text = """
+name: x
+settings: {lease_reads: true, fast_failover: false, max_clock_drift: 20%}
+steps: [{run: 1s}]
+"""
+    with_bound, without = play(text, 1), play(text.replace(", max_clock_drift: 20%", ""), 1)
+    assert with_bound is not None
+    assert without is not None
+    assert is_the_same(with_bound, with_bound)
+    assert not is_the_same(with_bound, without)
+
+
+def test_a_passing_run_is_not_shrunk() -> None:
+    with pytest.raises(DoesNotFail, match="nothing is violated with seed 4"):
+        shrunk("name: x\nsteps:\n  - until: {leader: one}\n", 4)
+    with pytest.raises(DoesNotFail, match="nothing is violated with seed 4"):
+        shrunk("name: x\nsteps:\n  - heal: all\n", 4)
+
+
+@pytest.mark.slow
+def test_the_same_input_gives_the_same_file() -> None:
+    text = (FOLDER / "stale-vote-reply.yaml").read_text()
+    one, two = (
+        result_of(shrunk(text, 0, CandidateRunner("late-grants-counted"), 10), "x.yaml", None).text for _ in range(2)
+    )
+    assert one == two
+
+
+@pytest.mark.slow
+def test_the_best_so_far_stands_when_the_budget_is_spent() -> None:
+    runner = CandidateRunner("commit-prior-term")
+    text = (FOLDER / "figure-8.yaml").read_text()
+    few, some = shrunk(text, 0, runner, 1), shrunk(text, 0, runner, 24)
+    assert len(some.best.document["steps"]) < len(few.best.document["steps"]) < len(few.start["steps"])
+    assert some.best.played.judge == "commit quorum"
+    assert 1 <= some.seeds(2) <= 2

@@ -1,0 +1,66 @@
+"""Runs of the swarm are recorded and replayed."""
+
+import pytest
+
+from raftsim.bughunt.shrink.shrink_swarm import scenario_of
+from raftsim.bughunt.shrink.shrinker import CandidateRunner
+from raftsim.bughunt.shrink.swarm_replay import Act, record, replay
+from raftsim.bughunt.swarm import swarm_run as swarm
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.yaml_output import write
+from raftsim.scenario.steps.run_report import LIVENESS
+from tests.bughunt.shrink.test_shrink_swarm import HEAD
+
+
+@pytest.mark.slow
+def test_a_recording_is_complete_and_does_not_change_the_run() -> None:
+    recordings = [record(seed, 4.0) for seed in range(9)]
+    verbs = {act.verb for recording in recordings for act in recording.acts}
+    assert verbs >= {"crash", "restart", "heal", "cut", "disk", "mend", "pause", "resume", "put", "get", "change"}
+    assert {recording.judge for recording in recordings} == {""}
+    acts = [act for recording in recordings for act in recording.acts]
+    changed = {name for act in acts if act.verb == "change" for _, name in act.what[1]}
+    assert "add" in verbs
+    assert changed <= {f"n{number}" for number in range(1, 8)}  # added servers have their names, too
+    assert [recording.end_s for recording in recordings[:3]] == [swarm.play(seed, 4.0).virtual_s for seed in range(3)]
+    for recording in recordings:
+        assert list(recording.acts) == sorted(recording.acts, key=lambda act: act.time_s)
+        done = replay(recording.head, recording.acts[:50], 1, "").acts
+        assert parse(write(scenario_of(recording.head, done, "")), "x")
+
+
+@pytest.mark.slow
+def test_a_replay_follows_the_servers_that_win_its_elections() -> None:
+    """The faults of this run must hit two leaders, each at the moment of its election."""
+    runner = CandidateRunner("joint-left-after-failed-transfer")
+    recording = runner.record(633, 3.0)
+    assert recording.judge == "configuration safety"
+    found = [runner.replay(recording.head, recording.acts, seed, recording.judge) for seed in range(10)]
+    assert sum(run.judge == recording.judge for run in found) >= 3
+
+
+def test_acts_without_an_effect_are_skipped() -> None:
+    acts = [
+        Act(1.0, "restart", ("n1",)),
+        Act(1.0, "resume", ("n1",)),
+        Act(1.0, "heal"),
+        Act(1.0, "cut", (("n1", "n4"),)),
+        Act(1.0, "crash", ("n4",)),
+        Act(1.0, "transfer", ("n1", "n4")),
+        Act(1.0, "clog", ("n1", "n4", 1.0)),
+        Act(1.0, "change", ("n1", (("voter", "n4"),))),
+        Act(1.5, "crash", ("n1",)),
+        Act(1.5, "crash", ("n1",)),
+        Act(1.5, "pause", ("n1",)),
+        Act(1.5, "put", ("n1",)),
+        Act(2.0, "wipe", ("n2",)),
+    ]
+    found = replay(HEAD, acts, 1, "commit quorum")
+    assert (found.judge, found.acts) == ("", (acts[8],))
+
+
+def test_all_faults_are_mended_before_the_final_check() -> None:
+    acts = [Act(1.0, "crash", ("n1",)), Act(1.0, "pause", ("n2",))]
+    found = replay(HEAD, acts, 1, LIVENESS)
+    assert found.judge == ""
+    assert [act.verb for act in found.acts[2:]] == ["mend", "restart", "resume"]

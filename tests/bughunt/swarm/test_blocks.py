@@ -1,0 +1,118 @@
+"""A blocked cluster is excused only if the change started within an election timeout of the failure."""
+
+import json
+from random import Random
+
+import pytest
+
+from raftsim.bughunt.swarm import swarm_run
+from raftsim.bughunt.swarm.blocks import Block, find_block
+from raftsim.bughunt.swarm.final_repair import converged, elected, repair
+from raftsim.bughunt.swarm.losses import Losses
+from raftsim.bughunt.sweep import sweep_output
+from raftsim.bughunt.sweep.seed_result import Tally
+from raftsim.bughunt.sweep.subjects import Swarm
+from raftsim.raft import membership
+from raftsim.raft.config import REMOVE
+from raftsim.raft.settings import Settings
+from raftsim.server.requests import TransferLeadership
+from raftsim.sim.world import World
+from tests.sim.scenes import changes, followers
+
+
+def three_servers(settings=None):
+    world = World(3, seed=1, settings=settings)
+    losses = Losses(world, Random(1), 1.0)
+    assert world.run_until(lambda: converged(world), 10)
+    return world, losses, elected(world), *followers(world)
+
+
+def start_removal_and_crash(world, leader, peer):
+    world.isolate(leader)
+    world.submit(leader, changes(world, **{peer: REMOVE}))
+    world.run(0.05)
+    world.crash(leader)
+
+
+def block_after_repair(world, losses):
+    repair(world, losses.dead, losses.corrupt)
+    block = find_block(world, losses)
+    assert (block is None) == (world.leader() is not None)
+    return block
+
+
+@pytest.mark.parametrize("lose", [Losses.kill_for_good, Losses.wipe])
+def test_a_change_right_after_a_failure_blocks_unavoidably(lose):
+    world, losses, leader, lost, healthy = three_servers()
+    lose(losses, lost)
+    world.run(0.3)
+    start_removal_and_crash(world, leader, healthy)
+    block = block_after_repair(world, losses)
+    assert block.unavoidable
+    assert block.started - block.lost_voters[lost] == pytest.approx(0.3)
+
+
+@pytest.mark.parametrize("lose", [Losses.kill_for_good, Losses.wipe])
+def test_a_change_after_a_failure_that_the_leader_could_see_blocks_avoidably(lose, monkeypatch):
+    monkeypatch.setattr(membership, "_check_quorum", lambda *_: None)
+    world, losses, leader, lost, healthy = three_servers()
+    lose(losses, lost)
+    world.run(1.1)
+    start_removal_and_crash(world, leader, healthy)
+    assert not block_after_repair(world, losses).unavoidable
+
+
+@pytest.mark.parametrize("check_quorum", [True, False])
+def test_a_leader_that_survives_and_does_not_roll_back_is_not_excused(check_quorum, monkeypatch):
+    monkeypatch.setattr(membership, "roll_back_change", lambda *_: None)
+    world, losses, leader, dead, healthy = three_servers(Settings(check_quorum=check_quorum))
+    losses.kill_for_good(dead)
+    world.submit(leader, changes(world, **{healthy: REMOVE}))
+    repair(world, losses.dead, losses.corrupt)
+    assert not find_block(world, losses).unavoidable
+
+
+def test_a_leader_that_hands_over_instead_of_rolling_back_is_not_excused(monkeypatch):
+    monkeypatch.setattr(membership, "_may_need_rollback", lambda _: False)
+    world, losses, leader, dead, healthy = three_servers()
+    losses.kill_for_good(dead)
+    world.submit(leader, changes(world, **{leader: REMOVE}))
+    world.submit(leader, TransferLeadership(id=world.ids[healthy]))
+    assert not block_after_repair(world, losses).unavoidable
+
+
+def test_the_loss_of_a_quorum_is_not_excused():
+    world, losses, _, *others = three_servers()
+    for name in others:
+        losses.kill_for_good(name)
+    block = block_after_repair(world, losses)
+    assert not block.unavoidable
+    assert "the initial configuration has no quorum" in str(block)
+
+
+def test_a_change_that_is_rolled_back_blocks_nothing():
+    world, losses, leader, dead, healthy = three_servers()
+    losses.kill_for_good(dead)
+    world.submit(leader, changes(world, **{healthy: REMOVE}))
+    assert block_after_repair(world, losses) is None
+
+
+@pytest.mark.parametrize(("unavoidable", "verdict"), [(True, "blocked"), (False, "violated")])
+def test_the_verdict_of_a_blocked_run(unavoidable, verdict, monkeypatch):
+    monkeypatch.setattr(swarm_run, "find_block", lambda *_: Block(2.0, {"n3": 1.5}, unavoidable))
+    seed = next(seed for seed in range(100) if not swarm_run.Run(seed).broken)
+    ending = swarm_run.play(seed, 1.0)
+    assert ending.verdict == verdict
+    assert "a change started at 2.000 s has no quorum without n3 (lost at 1.500 s)" in ending.text
+
+
+def test_a_sweep_counts_blocked_seeds_separately(monkeypatch):
+    blocked = swarm_run.Ending("blocked", "unavoidable block", "no server can be elected", {}, {}, 0, 0, 0.0, "")
+    monkeypatch.setattr(swarm_run, "play", lambda *_, **__: blocked)
+    tally = Tally()
+    tally.add(Swarm().run(7))
+    resumed = Tally.from_plain(json.loads(json.dumps(tally.plain())))
+    result = sweep_output.plain(Swarm(), range(7, 8), resumed, 0.0)
+    assert [result[key] for key in ("passed", "failed", "vacuous", "blocked")] == [0, 0, 0, 1]
+    assert (result["blocked_seeds"], result["failures"]) == ([7], [])
+    assert "<skipped " in sweep_output.junit(Swarm(), resumed, 0.0)

@@ -1,0 +1,115 @@
+"""The recovery after a storm."""
+
+from itertools import permutations
+
+import pytest
+
+from raftsim.bughunt.swarm import final_repair
+from raftsim.bughunt.swarm.coverage import WIPED
+from raftsim.bughunt.swarm.final_repair import put
+from raftsim.bughunt.swarm.swarm_run import play
+from raftsim.check.violation import InvariantViolated
+from raftsim.raft.config import REMOVE
+from raftsim.raft.log import Log
+from raftsim.raft.settings import Settings
+from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.server.requests import OK
+from raftsim.sim.disk import BYTES, DiskModel
+from raftsim.sim.world import World
+from tests.bughunt.swarm.test_swarm_run import first_violated
+from tests.sim.scenes import change, followers
+
+
+def test_the_log_is_damaged_only_where_recovery_must_notice_it() -> None:
+    """Damage in the last frame might be a torn write: only a file that is followed by another one is certain."""
+    assert World(1).disk("n1").rottable() == 0  # records
+    world = World(1, disk=DiskModel(form=BYTES))
+    assert world.disk("n1").rottable() == 0
+    for number in range(20):
+        world.ask("n1", put(f"key/{number}", "x" * 200))
+    size = world.disk("n1").rottable()
+    assert size > 0
+    for offset in (0, size // 2, size - 1):
+        world.crash("n1")
+        world.disk("n1").rot_log(offset)
+        world.restart("n1")
+        assert world.hosts["n1"].halted
+        world.disk("n1").rot_log(offset)  # the bit has its first value again
+        world.restart("n1")
+        assert not world.hosts["n1"].halted
+
+
+LOSING_SEEDS = range(12)
+
+
+@pytest.mark.slow
+def test_a_failure_after_the_loss_of_a_quorum_is_no_bug() -> None:
+    endings = [play(seed, 8.0, keep_copies=False) for seed in LOSING_SEEDS]
+    assert {ending.verdict for ending in endings} == {"pass", "unrecoverable"}
+    assert all("which leaves no quorum; at " in each.text for each in endings if each.verdict != "pass")
+    assert any(WIPED in each.facts for each in endings if each.verdict == "pass")
+
+
+def test_a_failure_with_a_quorum_of_copies_is_a_bug(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Log, "is_up_to_date", lambda *_: True)
+    assert any(play(seed, 8.0).verdict == "violated" for seed in LOSING_SEEDS)
+
+
+def test_a_cluster_that_does_not_recover_is_a_violation(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The network is never healed: this must not count as a pass."""
+    monkeypatch.setattr(World, "heal", lambda _: None)
+    monkeypatch.setattr(final_repair, "CONVERGE_S", 5.0)
+    assert first_violated().judge in {final_repair.CONVERGENCE, final_repair.SERVICE}
+
+
+@pytest.mark.parametrize("looks", [1, 2])
+def test_removed_servers_are_stopped_if_they_prevent_every_election(looks, monkeypatch):
+    """The removed server campaigns so often that no other election finishes."""
+    world = World(4, settings=Settings(pre_vote=False, stickiness=False), network=NetworkModel(Uniform(0.01, 0.02)))
+    removed = followers(world)[0]
+    world.run(1)
+    world.isolate(removed)
+    assert change(world, **{removed: REMOVE}).kind == OK
+    world.set_clock(removed, rate=100)
+    world.heal()
+    world.run(1)
+    monkeypatch.setattr(final_repair, "AGREE_S", 3.0)
+    monkeypatch.setattr(final_repair, "LOOKS", looks)
+    if looks == 1:
+        with pytest.raises(InvariantViolated, match="no agreed members"):
+            final_repair.recover(world, retire=True, dead=())
+    else:
+        final_repair.recover(world, retire=True, dead=())
+    assert removed not in world.alive
+
+
+def test_an_unmet_demand_names_its_judge() -> None:
+    with pytest.raises(InvariantViolated, match="it is not so"):
+        final_repair.demand(World(1), False, final_repair.SERVICE, "it is not so")  # noqa: FBT003
+
+
+def test_a_cluster_without_progress_is_given_up_early() -> None:
+    world = World(3)
+    world.run(2.0)
+    for name, other in permutations(world.names, 2):
+        world.cut(name, other)
+    world.run(5.0)  # until there is no leader
+    with pytest.raises(InvariantViolated, match="has not converged"):
+        final_repair.converge(world)
+    assert world.now < 2 * final_repair.STUCK_S
+
+
+def test_a_slow_cluster_with_progress_is_waited_for(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A server has missed a hundred entries, and gets them one by one."""
+    monkeypatch.setattr(final_repair, "STUCK_S", 0.5)
+    one_by_one = Settings(max_append_entries=1, max_inflight_appends=1)
+    world = World(3, settings=one_by_one, network=NetworkModel(Uniform(0.02, 0.02)))
+    leader = final_repair.elected(world)
+    late = next(name for name in world.names if name != leader)
+    world.cut(leader, late)
+    for number in range(100):
+        assert world.ask(leader, final_repair.put(f"key/{number}", "")).kind == "ok"
+    world.heal()
+    began = world.now
+    final_repair.converge(world)
+    assert world.now > began + 5 * final_repair.STUCK_S

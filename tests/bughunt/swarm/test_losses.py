@@ -1,0 +1,129 @@
+"""Permanent losses leave a quorum, and nothing else restricts them."""
+
+from random import Random
+
+import pytest
+
+from raftsim.bughunt.swarm.coverage import KILLED_FOR_GOOD, ROTTEN
+from raftsim.bughunt.swarm.fault_schedule import Storm
+from raftsim.bughunt.swarm.final_repair import converged, elected, remember, settle
+from raftsim.bughunt.swarm.losses import Losses
+from raftsim.bughunt.swarm.swarm_run import play
+from raftsim.raft.config import LEARNER, REMOVE, VOTER
+from raftsim.server.requests import OK
+from raftsim.sim.world import World
+from tests.sim.scenes import change, changes, followers
+
+TIMEOUT_S = 1.0
+
+
+def healthy(servers, **options):
+    world = World(servers, seed=servers)
+    losses = Losses(world, Random(1), TIMEOUT_S, **options)
+    assert world.run_until(lambda: converged(world), 10)
+    return world, losses
+
+
+def choices(losses):
+    return [losses.choose_disks() for _ in range(50)]
+
+
+@pytest.mark.parametrize(("servers", "most"), [(3, 1), (4, 1), (5, 2)])
+def test_only_a_minority_is_lost_until_its_votes_are_back(servers, most):
+    world, losses = healthy(servers)
+    assert {len(names) for names in choices(losses)} == set(range(1, most + 1))
+    lost = max(choices(losses), key=len)
+    for name in lost:
+        losses.wipe(name)
+    assert not any(losses.tolerates([name]) for name in world.names if name not in lost)
+    for name in lost:
+        world.restart(name)
+    assert world.run_until(lambda: remember(world) and converged(world), 20)
+    assert all(losses.tolerates([name]) for name in world.names)
+    assert not losses.beyond
+
+
+@pytest.mark.parametrize("servers", [1, 2])
+def test_small_clusters_lose_nothing(servers):
+    _, losses = healthy(servers)
+    assert (losses.choose_disks(), losses.choose_server()) == ([], None)
+
+
+def test_dead_servers_and_lost_disks_share_the_limit():
+    world, losses = healthy(5)
+    losses.kill_for_good("n1")
+    losses.wipe("n2")
+    assert not any(losses.tolerates([name]) for name in ("n3", "n4", "n5"))
+    settle(world, dead=losses.dead)
+    assert "n1" not in world.alive
+
+
+def test_a_disk_may_be_lost_while_another_server_is_down():
+    world, losses = healthy(3)
+    world.crash("n1")
+    assert losses.tolerates(["n2"])
+
+
+def test_a_pending_change_restricts_losses_only_after_an_election_timeout():
+    world, losses = healthy(3)
+    leader = elected(world)
+    removed, needed = followers(world)
+    world.isolate(leader)
+    world.submit(leader, changes(world, **{removed: REMOVE}))
+    world.run(0.1)
+    world.crash(leader)
+    world.isolate(needed)  # so that no other leader replaces the change
+    assert losses.tolerates([needed])
+    world.run(TIMEOUT_S)
+    assert not losses.tolerates([needed])
+    assert losses.tolerates([removed])
+
+
+def test_removed_servers_are_not_chosen():
+    world, losses = healthy(5)
+    assert change(world, n4=REMOVE, n5=REMOVE).kind == OK
+    assert world.run_until(lambda: converged(world), 10)
+    assert {tuple(names) for names in choices(losses)} == {("n1",), ("n2",), ("n3",)}
+
+
+def test_one_initial_server_always_keeps_its_disk():
+    world, losses = healthy(1)
+    for name in ("n2", "n3"):
+        world.add(name)
+        for op in (LEARNER, VOTER):
+            assert change(world, **{name: op}).kind == OK
+            world.run(2)
+    assert {tuple(names) for names in choices(losses)} == {(), ("n2",), ("n3",)}
+
+
+def test_nothing_is_lost_before_all_initial_servers_are_founders():
+    world = World(3, seed=1, founded=False)
+    losses = Losses(world, Random(1), TIMEOUT_S, founded=False)
+    assert losses.choose_disks() == []
+    assert world.run_until(lambda: remember(world) and converged(world), 20)
+    assert losses.choose_disks()
+
+
+def test_without_the_limit_the_loss_of_a_quorum_is_reported():
+    _, losses = healthy(3, keep_quorum=False)
+    assert max(map(len, choices(losses))) == 3
+    losses.wipe("n2")
+    assert not losses.beyond
+    losses.wipe("n3")
+    assert losses.beyond == "n2, n3 of n1, n2, n3 lost their disks, which leaves no quorum"
+
+
+def test_a_server_with_a_corrupt_log_comes_back_on_an_empty_disk():
+    storms = (Storm(seed) for seed in range(1000))
+    for storm in (storm for storm in storms if storm.weather.wipe and not storm.weather.change):
+        storm.storm(15.0)
+        if storm.seen[ROTTEN]:
+            break
+    assert storm.seen[ROTTEN]
+    settle(storm.world, retire=True, corrupt=storm.losses.corrupt)
+    assert storm.world.run_until(lambda: remember(storm.world), 20)
+
+
+def test_servers_crash_for_good_in_runs_with_membership_changes():
+    endings = (play(seed, 3.0) for seed in range(20))
+    assert any(KILLED_FOR_GOOD in ending.facts and ending.drawn["weather"]["change"] for ending in endings)

@@ -1,0 +1,139 @@
+"""A seed of the swarm gives the same run everywhere, and a correct Raft passes it."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from dataclasses import fields
+
+import pytest
+
+from raftsim.bughunt.swarm import final_repair
+from raftsim.bughunt.swarm import swarm_run as swarm
+from raftsim.bughunt.swarm.coverage import FACTS
+from raftsim.bughunt.swarm.swarm_run import Ending, play
+from raftsim.machine.sessions import Sessions
+from raftsim.sim.clients import Script
+from tests import hashseeds
+
+SEEDS = range(20)
+SHORT_S = 10.0
+
+
+@pytest.fixture(scope="module")
+def endings() -> list[Ending]:
+    return [play(seed, SHORT_S) for seed in SEEDS]
+
+
+@pytest.mark.parametrize("seed", [1002423, 1003013, 81016846])
+def test_seeds_that_once_did_not_recover(seed: int) -> None:
+    """A broken server kept deposing the others, through one of them; a restarted server was never met."""
+    assert play(seed, 5.0).verdict == "pass"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("seed", "storm_s"), [(1001329, 10.0), (2001874, 5.0)])
+def test_a_disk_is_lost_in_calm_and_the_cluster_has_time_to_recover(seed, storm_s) -> None:
+    """An earlier election deposed the leader; a voter needed ten seconds for a snapshot."""
+    assert play(seed, storm_s).verdict == "pass"
+
+
+@pytest.mark.slow
+def test_no_false_alarm(endings: list[Ending]) -> None:
+    assert [
+        (seed, ending.judge, ending.text)
+        for seed, ending in zip(SEEDS, endings, strict=True)
+        if ending.verdict not in {"pass", "blocked"}
+    ] == []
+
+
+@pytest.mark.slow
+def test_a_server_may_refuse_a_read_while_it_receives_a_snapshot_in_tiny_chunks() -> None:
+    assert play(51000141).verdict == "pass"
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(40_000)
+def test_no_false_alarm_in_many_seeds() -> None:
+    seen: Counter[str] = Counter()
+    for seed in range(100_000, 110_000):
+        ending = play(seed)
+        assert ending.verdict in {"pass", "blocked"}, (seed, ending.judge, ending.text)
+        seen.update(ending.facts.keys())
+    assert set(FACTS) <= set(seen)
+
+
+@pytest.mark.slow
+def test_the_swarm_is_not_vacuous(endings: list[Ending]) -> None:
+    """An event that few seeds show is enough; a few events may need more seeds than these."""
+    seen = {fact for ending in endings for fact in ending.facts}
+    assert seen <= set(FACTS)
+    assert len(set(FACTS) - seen) < 4, set(FACTS) - seen
+    assert {ending.drawn["servers"] for ending in endings} >= {1, 3, 5}
+    assert {ending.drawn["disk_form"] for ending in endings} == {"records", "bytes"}
+    assert any(ending.drawn["stay_broken"] for ending in endings)
+    assert sum(ending.operations for ending in endings) > 1_000
+    steadiness = [ending.drawn["steadiness"] for ending in endings]
+    assert all(len({steady[key] for steady in steadiness}) > 1 for key in ("up_s", "down_s", "windows"))
+
+
+def outcome(seed: int) -> str:
+    """The whole result of a run, in one line."""
+    ending = play(seed, SHORT_S)
+    return repr([getattr(ending, field.name) for field in fields(ending)])
+
+
+@pytest.mark.slow
+def test_a_seed_repeats_in_two_processes_with_different_hash_seeds() -> None:
+    program = "from tests.bughunt.swarm.test_swarm_run import outcome; print(outcome(3)); print(outcome(8))"
+    found = hashseeds.outputs(program)
+    assert found[0] == found[1] == [outcome(3), outcome(8)]
+    assert found[0][0] != found[0][1]
+
+
+def first_violated(seeds: Iterable[int] = range(40)) -> Ending:
+    return next(ending for ending in (play(seed, SHORT_S) for seed in seeds) if ending.verdict == "violated")
+
+
+def test_the_history_of_clients_shows_duplicates(monkeypatch: pytest.MonkeyPatch) -> None:
+    def forgetful(machine: Sessions, index: int, id: int, sequence: int, command: bytes) -> dict[str, object]:
+        del id, sequence
+        return {"outcome": "ok", "value": machine._machine.apply(index, command)}
+
+    monkeypatch.setattr(Sessions, "_apply_once", forgetful)
+    assert first_violated().judge in {
+        "exactly once",
+        "linearizability",
+        "durability",
+        "read your writes",
+        "fresh reads",
+    }
+
+
+def test_stale_reads_are_found(monkeypatch: pytest.MonkeyPatch) -> None:
+    right = Script.next
+
+    def stale(script: Script, now: float) -> object:
+        operation, request = right(script, now)
+        if hasattr(request, "stale"):
+            request.stale = True
+        return operation, request
+
+    monkeypatch.setattr(Script, "next", stale)
+    assert first_violated().judge in {"fresh reads", "monotonic reads", "read your writes", "linearizability"}
+
+
+def test_an_undecided_history_is_no_pass(monkeypatch: pytest.MonkeyPatch) -> None:
+    from raftsim.check import UNKNOWN, Judgement
+
+    monkeypatch.setattr(swarm, "linearizable", lambda *_: Judgement(UNKNOWN, 7, undecided=(("a",),)))
+    ending = play(0, 1.0)
+    assert (ending.verdict, ending.judge) == ("undecided", swarm.LINEARIZABILITY)
+
+
+def test_an_avalanche_of_messages_ends_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(swarm, "MOST_EVENTS", 2 * swarm.LINES)
+    monkeypatch.setattr(swarm, "MOST_EVENTS_PER_S", 0)
+    ending = play(0, SHORT_S)
+    assert (ending.verdict, ending.judge) == ("violated", final_repair.CONVERGENCE)
+    assert ending.text.endswith(f"never come to rest: {3 * swarm.LINES} events")

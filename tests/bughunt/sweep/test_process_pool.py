@@ -1,0 +1,167 @@
+"""Sweeps on any executor have the same result as one seed after the other."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import sys
+import time
+from concurrent.futures import Executor, Future
+from concurrent.futures.process import BrokenProcessPool
+from pathlib import Path
+
+import pytest
+
+from raftsim.agent.process import ProcessId
+from raftsim.bughunt.sweep.process_pool import BadExecutor, Inline, executor_of, processes, spread
+from raftsim.bughunt.sweep.seed_result import FAILED, PASS, Result, Tally
+from raftsim.bughunt.sweep.subjects import Story, Subject, Swarm
+from raftsim.bughunt.sweep.sweep_output import BadState, Folder
+from tests.bughunt.sweep import planted
+
+SCENARIOS = Path(__file__).parents[3] / "scenarios"
+CRASH = Story("leader-crash.yaml", (SCENARIOS / "leader-crash.yaml").read_text())
+SHORT = Swarm(4.0)
+
+
+def tally_of(subject: Subject, seeds: range, executor: Executor, workers: int = 2) -> Tally:
+    tally = Tally()
+    with executor:
+        spread(subject, seeds, executor, workers, tally.add)
+    tally.work_s = 0.0  # differs between any two runs
+    return tally
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("subject", [SHORT, CRASH], ids=["swarm", "scenario"])
+def test_processes_find_what_one_process_finds(subject: Subject) -> None:
+    seeds = range(5, 9)
+    alone, together = tally_of(subject, seeds, Inline()), tally_of(subject, seeds, processes(2))
+    assert together.done == alone.done == set(seeds)
+    assert _plain(together) == _plain(alone)
+    assert alone.passed == len(seeds)
+
+
+def test_a_dask_cluster_finds_the_same() -> None:
+    distributed = pytest.importorskip("distributed", reason="dask.distributed is not installed: raftsim[dask]")
+    with (
+        distributed.LocalCluster(
+            n_workers=1, threads_per_worker=1, processes=False, dashboard_address=None, host="127.0.0.1", protocol="tcp"
+        ) as cluster,
+        executor_of(cluster.scheduler_address.replace("tcp://", "dask://")) as executor,
+    ):
+        assert _plain(tally_of(CRASH, range(6), executor)) == _plain(tally_of(CRASH, range(6), Inline()))
+
+
+def test_a_planted_bug_is_reported_once() -> None:
+    tally = tally_of(Swarm(10.0), range(12), planted.hasty())
+    assert tally.count(FAILED) > 4
+    judges = {group.judge for _, group in tally.ordered()}
+    assert "durable before send" in {judge.replace("-", " ") for judge in judges}
+    name, group = tally.ordered()[0]
+    assert len(group.seeds) > 1
+    assert name.startswith(f"{group.judge}: ")
+    assert not any(char.isdigit() for char in name)
+
+
+def test_a_run_that_raises_is_a_finding() -> None:
+    tally = tally_of(CRASH, range(5), planted.clumsy())
+    ((name, group),) = tally.ordered()
+    assert name == "exception: RuntimeError: run # of # fell over (_raise, line #)"
+    assert sorted(group.seeds) == list(range(5))
+
+
+@pytest.mark.slow
+def test_an_interruption_cancels_waiting_jobs() -> None:
+    tally = Tally()
+    with pytest.raises(KeyboardInterrupt):
+        spread(CRASH, range(1_000_000), planted.interrupted(), 2, tally.add)
+    assert tally.done == set(range(4))
+
+
+@pytest.mark.parametrize(
+    ("name", "why"),
+    [
+        ("nothing", "neither dask://HOST:PORT nor module:factory"),
+        (":factory", "neither"),
+        ("no.such.module:x", "cannot import no.such.module: ModuleNotFoundError"),
+        ("tests.bughunt.sweep.planted:absent", "has no factory called absent"),
+        ("tests.bughunt.sweep.planted:failing", "it failed: OSError: no workers today"),
+        ("tests.bughunt.sweep.planted:nothing", "it made a object, which is no concurrent.futures.Executor"),
+    ],
+)
+def test_an_invalid_executor_is_refused(name: str, why: str) -> None:
+    with pytest.raises(BadExecutor, match=why), executor_of(name):
+        pass
+
+
+def test_dask_that_is_not_installed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(__import__("sys").modules, "distributed", None)
+    with pytest.raises(BadExecutor, match="pip install"), executor_of("dask://127.0.0.1:1"):
+        pass
+
+
+@pytest.mark.parametrize("text", ["", "[]", "{}", '{"schema": 1, "sweep": {}, "tally": {"done": 3}}', "\x00"])
+def test_a_damaged_state_is_refused(tmp_path: Path, text: str) -> None:
+    folder = Folder(tmp_path, SHORT, range(3))
+    (tmp_path / "state.json").write_text(text)
+    with pytest.raises(BadState, match="not the state of a sweep"):
+        folder.load()
+
+
+def test_the_state_of_another_sweep_is_refused(tmp_path: Path) -> None:
+    tally = Tally()
+    tally.add(Result(0, PASS))
+    Folder(tmp_path, SHORT, range(3)).save(tally)
+    assert Folder(tmp_path, SHORT, range(3)).load().done == {0}
+    for subject, seeds, what in (
+        (SHORT, range(4), "seeds"),
+        (Swarm(5.0), range(3), "storm_s"),
+        (CRASH, range(3), "text"),
+    ):
+        with pytest.raises(BadState, match=f"differs in: .*{what}"):
+            Folder(tmp_path, subject, seeds).load()
+
+
+def _plain(tally: Tally) -> object:
+    """The results of a tally, without their order."""
+    plain = tally.plain()
+    plain["groups"] = {name: [*rest, sorted(seeds)] for name, (*rest, seeds) in sorted(plain["groups"].items())}
+    plain["seen"] = dict(sorted((fact, tuple(seen)) for fact, seen in plain["seen"].items()))
+    plain["virtual_s"] = round(plain["virtual_s"], 3)
+    return plain
+
+
+@pytest.mark.parametrize("method", ["fork", "forkserver", "spawn"])
+def test_workers_end_with_a_sweep_that_is_killed(method: str) -> None:
+    """With `forkserver`, Python's default since 3.14, they are no children of the sweep."""
+    code = (
+        "import multiprocessing, os, time; from raftsim.bughunt.sweep.process_pool import processes\n"
+        f"multiprocessing.set_start_method({method!r})\n"
+        "with processes(1) as pool:\n    print(pool.submit(os.getpid).result(), flush=True)\n    time.sleep(600)\n"
+    )
+    with subprocess.Popen([sys.executable, "-c", code], stdout=subprocess.PIPE, text=True) as sweep:
+        assert sweep.stdout is not None
+        worker = ProcessId.of(int(sweep.stdout.readline()))
+        sweep.kill()
+    assert worker is None or worker.wait(60)
+
+
+def test_ctrl_c_ends_running_jobs() -> None:
+    """Also if the workers have inherited a handler of SIGTERM."""
+
+    def interrupted() -> None:
+        with processes(1) as pool:
+            pool.submit(os.getpid).result()  # the worker has begun
+            jobs.append(pool.submit(time.sleep, 60))
+            raise KeyboardInterrupt
+
+    jobs: list[Future[None]] = []
+    before = signal.signal(signal.SIGTERM, lambda *_: None)
+    try:
+        with pytest.raises(KeyboardInterrupt):
+            interrupted()
+    finally:
+        signal.signal(signal.SIGTERM, before)
+    assert isinstance(jobs[0].exception(), BrokenProcessPool)

@@ -1,0 +1,20 @@
+"""Gives every test its own state folder, and stops the clusters in it afterwards."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.state_folder import cluster_names, existing_cluster
+
+
+@pytest.fixture(autouse=True)
+def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+    directory = tmp_path / "home"
+    monkeypatch.setenv("RAFTSIM_HOME", str(directory))
+    yield directory
+    for name in cluster_names():
+        LocalCluster.open(existing_cluster(name)).destroy()

@@ -1,0 +1,71 @@
+"""Tests of the merged events of real servers."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator
+from itertools import takewhile
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.merged_events import MergedEvents
+from raftsim.raft.messages import FOLLOWER, LEADER
+from raftsim.trace.events import CRASH, DELIVER, ROLE, START
+
+
+def roles_and_crashes(events: MergedEvents) -> Iterator[tuple[str, str, int]]:
+    """(server, role, term) of each new role, and (server, CRASH, 0) of each crash, as they come."""
+    for lines in events.follow():
+        for record in map(json.loads, lines):
+            if record.get("kind") == ROLE:
+                yield record["node"], record["fields"]["role"], record["fields"]["term"]
+            elif record.get("kind") == CRASH:
+                yield record["node"], CRASH, 0
+
+
+@pytest.mark.live
+def test_a_killed_leader_crashes_before_the_others_elect_a_new_one(tmp_path: Path) -> None:
+    cluster = LocalCluster.create(tmp_path / "cluster", ClusterSpec(3, http_port=0, rpc_port=0), tied=True)
+    try:
+        cluster.start()
+        with MergedEvents(cluster) as events:
+            seen = roles_and_crashes(events)
+            for _ in range(3):  # each time, the others may be faster than the look at the process
+                leader = cluster.await_leader(60)
+                assert leader is not None
+                term = next(term for server, role, term in seen if (server, role) == (leader.name, LEADER))
+                cluster.kill(leader.name)
+                before = takewhile((leader.name, CRASH, 0).__ne__, seen)
+                assert not [event for event in before if event[1] != FOLLOWER and event[2] >= term]
+                cluster.restart(leader.name)
+    finally:
+        cluster.destroy()
+
+
+@pytest.mark.live
+def test_a_page_gets_heartbeats_without_a_second_start_of_the_servers(tmp_path: Path) -> None:
+    def records(lines: Iterable[list[str]]) -> Iterator[dict[str, Any]]:
+        return (record for some in lines for record in map(json.loads, some) if "kind" in record)
+
+    cluster = LocalCluster.create(tmp_path / "cluster", ClusterSpec(3, http_port=0, rpc_port=0), tied=True)
+    try:
+        cluster.start()
+        with MergedEvents(cluster) as events:
+            while sum(record["kind"] == START for record in records(events.recorded())) < 3:
+                cluster.await_leader(60)
+            starts = pings = heartbeats = 0
+            for record in records(events.follow()):
+                starts += record["kind"] == START
+                if record["kind"] == DELIVER and record["fields"]["type"] == "Ping":
+                    pings += 1
+                elif record["kind"] == DELIVER:
+                    heartbeats += pings > 24  # after four seconds, the cluster is idle
+                if heartbeats > 20:
+                    break
+            assert starts == 3
+    finally:
+        cluster.destroy()

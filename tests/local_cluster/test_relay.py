@@ -1,0 +1,131 @@
+"""The relay cuts and slows links by their sender. This process plays the sender n1, and listens for the server n2."""
+
+from __future__ import annotations
+
+import json
+import os
+import socket
+import subprocess
+import time
+from contextlib import ExitStack
+
+import pytest
+
+from raftsim.agent.addresses import LOOPBACK, free_ports
+from raftsim.agent.process import ProcessId
+from raftsim.local_cluster.cluster_spec import BEHIND, NodePlan
+from raftsim.local_cluster.local_node import BLOCKED, ClusterNode
+from raftsim.local_cluster.relay import Relay
+from tests.agent.processes import wait_until
+
+pytestmark = pytest.mark.linux
+PATIENCE_S = 60
+
+
+class Link:
+    def __init__(self, folder, opened):
+        self.opened = opened
+        self.process = opened.enter_context(subprocess.Popen(["cat"], stdin=subprocess.PIPE))
+        self.nodes = []
+        for name, pid in (("n1", os.getpid()), ("n2", self.process.pid)):
+            rpc, gossip = free_ports(LOOPBACK, 2)
+            node = ClusterNode(NodePlan(name, name, 0, rpc, str(folder / name), gossip), folder / name, tied=False)
+            node.faults_path.parent.mkdir(parents=True)
+            (node.directory / "pid").write_text(str(ProcessId.of(pid)))
+            self.nodes.append(node)
+        self.sender, self.server = self.nodes
+        self.listener = opened.enter_context(socket.create_server((BEHIND, self.server.plan.rpc_port)))
+        self.listener.settimeout(PATIENCE_S)
+        self.sender.relay = Relay(self.sender, lambda: self.nodes)
+        opened.callback(self.sender.relay.close)
+        self.relay = Relay(self.server, lambda: self.nodes)
+        self.relay.start()
+        opened.callback(self.end)
+
+    def end(self):
+        self.process.kill()
+        self.relay.join(PATIENCE_S)
+
+    def set(self, **links):
+        self.sender.faults_path.with_suffix(".new").write_text(json.dumps({"links": links}))
+        self.sender.faults_path.with_suffix(".new").replace(self.sender.faults_path)
+        self.relay.read_faults()
+
+    def dial(self):
+        return self.opened.enter_context(socket.create_connection((LOOPBACK, self.server.plan.rpc_port), PATIENCE_S))
+
+    def accept(self):
+        far = self.opened.enter_context(self.listener.accept()[0])
+        far.settimeout(PATIENCE_S)
+        return far
+
+
+@pytest.fixture
+def link(tmp_path):
+    with ExitStack() as opened:
+        yield Link(tmp_path, opened)
+
+
+def has_nothing(connection):
+    connection.settimeout(0)
+    with pytest.raises(BlockingIOError):
+        connection.recv(1)
+    connection.settimeout(PATIENCE_S)
+    return True
+
+
+def test_a_cut_holds_one_direction_back_until_it_ends(link):
+    near, far = link.dial(), link.accept()
+    link.set(cuts=[["n1", "n2"]])
+    near.sendall(b"there")
+    wait_until(lambda: link.relay.effects["n1", "n2", "cut"])
+    far.sendall(b"back")
+    assert near.recv(9) == b"back"
+    assert has_nothing(far)
+    link.set()
+    assert far.recv(9) == b"there"
+
+
+def test_a_cut_that_another_command_wrote_stops_new_connections(link):
+    (link.sender.directory / BLOCKED).write_text('["n2"]')
+    wait_until(lambda: link.relay._cuts)
+    link.dial().sendall(b"late")
+    wait_until(lambda: link.relay.effects["n1", "n2", "cut"])
+    (link.sender.directory / BLOCKED).unlink()
+    assert link.accept().recv(9) == b"late"
+
+
+def test_a_program_that_is_no_server_passes_a_cut(link):
+    link.set(cuts=[["n1", "n2"]])
+    (link.sender.directory / "pid").unlink()
+    link.dial().sendall(b"tool")
+    assert link.accept().recv(9) == b"tool"
+
+
+def test_a_slow_link_delays_bytes(link):
+    near, far = link.dial(), link.accept()
+    link.set(models={"n2": {"delay": {"uniform": [0.05, 0.05]}, "bytes_per_s": 100}})
+    sent = time.monotonic()
+    near.sendall(b"12345")
+    assert far.recv(9) == b"12345"
+    assert time.monotonic() - sent >= 0.099
+    assert link.relay.effects["n1", "n2", "thin"] == 1
+
+
+def test_gossip_is_lost_in_a_cut_and_comes_from_the_advertised_address(link):
+    ours, theirs = (link.opened.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for _ in link.nodes)
+    ours.bind((BEHIND, link.sender.plan.gossip_port))
+    theirs.bind((BEHIND, link.server.plan.gossip_port))
+    theirs.settimeout(PATIENCE_S)
+    link.set(cuts=[["n1", "n2"]])
+    ours.sendto(b"lost", (LOOPBACK, link.server.plan.gossip_port))
+    wait_until(lambda: link.relay.effects["n1", "n2", "cut"])
+    link.set()
+    ours.sendto(b"heard", (LOOPBACK, link.server.plan.gossip_port))
+    assert theirs.recvfrom(9) == (b"heard", (LOOPBACK, link.sender.plan.gossip_port))
+
+
+def test_the_port_of_a_dead_server_refuses(link):
+    link.end()
+    with pytest.raises(ConnectionRefusedError):
+        link.dial()

@@ -1,0 +1,163 @@
+"""Tests of servers that are forks of one process."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+
+from raftsim.local_cluster import local_node
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.server_starters import ForkingProcess
+from raftsim.local_cluster.state_folder import ClusterError
+from tests.agent.processes import PATIENCE_S, alive, wait_until
+
+pytestmark = pytest.mark.live
+
+MISSING = ["agent", "-config=missing.json"]
+_LACKING = {"os": ["pidfd_open", "memfd_create", "copy_file_range"], "signal": ["pidfd_send_signal"]}
+_REMOVE_FUNCTIONS = f"""
+import importlib
+for module, names in {_LACKING}.items():
+    for name in names:
+        vars(importlib.import_module(module)).pop(name, None)
+"""
+
+
+@pytest.mark.linux
+def test_forks_begin_at_the_end_of_the_block_as_children_of_this_process(tmp_path: Path) -> None:
+    logs = [tmp_path / "1", tmp_path / "2"]
+    with ForkingProcess() as forking:
+        children = []
+        for path in logs:
+            with path.open("wb") as log:
+                children.append(forking.start(MISSING, log, log.fileno()))
+        assert all(alive(child.pid) for child in children)
+    assert [child.wait() for child in children] == [1, 1]
+    assert [child.poll() for child in children] == [1, 1]
+    assert [path.read_text() for path in logs] == [
+        "==> Error starting agent: missing.json: No such file or directory\n"
+    ] * 2
+
+
+@pytest.mark.linux
+def test_an_exception_inside_the_block_ends_the_forks(tmp_path: Path) -> None:
+    children = []
+
+    def interrupted():
+        with (tmp_path / "log").open("wb") as log, ForkingProcess() as forking:
+            children.append(forking.start(MISSING, log, log.fileno()))
+            raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        interrupted()
+    wait_until(lambda: not alive(children[0].pid))
+    assert not (tmp_path / "log").read_bytes()
+
+
+_DIE_INSIDE = """
+import os, signal, sys
+from raftsim.local_cluster.server_starters import ForkingProcess
+
+with ForkingProcess() as forking:
+    child = forking.start(["agent", "-config=missing.json"], sys.stderr.buffer, 2)
+    print(child.pid, flush=True)
+    os.kill(os.getpid(), signal.SIGKILL)
+"""
+
+
+@pytest.mark.linux
+def test_forks_end_if_the_process_that_asked_for_them_is_gone() -> None:
+    run = subprocess.run([sys.executable, "-c", _DIE_INSIDE], capture_output=True, text=True, timeout=60, check=False)
+    assert (run.returncode, run.stderr) == (-signal.SIGKILL, "")
+    wait_until(lambda: not alive(int(run.stdout)))
+
+
+@pytest.mark.linux
+def test_a_forking_process_that_ends_too_early_is_one_clear_line(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PYTHONHOME", "/nowhere")  # Python does not start
+    cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(2, http_port=0, rpc_port=0), tied=True)
+    log = cluster.nodes["n1"].log_path
+    log.write_text("==> Error starting agent: this is of the last start\n")
+    with pytest.raises(ClusterError, match=r"^cannot start the servers: .*Python") as raised:
+        cluster.start()
+    assert str(raised.value).endswith(log.read_text().splitlines()[-1])
+
+
+def test_the_message_names_no_empty_log(tmp_path: Path) -> None:
+    cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(1, http_port=0, rpc_port=0))
+    node = cluster.nodes["n1"]
+    with subprocess.Popen(["true"]) as child:  # it may end before the node has noted it
+        node.launch(lambda *_: child)
+        with pytest.raises(ClusterError, match=r"^n1 did not start: its log says nothing$"):
+            node.await_ready(time.monotonic() + PATIENCE_S)
+        node.abandon()
+
+
+def test_no_build_of_python_and_no_file_of_the_user_prevents_a_start(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The Pythons of conda and uv lack functions, and the working directory has files named as modules of Python."""
+    for name in ("queue", "random", "types", "token", "aiohttp"):
+        (tmp_path / f"{name}.py").write_text("raise RuntimeError('not the module that was meant')")
+    lacking = tmp_path / "lacking"
+    lacking.mkdir()
+    (lacking / "sitecustomize.py").write_text(_REMOVE_FUNCTIONS)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PYTHONPATH", str(lacking))
+    for module, names in _LACKING.items():
+        for name in names:
+            monkeypatch.delattr(f"{module}.{name}", raising=False)
+    cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(2, http_port=0, rpc_port=0), tied=True)
+    try:
+        assert cluster.start() == ["n1", "n2"]
+        assert cluster.pause("n1") == "n1"
+        assert cluster.kill("n1") == "n1"
+        assert cluster.restart("n1") == "n1"  # starts it alone, which is another way
+    finally:
+        cluster.destroy()
+
+
+@pytest.mark.slow
+@pytest.mark.linux
+def test_servers_that_start_together_differ_as_processes_do(tmp_path: Path) -> None:
+    cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(2, http_port=0, rpc_port=0), tied=True)
+    try:
+        cluster.start()
+        for node in cluster.nodes.values():
+            process = node.process()
+            assert process is not None
+            assert os.getsid(process.pid) == process.pid
+            shown = Path(f"/proc/{process.pid}/cmdline").read_text().replace("\0", " ")
+            assert shown.startswith(f"{sys.executable} -P -m raftsim agent -config={node.directory}/agent.json ")
+    finally:
+        cluster.destroy()
+
+
+def test_a_state_machine_of_the_user_has_a_python_process_of_its_own(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    started = []
+
+    class ThisProcess:
+        pid = os.getpid()
+
+    def start(by):
+        return lambda *_: started.append(by) or ThisProcess()
+
+    monkeypatch.setattr(local_node, "execute", start("exec"))
+    for name, config in (("standard", {}), ("own", {"raftsim.machine": "mine:machine"})):
+        cluster = LocalCluster.create(tmp_path / name, ClusterSpec(1, http_port=0, rpc_port=0, config=config))
+        node = cluster.nodes["n1"]
+        node.launch(start("fork"))
+        (node.directory / "pid").unlink()
+        node.abandon()
+    assert started == ["fork", "exec"]

@@ -1,0 +1,61 @@
+"""The simulated servers reproduce the published results."""
+
+from concurrent.futures import Executor, ThreadPoolExecutor
+from functools import cache
+from statistics import NormalDist
+
+import pytest
+
+from raftsim.measure.published.elections import SPLIT_VOTES
+from raftsim.measure.published.experiment_result import SIGMAS, Report
+from raftsim.measure.published.run_experiment import EXPERIMENTS, run
+
+FEW = {"figure16": 150, "availsim": 150, "split-votes": 60}  # trials; the others are on their page in docs/, once
+
+
+def _nobody(done: int, total: int) -> None:
+    assert 0 < done <= total
+
+
+@cache
+def with_few_trials(name: str) -> Report:
+    with ThreadPoolExecutor(1) as pool:
+        return run(name, FEW[name], 0, pool, _nobody)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", FEW)
+def test_every_figure_is_within_its_bounds(name: str) -> None:
+    """With fewer trials than published, except in the soak, the bounds are wider by three standard deviations."""
+    report = with_few_trials(name)
+    assert len({figure.series for figure in report.figures}) == len(EXPERIMENTS[name].series)
+    for figure in report.figures:
+        if figure.within is not None and figure.name != "p10":
+            room = 0.3 * figure.expected if name in ("figure16", "availsim") else figure.within
+            assert abs(figure.simulated - figure.expected) <= room, figure
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(3600)
+@pytest.mark.parametrize("name", EXPERIMENTS)
+def test_as_many_trials_as_published(name: str, executor: Executor) -> None:
+    report = run(name, None, 0, executor, _nobody)
+    assert report.holds, [figure for figure in report.figures if not figure.holds]
+
+
+@pytest.mark.slow
+def test_four_series_of_figure_16_are_within_a_tenth() -> None:
+    """The series with the least variance, with a number of trials that a test can afford."""
+    steady = [
+        figure
+        for figure in with_few_trials("figure16").figures
+        if figure.series in {"150-200", "150-300", "50-100", "100-200"}
+    ]
+    assert len(steady) == 16
+    assert [figure for figure in steady if not figure.holds] == []
+
+
+def test_chance_outside_the_tolerance_is_rare() -> None:
+    """One run in a hundred and more may be outside by chance alone."""
+    outside = 2 * (1 - NormalDist().cdf(SIGMAS)) * len(SPLIT_VOTES)
+    assert outside < 0.01

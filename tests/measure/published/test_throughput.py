@@ -1,0 +1,52 @@
+"""The throughput of the simulated leader follows from its costs, and a leader that writes first is found out."""
+
+from __future__ import annotations
+
+import pytest
+
+from raftsim.measure.published.throughput import (
+    ENTRY_S,
+    PUBLISHED,
+    SEND_S,
+    SERIES,
+    as_it_is,
+    latency_ms,
+    operations_per_s,
+)
+from raftsim.raft import replication
+from raftsim.raft.log import Entry
+from raftsim.raft.messages import Append
+from raftsim.raft.raft import Raft
+
+
+def send_when_written(raft: Raft, follower: str, prev: int, entries: list[Entry]) -> None:
+    term = raft.log.term_at(prev)
+    assert term is not None
+    raft.send_after_sync(Append(raft.term, raft.id, follower, prev, term, entries, raft.commit, raft.round))
+
+
+def test_a_leader_that_writes_before_it_sends_takes_one_write_longer(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The result equals that of the series `leader writes first`, which imitates such a leader with a longer way."""
+    (parallel,) = latency_ms(as_it_is, 0).values
+    monkeypatch.setattr(replication, "_send_append", send_when_written)
+    (serial,) = latency_ms(as_it_is, 0).values
+    parallel_figure, serial_figure = SERIES["one write"].figures[0], SERIES["leader writes first"].figures[0]
+    assert parallel == pytest.approx(parallel_figure.value, abs=parallel_figure.within)
+    assert serial == pytest.approx(serial_figure.value, abs=serial_figure.within)
+
+
+def test_a_second_server_costs_one_client_more_than_a_third() -> None:
+    one, two, five = (operations_per_s(servers, 1, 0) for servers in (1, 2, 5))
+    assert one > 1.3 * two
+    assert two == pytest.approx(five, rel=0.05)
+
+
+def test_many_clients_are_limited_by_the_work_of_the_leader() -> None:
+    for servers in (1, 5):
+        limit = 1 / (ENTRY_S + SEND_S * (servers - 1))
+        assert 0.9 * limit < operations_per_s(servers, 100, 0) < 1.05 * limit
+
+
+def test_results_that_are_not_reproduced_have_no_bounds() -> None:
+    judged = {name: {figure.within is not None for figure in SERIES[name].figures[:-1]} for name in PUBLISHED}
+    assert judged == {"1 client": {True}, "10 clients": {False}, "100 clients": {True}}

@@ -1,0 +1,101 @@
+"""The comparison of a scenario in the simulator and on real servers, and its output."""
+
+from __future__ import annotations
+
+import json
+from copy import deepcopy
+
+import pytest
+
+from raftsim.check import Operation
+from raftsim.cli.main import main
+from raftsim.measure import fidelity
+from raftsim.measure.fidelity import CLIENTS, NETWORK, Comparison, Figures, NotCompared, longest_outage, measurable
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.model.conditions import OneLeader
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.steps.actions import Run, Until
+from raftsim.scenario.steps.run_report import VIOLATED, Report
+
+TEXT = (
+    "name: crash\nsteps:\n  - until: {converged: true, leader: one}\n  - put: 10\n  - crash: leader\n"
+    "  - until: {leader: one}\n  - put: 10\n  - until: {converged: true}\n"
+)
+
+
+def answered(*times: float | None) -> list[Operation]:
+    return [Operation("c", "put", "k", "v", None, 0.0, returned=time) for time in times]
+
+
+def test_an_outage_is_the_longest_time_without_an_answer() -> None:
+    assert longest_outage(answered(3.0, 1.0, None, 1.5)) == 1.5
+    assert longest_outage(answered(None)) == 0.0
+
+
+def test_a_pause_of_the_clients_is_no_outage() -> None:
+    """The clients return as `fidelity1-...` after the final checks."""
+    times = [("fidelity-1", 1.0), ("fidelity-2", 1.5), ("fidelity1-1", 9.0), ("fidelity1-2", 9.25)]
+    assert longest_outage([Operation(who, "put", "k", "v", None, 0.0, returned=time) for who, time in times]) == 0.5
+
+
+def test_simulator_and_real_servers_have_the_same_clients_network_and_disks() -> None:
+    plain = measurable(parse(TEXT, "x"))
+    assert (plain.network, plain.clients) == (NETWORK, (CLIENTS,))
+    assert plain.disks.given
+    first, last = plain.steps[0].action, plain.steps[-1].action
+    assert isinstance(first, Until)
+    assert [type(clause) for clause in first.condition.clauses] == [OneLeader]
+    assert isinstance(last, Run)
+    own = parse(f"{TEXT}network: {{delay: 50ms}}\n", "x")
+    assert measurable(own).network is own.network
+
+
+def test_medians_and_their_ratio() -> None:
+    found = Comparison("x", tuple(Figures(s, 0, 5) for s in (1, 2, 9)), tuple(Figures(s, 0, 10) for s in (3, 3)), ())
+    assert found.medians("outage_s") == (2, 3)
+    assert [found.ratio(figure) for figure in ("outage_s", "elections", "messages")] == [1.5, 1.0, 2.0]
+
+
+@pytest.mark.slow
+def test_the_command_prints_medians_and_fails_if_they_differ_too_much(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    play, played = fidelity._simulated, dict[int, tuple[Report, int]]()
+
+    def simulated(scenario: Scenario, seed: int) -> tuple[Report, int]:
+        if seed not in played:
+            played[seed] = play(scenario, seed)
+        return deepcopy(played[seed])
+
+    def live(scenario: Scenario, seed: int, slack: float) -> tuple[Report, int]:
+        """Figures as in the simulator, but slower by a factor. Every second run fails."""
+        report, messages = simulated(scenario, seed)
+        report.histories["fidelity"] = answered(1.0, 1.0 + slack)
+        report.verdict = VIOLATED if seed % 2 else report.verdict
+        return report, messages
+
+    monkeypatch.setattr(fidelity, "_simulated", simulated)
+    monkeypatch.setattr(fidelity, "_live", live)
+    assert main(["fidelity", "leader-crash", "-runs=2", "-seed=4", "-slack=90"]) == 1
+    heading, row = capsys.readouterr().out.splitlines()
+    assert heading.split()[:3] == ["Scenario", "Runs", "Outage"]
+    assert row.startswith("leader-crash  2+1  ")
+    assert "90000 ms" in row
+    assert main(["fidelity", "leader-crash", "-runs=2", "-seed=4", "-json"]) in {0, 1}
+    (plain,) = json.loads(capsys.readouterr().out)
+    assert (len(plain["simulated"]), len(plain["live"]), len(plain["failures"])) == (2, 1, 1)
+    assert main(["fidelity", "leader-crash", "-runs=1", "-seed=5"]) == 3
+    assert "leader-crash: " in capsys.readouterr().err
+
+
+@pytest.mark.slow
+@pytest.mark.live
+def test_a_real_run_is_measured() -> None:
+    try:
+        found = fidelity.compare(parse(TEXT, "x"), [1], 10.0, lambda _: None)
+    except NotCompared as error:
+        pytest.fail(str(error))
+    (real,) = found.live
+    assert real.outage_s > 0
+    assert real.elections >= 2
+    assert real.messages > 1

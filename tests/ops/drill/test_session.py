@@ -1,0 +1,166 @@
+"""`raftsim drill`: the outage, and when it is repaired."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import sys
+from pathlib import Path
+from threading import Thread
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from raftsim.agent.process import RUNNING
+from raftsim.cli.main import main
+from raftsim.local_cluster.merged_events import moments
+from raftsim.ops.drill import session as drills
+from raftsim.ops.drill.cluster_history import debrief
+from raftsim.ops.drill.session import DRILLS, MARK, Drill, NoDrill, broken_by, is_well
+from raftsim.scenario.language.load import load, parse
+from raftsim.scenario.library import names
+from tests.cli.terminal import run
+
+
+@pytest.mark.parametrize("name", [*DRILLS, "crash-mid-replication"])
+def test_a_drill_has_all_faults_before_the_first_repair(name: str) -> None:
+    """All faults before the first repair remain, after some time without faults."""
+    steps = broken_by(load(str(names()[name])), 7.0).steps
+    verbs = [step.verb for step in steps]
+    assert verbs[0] == "until"
+    assert verbs[-1] in drills.BREAKS
+    assert not set(verbs[: verbs.index("run")]) - set(drills.HARMLESS)
+    assert set(verbs[: verbs.index("run") + 2]) - set(drills.HARMLESS)
+    assert not set(verbs) & set(drills.MENDS)
+
+
+def test_a_scenario_without_faults_is_no_drill(capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(NoDrill):
+        broken_by(parse("name: x\nsteps:\n  - heal: all\n  - crash: n1\n", "x"), 1.0)
+    assert main(["drill", "clean-election"]) == 2
+    reason, others = capsys.readouterr().err.splitlines()
+    assert reason.endswith("clean-election.yaml breaks nothing that could be mended by hand")
+    assert others.startswith("These can be drilled: bit-rot, ")
+    assert "clean-election" not in others
+    assert main(["drill", "lost-quorom"]) == 2
+    reason, again = capsys.readouterr().err.splitlines()
+    assert reason == "lost-quorom: there is no such scenario (did you mean lost-quorum?)"
+    assert again == others
+
+
+def test_a_scenario_for_the_simulator_alone_is_no_drill(capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["drill", "figure-8"]) == 2
+    reason = "needs virtual time, and a drill has real servers: settings.stickiness\n"
+    assert f"figure-8.yaml {reason}" in capsys.readouterr().err
+    with pytest.raises(NoDrill, match="is a program"):
+        broken_by(parse("def scenario(c):\n    c.crash('n1')\n", "my.py"), 1.0)
+
+
+def test_an_isolated_server_costs_its_client_one_try(monkeypatch: pytest.MonkeyPatch) -> None:
+    asked: list[int] = []
+    nodes = {name: SimpleNamespace(state=lambda: RUNNING, plan=SimpleNamespace(http_port=int(name))) for name in "123"}
+    cluster: Any = SimpleNamespace(nodes=nodes)
+    target: Any = None
+    running = Drill(load(str(names()["lost-quorum"])), 1, cluster, target)
+
+    def put(node):
+        asked.append(port := node.plan.http_port)
+        if len(asked) == 4:
+            running.close()
+        return port == 2
+
+    monkeypatch.setattr(drills, "_takes_write", put)
+    monkeypatch.setattr(drills, "_ASK_EVERY_S", 0.0)
+    running._ask()
+    assert asked == [1, 2, 2, 2]
+
+
+def followed(by: str = "a", commit: int = 10, **changes: Any) -> dict[str, Any]:
+    """The status of a server that follows `a`, in a cluster of a, b and c."""
+    configuration = {"servers": [{"id": id} for id in "abc"]}
+    return {
+        "role": "follower",
+        "term": 2,
+        "leader": by,
+        "commit_index": commit,
+        "configuration": configuration,
+    } | changes
+
+
+WELL = {"a": followed(role="leader"), "b": followed(), "c": followed(commit=8)}
+
+
+@pytest.mark.parametrize(
+    ("changes", "answers", "well"),
+    [
+        ({}, [5.0], True),
+        ({"d": None}, [5.0], True),  # it is no member
+        ({"a": followed()}, [5.0], False),
+        ({}, [], False),
+        ({}, [4.9], False),
+        ({"c": None}, [5.0], False),
+        ({"c": followed(by="b")}, [5.0], False),
+        ({"c": followed(commit=7)}, [5.0], False),
+        ({"b": followed(role="leader", term=1, by="b")}, [5.0], False),
+    ],
+)
+def test_a_drill_ends_only_when_every_member_follows_and_writes_succeed(
+    changes: dict[str, Any], answers: list[float], well: bool
+) -> None:
+    assert is_well(WELL | changes, answers, since=5.0) == well
+
+
+@pytest.mark.slow
+@pytest.mark.live
+def test_a_real_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(drills, "CALM_S", (0.1, 0.2))
+    scenario = load(str(names()["lost-quorum"]))
+    directory = tmp_path / "clusters" / "drill-0"
+    said: list[str] = []
+    with drills.drill(scenario, 1, directory, 0, 0) as running:
+        course = running.wreck()
+        down = sorted(line.partition(" = ")[2].split()[0] for line in course.told)
+        assert len(down) == 2
+
+        def trainee() -> None:
+            address = f"http://{drills.first_address(running.cluster)}"
+            said.append(run("why", RAFTSIM_HOME=str(tmp_path), NOMAD_ADDR=address).out)
+            said.append(run("cluster", "start", RAFTSIM_HOME=str(tmp_path)).out)
+
+        mending = Thread(target=trainee)
+        mending.start()
+        running.wait(course, 100.0)
+        mending.join()
+        assert course.mended is not None
+        found = debrief(course, moments(directory, running.cluster.plan), course.mended, MARK)
+    assert not directory.exists()
+    assert found.wrong == 0
+    restart = f"Start {' or '.join(down)}: raftsim cluster node restart {down[0]}; if their disks are lost: "
+    assert said[0].startswith(f"No leader: 1 of 3 runs, 2 needed. {restart}raftsim guide lost-quorum\n")
+    assert said[1].startswith("==> Cluster drill-0: 2 of 3 servers started")
+    assert {f"restarted {name}" for name in down} & {text for _, text in found.timeline}
+
+
+@pytest.mark.slow
+@pytest.mark.live
+def test_an_aborted_drill_leaves_no_process_or_file(tmp_path: Path) -> None:
+    env = {**os.environ, "RAFTSIM_HOME": str(tmp_path)}
+    command = [sys.executable, "-m", "raftsim", "drill", "-seed=0", "-http-port=0", "-rpc-port=0"]
+    with subprocess.Popen(command, env=env, stderr=subprocess.PIPE, text=True) as process:
+        try:
+            assert process.stderr is not None
+            chosen = process.stderr.readline()
+            assert chosen == "==> The drill is lost-quorum. Again: raftsim drill lost-quorum -seed=0\n"
+            for line in process.stderr:
+                if "Ctrl-C" in line:
+                    break
+            servers = [int(path.read_text().split()[0]) for path in tmp_path.glob("clusters/*/*/pid")]
+            process.send_signal(signal.SIGINT)
+            assert process.wait(60) == 130
+        finally:
+            process.kill()
+    assert len(servers) == 3
+    assert not list(tmp_path.glob("clusters/*"))
+    assert not [pid for pid in servers if Path(f"/proc/{pid}").exists()]

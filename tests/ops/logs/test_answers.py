@@ -1,0 +1,43 @@
+"""The answers as a scenario and as a page."""
+
+import re
+from dataclasses import replace
+
+import pytest
+
+from raftsim.cli.main import main
+from raftsim.ops.logs.answers import scenario
+from raftsim.ops.logs.causes import CAUSES
+from tests.ops.logs.logs import RECORDED, explained, recorded
+
+
+def test_a_cause_without_a_scenario_says_so(tmp_path, capsys):
+    assert main(["explain", f"-scenario={tmp_path / 'out.yaml'}", str(RECORDED / "etcd-other-cluster.log")]) == 1
+    assert "the cause other-cluster has none" in capsys.readouterr().err
+    assert not (tmp_path / "out.yaml").exists()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("product", ["consul", "etcd"])
+@pytest.mark.parametrize("cause", [cause for cause in CAUSES if cause.steps], ids=lambda cause: cause.name)
+def test_every_scenario_runs(cause, product, tmp_path, capsys):
+    [answer] = explained(tmp_path, recorded("nomad-leader-frozen"))
+    (tmp_path / "it.yaml").write_text(scenario(replace(answer, cause=cause, product=product)))
+    assert main(["run", "-seed=1", str(tmp_path / "it.yaml")]) == 0, capsys.readouterr()
+
+
+def test_the_page_shows_a_gap_as_unknown_and_links_dots_to_lines(tmp_path):
+    def page(name):
+        assert main(["explain", f"-report={tmp_path / name}.html", str(RECORDED / f"{name}.log")]) == 0
+        return (tmp_path / f"{name}.html").read_text()
+
+    killed, stopped = page("nomad-leader-killed"), page("nomad-leader-stopped")
+    assert 'class="stopped"' in stopped
+    assert 'class="stopped"' not in killed
+    assert "n3 is the leader in term" in killed
+    assert set(re.findall('href="#(line[^"]*)', killed)) == set(re.findall('<li id="([^"]*)', killed)) != set()
+
+
+def test_the_page_shows_a_line_of_the_proof_that_is_two_events(tmp_path):
+    assert main(["explain", f"-report={tmp_path / 'it.html'}", str(RECORDED / "vault-two-killed.log")]) == 0
+    assert len(re.findall('<li [^>]*class="proof"', (tmp_path / "it.html").read_text())) == 4

@@ -1,0 +1,224 @@
+"""Logs as people paste them: filtered, with gaps, of some servers, or of two clusters. No answer claims too much."""
+
+import re
+
+import pytest
+
+from raftsim.ops.logs.causes import HARMLESS
+from raftsim.ops.logs.events import read_logs
+from tests.ops.logs.logs import (
+    STEPS_DOWN,
+    address,
+    at,
+    causes,
+    config,
+    explained,
+    failed,
+    late,
+    recorded,
+    role,
+    timeout,
+    written,
+)
+from tests.ops.logs.test_causes import CUT_OFF, NO_ROUTE, WINS, etcd, stands
+
+REFUSED = "connect: connection refused"
+STOP = "shutting down server"
+
+
+def grep(pattern, name):
+    return {server: [line for line in lines if re.search(pattern, line)] for server, lines in recorded(name).items()}
+
+
+def next_day(lines):
+    return [line.replace("2024-03-01", "2024-03-02") for line in lines]
+
+
+def misses(second, *peers):
+    return [at(second, failed(k, REFUSED)) for k in peers]
+
+
+def test_a_follower_that_was_away_makes_no_frozen_leader(tmp_path):
+    assert "leader-frozen" not in causes(tmp_path, grep("leader", "etcd-follower-cut-off"))
+
+
+def test_a_freeze_names_its_premises(tmp_path):
+    [by_two_clocks] = explained(tmp_path, {"a": [at(9, STEPS_DOWN), at(9, role(1, "follower"))], "b": WINS})
+    assert "stood still" in by_two_clocks.says
+    assert "unless its clock is ahead or lines are missing" in by_two_clocks.says
+
+
+def test_a_time_of_another_day_has_its_date(tmp_path):
+    [frozen] = explained(tmp_path, {"a": next_day([at(9, STEPS_DOWN), at(9, role(1, "follower"))]), "b": WINS})
+    assert "only at 2024-03-02 10:00:09" in frozen.says
+    [gap] = explained(tmp_path, {"b": [at(0, timeout(1)), *next_day([at(0, "New leader elected: b", "consul")])]})
+    assert gap.incident.outcome() == "b was seen as the leader at 2024-03-02 10:00:00."
+
+
+@pytest.mark.parametrize("later", [[at(0, STOP)], [at(0, config(1, 2, 3)), *stands(1, 1)]])
+def test_the_leader_before_a_gap_is_only_the_last_known_one(later, tmp_path):
+    found = explained(tmp_path, {"a": [at(0, role(1, "leader")), *next_day(later)]})
+    assert "last known leader a" in max(found, key=lambda answer: answer.time).says
+
+
+def test_two_lost_servers_of_an_unknown_number_are_no_reason_to_recover(tmp_path):
+    assert "Only if a majority is lost" in explained(tmp_path, {"a": ALONE[1:], **STOPPED})[0].next
+
+
+def test_a_server_that_followed_again_was_not_without_a_leader_all_the_time(tmp_path):
+    lines = [*stands(2)[:2], at(1, role(2, "follower")), *stands(2, 60)[:2], at(62, role(2, "leader"))]
+    assert explained(tmp_path, {"b": lines})[0].incident.outcome().startswith("b heard no leader for at least 2.00")
+
+
+def test_warnings_alone_cannot_show_a_winner(tmp_path):
+    [filtered] = explained(tmp_path, grep("WARN|ERROR", "nomad-leader-killed"))
+    assert "Lines of the level INFO would name it" in filtered.incident.outcome()
+    assert "INFO" not in explained(tmp_path, {"a": stands(1)})[0].incident.outcome()
+
+
+def test_a_shutdown_that_is_filtered_out_is_no_crash(tmp_path):
+    assert (
+        "unless the lines of a shutdown are missing"
+        in explained(tmp_path, grep("raft", "nomad-leader-stopped"))[0].says
+    )
+
+
+def test_the_leader_of_another_cluster_ends_no_incident(tmp_path):
+    lost = [at(0, config(1, 2, 3)), *stands(1, 1), *misses(3, 2, 3)]
+    other = [at(0, config(7, 8, 9)), *stands(7, 1), at(4, role(7, "leader"))]
+    first, second = explained(tmp_path, {"a": lost, "x": other})
+    assert (first.cause.name, first.is_unfinished, second.cause.name) == ("alone", True, "first-election")
+
+
+def test_two_clusters_get_the_answers_that_each_gets_alone(tmp_path):
+    def moved(line):
+        line = re.sub(r"\b[0-9a-f]{8}-", r"\g<0>9-", line)  # the ids of the recordings are the same
+        return line.replace("127.0.0.1", "127.0.9.1").replace("T18:32:3", "T18:31:1")
+
+    one = recorded("nomad-leader-killed")
+    other = {f"x{server}": [moved(line) for line in lines] for server, lines in recorded("nomad-two-killed").items()}
+    apart = {answer.says for logs in (one, other) for answer in explained(tmp_path, logs)}
+    assert {answer.says for answer in explained(tmp_path, one | other)} == apart
+
+
+STOPPED = {"b": [at(99, role(2, "follower")), at(100, STOP)], "c": [at(99, role(3, "follower")), at(100, STOP)]}
+ALONE = [at(0, config(1, 2, 3)), *stands(1, 101), *misses(103, 2, 3)]
+
+
+def test_a_count_of_voters_names_its_source(tmp_path):
+    assert "A majority needs 2 of the 3 voters last logged" in explained(tmp_path, {"a": ALONE})[0].says
+    assert "by the last logged configuration" in explained(tmp_path, {"a": ALONE, **STOPPED})[0].says
+
+
+def test_voters_are_not_counted_by_a_configuration_that_a_later_line_contradicts(tmp_path):
+    needs_three = at(104, "pre-vote campaign failed, waiting for election timeout: term=5 refused=2 votesNeeded=3")
+    assert not any(
+        "of 3" in one.says or "of the 3" in one.says
+        for one in explained(tmp_path, {"a": [*ALONE, needs_three], **STOPPED})
+    )
+
+
+def test_the_stop_of_an_agent_that_is_no_voter_proves_no_lost_majority(tmp_path):
+    assert causes(tmp_path, {"a": ALONE, "x": [at(99, role(9, "follower")), at(100, STOP)]})[0] == "alone"
+
+
+def test_a_start_that_does_not_help_proves_no_lost_majority(tmp_path):
+    cut_off = [
+        *ALONE,
+        *(line for second in range(110, 200, 10) for line in [*stands(1, second), *misses(second + 2, 2, 3)]),
+    ]
+    assert causes(tmp_path, {"a": cut_off, "b": [at(130, config(1, 2, 3)), at(130, role(2, "follower"))]})[0] == "alone"
+
+
+def test_an_election_of_another_cluster_moves_no_clock(tmp_path):
+    follows = [at(0, config(1, 2, 3)), *stands(1, 1)[:2], at(2, role(1, "follower"))]
+    wins = [at(0, config(7, 8, 9)), *stands(7, 300)[:2], at(301, role(7, "leader"))]
+    assert not read_logs(written(tmp_path, {"a": follows, "x": wins})).notes
+
+
+def test_a_change_of_members_in_etcd_is_no_start(tmp_path):
+    cut_off = [
+        etcd(0, "raft: a1 switched to configuration voters=(161 178 195)"),
+        etcd(1, "raft: a1 is starting a new election at term 4"),
+        *(etcd(2, f"rafthttp: peer {peer} became inactive") for peer in ("b2", "c3")),
+    ]
+    removes = [etcd(4, "raft: b2 switched to configuration voters=(178 195)")]
+    assert "no-quorum" not in causes(tmp_path, {"a": cut_off, "b": removes})
+    assert "no-quorum" not in causes(tmp_path, {"a": cut_off, "b": [removes[0].replace("(178", "(161 178")]})
+
+
+def test_a_leader_that_is_cut_off_may_have_a_follower_beside_it(tmp_path):
+    logs = {"a": [*CUT_OFF, *stands(1, 3), at(5, failed(2, NO_ROUTE))], "b": WINS}
+    assert "is cut off from the majority" in explained(tmp_path, logs)[0].says
+
+
+def test_a_peer_that_is_down_is_not_the_other_side_of_a_cut(tmp_path):
+    leader = [at(0, role(1, "leader")).replace("T10", "T09"), at(0, late(2)), at(3, late(2, "3s"))]
+    follower = [*stands(2, 1), *misses(2, 3)]
+    assert "cut-off" not in causes(tmp_path, {"a": leader, "b": follower})
+    both = explained(tmp_path, {"a": leader, "b": [*follower, at(3, failed(1, NO_ROUTE))]})
+    assert both[0].says.startswith("b is cut off from a (there is no route to the host) and")
+
+
+def test_a_peer_that_is_away_denies_no_new_leader(tmp_path):
+    lines = [etcd(1, "rafthttp: peer b2 became inactive"), etcd(2, "raft: raft.node: a1 elected leader c3 at term 5")]
+    assert "No line shows a new leader" not in explained(tmp_path, {"a": lines})[0].says
+
+
+NOT_HARMLESS = {
+    "an outage after a shutdown": {
+        "a": [at(0, role(1, "follower")), at(1, STOP)],
+        "b": [
+            at(2, timeout(1)),
+            *(line for s in range(3, 600, 20) for line in stands(2, s)[1:]),
+            at(600, role(2, "leader")),
+        ],
+    },
+    "requests fail long after a shutdown": {
+        "a": [at(0, STOP)],
+        "b": [at(second, 'error="No cluster leader"', "worker") for second in range(1, 80, 10)],
+    },
+    "a follower never catches up": {
+        "a": [at(second, "failed to get previous log: previous-index=70 last-index=66") for second in range(0, 600, 10)]
+    },
+    "the autopilot removes a dead server in the same words": {
+        "a": [at(0, f"removed peer, stopping replication: peer={address(2)}")]
+    },
+}
+
+
+@pytest.mark.parametrize("name", NOT_HARMLESS)
+def test_trouble_is_not_called_harmless(name, tmp_path):
+    first = explained(tmp_path, NOT_HARMLESS[name])[0]
+    assert first.level != HARMLESS
+    assert first.next
+
+
+def test_every_server_that_stops_is_named(tmp_path):
+    assert "So does the log of c" in explained(tmp_path, STOPPED)[0].says
+
+
+@pytest.mark.parametrize(
+    ("line", "words"),
+    [
+        (etcd(0, "db file is flocked by another process, or taking too long"), "or the file loads slowly"),
+        (at(0, "write /dev/stdout: input/output error", "agent"), "reports that a read or write failed"),
+        (at(0, "Installed remote snapshot"), "or a snapshot"),
+    ],
+)
+def test_one_message_says_no_more_than_its_words(line, words, tmp_path):
+    assert words in explained(tmp_path, {"a": [line]})[0].says
+
+
+def test_a_panic_that_is_recovered_ends_no_server(tmp_path):
+    assert not causes(tmp_path, {"a": [at(0, "recovered from panic: runtime error", "http")]})
+
+
+def test_lines_with_whole_seconds_do_not_turn_a_log_round(tmp_path):
+    own = "4b1e26518653cc7"
+    lines = [
+        f"2024-03-01 10:00:30.554001 I | etcdserver: starting member {own} in cluster 58242adb7e105f50",
+        f"raft2024/03/01 10:00:30 INFO: {own} became candidate at term 2",
+        f"raft2024/03/01 10:00:30 INFO: {own} became leader at term 2",
+    ]
+    assert [answer.level for answer in explained(tmp_path, {"a": lines})] == [HARMLESS]

@@ -1,0 +1,162 @@
+import gzip
+import json
+import re
+from datetime import datetime, timedelta
+from random import Random
+
+import pytest
+
+from raftsim.ops.logs import events, lines
+from raftsim.ops.logs.answers import answers, text
+from raftsim.ops.logs.events import anonymize, read_logs
+from raftsim.ops.logs.page import page
+from tests.ops.logs.logs import RECORDED, STEPS_DOWN, at, explained, failed, late, recorded, written
+
+NAMES = ["nomad-leader-killed", "nomad-json-leader-frozen", "etcd-leader-frozen"]
+WRAPPERS = {  # each names the host, and has a time of its own that is wrong
+    "journald": lambda host, line: f"Dec 25 03:00:00 {host} agent[77]: {line}",
+    "journald with years": lambda host, line: f"2026-12-25T03:00:00+0100 {host} agent[77]: {line}",
+    "journald as JSON": lambda host, line: json.dumps(
+        {"__REALTIME_TIMESTAMP": "1700000000000000", "MESSAGE": line, "_HOSTNAME": host}
+    ),
+    "kubectl": lambda host, line: f"[pod/{host}/main] 2026-12-25T03:00:00.123456789Z {line}",
+    "compose with colours": lambda host, line: f"\x1b[36m{host}  |\x1b[0m {line}",
+    "CSV": lambda host, line: '"{}","{}"'.format(host, line.replace('"', '""')),
+    "docker in a collector": lambda host, line: json.dumps(
+        {"pod_name": host, "output": json.dumps({"log": f"{line}\n", "time": "2026-12-25T03:00:00Z"})}
+    ),
+}
+
+
+def told(found):
+    return [(answer.says, answer.incident.outcome()) for answer in found]
+
+
+@pytest.mark.parametrize("wrapper", WRAPPERS)
+@pytest.mark.parametrize("name", NAMES)
+def test_wrappers_change_nothing(name, wrapper, tmp_path):
+    logs = recorded(name)
+    wrapped = [WRAPPERS[wrapper](server, line) for server in logs for line in logs[server]]
+    assert told(explained(tmp_path, {"all": wrapped})) == told(explained(tmp_path, logs))
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_newest_line_first(name, tmp_path):
+    logs = recorded(name)
+    backwards = {server: logs[server][::-1] for server in logs}
+    assert [one.says for one in explained(tmp_path, backwards)] == [one.says for one in explained(tmp_path, logs)]
+
+
+@pytest.mark.parametrize(
+    "saved", [gzip.compress, lambda data: data.decode().encode("utf-16"), lambda data: b"\xef\xbb\xbf" + data]
+)
+def test_files_as_people_save_them(saved, tmp_path):
+    original = RECORDED / "nomad-leader-killed.log"
+    (tmp_path / "saved").write_bytes(saved(original.read_bytes().replace(b"\n", b"\r\n").rstrip()))
+    assert told(answers(read_logs([str(tmp_path / "saved")]))) == told(answers(read_logs([str(original)])))
+
+
+def test_logs_that_are_pasted_one_after_another(tmp_path):
+    [answer] = explained(tmp_path, {"all": [line for log in recorded("nomad-leader-frozen").values() for line in log]})
+    assert answer.says.startswith("The leader 127.0.0.1:5213 stood still")
+
+
+def test_files_of_one_name_are_named_by_their_folders(tmp_path):
+    paths = []
+    for server, log in recorded("nomad-leader-frozen").items():
+        (tmp_path / server).mkdir()
+        paths += written(tmp_path / server, {"nomad": log})
+    assert answers(read_logs(paths))[0].says.startswith("The leader n3 stood still")
+
+
+def test_two_products_on_the_same_hosts_are_two_clusters(tmp_path):
+    logs = {
+        server: [
+            f"{product}[1]: {line}"
+            for product in ("nomad", "consul")
+            for line in recorded(f"{product}-leader-killed")[server]
+        ]
+        for server in ("n1", "n2", "n3")
+    }
+    found = explained(tmp_path, logs)
+    assert {(one.product, one.cause.name) for one in found} == {("nomad", "leader-ended"), ("consul", "leader-ended")}
+
+
+def shifted(line, seconds):
+    def later(found):
+        time = datetime.fromisoformat(found[0].replace("/", "-")) + timedelta(seconds=seconds)
+        return time.isoformat(found[0][10]).replace("-", found[0][4])
+
+    return re.sub(r"\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d", later, line)
+
+
+@pytest.mark.parametrize("seconds", [-7200, -40, 40, 3600])
+@pytest.mark.parametrize(("name", "server"), [("etcd-leader-frozen", "n2"), ("nomad-leader-killed", "n1")])
+def test_a_wrong_clock_is_corrected(name, server, seconds, tmp_path):
+    logs = recorded(name)
+    right = read_logs(written(tmp_path, logs))
+    wrong = read_logs(written(tmp_path, logs | {server: [shifted(line, seconds) for line in logs[server]]}))
+    assert not right.notes
+    assert f"The times of {server} are shifted by {-seconds:+,} s" in wrong.notes[0]
+    assert [one.cause for one in answers(wrong)] == [one.cause for one in answers(right)]
+
+
+def test_line_numbers_over_blocks_and_long_lines(tmp_path):
+    filler = ["x" * 100] * 3000 + ["y" * 3 * lines.BLOCK_BYTES] + ["z"] * 10
+    logs = read_logs(written(tmp_path, {"a": [*filler, at(0, STEPS_DOWN)]}))
+    assert [event.number for event in logs.events] == [3012] == [logs.lines]
+
+
+def test_memory_has_a_limit(tmp_path, monkeypatch):
+    repeats = [at(n / 10, failed(2, "EOF")) for n in range(2000)]
+    assert len(read_logs(written(tmp_path, {"a": repeats})).events) < 20
+    monkeypatch.setattr(events, "MAX_EVENTS", 50)
+    logs = read_logs(written(tmp_path, {"a": [at(n, STEPS_DOWN) for n in range(200)]}))
+    assert [event.number for event in logs.events] == list(range(151, 201))
+    assert logs.notes == ["Lines before 2024-03-01 10:02:30 are left out: there are too many events."]
+
+
+def test_the_text_has_a_limit(tmp_path):
+    logs = read_logs(written(tmp_path, {"a": [at(200 * k, failed(k, "EOF")) for k in range(40)]}))
+    assert text(logs, answers(logs)).count("cannot reach") == 30
+    assert text(logs, answers(logs)).endswith("the first 30 of 40 answers; -json has all.")
+
+
+def test_every_message_is_found_by_its_words():
+    for message in lines.MESSAGES:
+        assert len(message.words) >= 3
+        assert message.words in message.pattern.pattern.lower().replace("\\|", "|")
+
+
+@pytest.mark.parametrize("path", sorted(RECORDED.iterdir()), ids=lambda path: path.stem)
+def test_anonymous_answers_have_the_same_causes_and_no_names(path, tmp_path):
+    secret = path.read_text().replace("127.0.0.1", "10.77.0.1").replace("/var/lib", "/secret")
+    (tmp_path / "secret.log").write_text(re.sub(r"\bn(\d)\b", r"secret\1", secret))
+    logs = read_logs([str(tmp_path / "secret.log")])
+    before = [answer.cause for answer in answers(logs)]
+    anonymize(logs)
+    found = answers(logs)
+    assert [answer.cause for answer in found] == before
+    shown = (
+        text(logs, found) + json.dumps([answer.plain() for answer in found]) + page(logs, found).partition("<body")[2]
+    )
+    assert not re.search(r"secret|10\.77|[0-9a-f]{12}", shown)
+
+
+def test_text_stays_text(tmp_path):
+    logs = read_logs(written(tmp_path, {"<b>{x}": [at(0, late(2) + " \x07<script>")]}))
+    assert "\x07" not in text(logs, answers(logs))
+    assert not re.search("<script|<b>", page(logs, answers(logs)))
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_damaged_lines_raise_nothing(seed, tmp_path):
+    rng = Random(seed)
+    every = [line for path in sorted(RECORDED.iterdir()) for line in path.read_text().splitlines()]
+    cut = [
+        line[: rng.randrange(300)] + rng.choice(["", '"', "x", line[rng.randrange(200) :]])
+        for line in rng.sample(every, 80)
+    ]
+    logs = read_logs(written(tmp_path, {"a": cut, "b": [line.partition("| ")[2] for line in cut]}))
+    assert text(logs, answers(logs))
+    assert page(logs, answers(logs))

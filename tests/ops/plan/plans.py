@@ -1,0 +1,73 @@
+"""Plans with known answers."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any, Final
+
+from raftsim.cli.runs.inline_steps import scenario_of
+from raftsim.ops.plan.plan import Plan, plan_of
+from raftsim.scenario.language.yaml_output import Document, read
+
+ZONES: Final = {"zones": {"eu-us": {"delay": "40ms"}}}
+
+
+@dataclass(frozen=True)
+class Known:
+    """`spare`: how many more servers may fail, before the first step and after each. `unsafe`: the step; None: safe."""
+
+    nodes: Any
+    do: str
+    spare: tuple[int, ...]
+    unsafe: int | None = None
+    network: Any = None
+
+    @property
+    def plan(self) -> Plan:
+        head: Document = {"name": "known", "cluster": {"nodes": self.nodes, "leader": "n1"}}
+        return plan(head | ({"network": self.network} if self.network else {}), self.do)
+
+
+def plan(head: Document, do: str) -> Plan:
+    """The plan as `raftsim plan -do` reads it."""
+    return plan_of(read(scenario_of(do, Plan(head, ()).scenario(()), planned=True).text))
+
+
+def _in_zones(**servers: str) -> list[dict[str, str]]:
+    return [{"id": name, "zone": zone} for name, zone in servers.items()]
+
+
+PLANS: Final = {
+    "replace three of three, one by one": Known(
+        3, "; ".join(f"add n{i + 3}; promote n{i + 3}; remove n{i}; stop n{i}" for i in (1, 2, 3)), (1,) * 13
+    ),
+    "replace one of three, the old one first": Known(3, "remove n3; stop n3; add n4; promote n4", (1, 0, 0, 0, 1), 1),
+    "replace one of five under its name": Known(5, "remove n2; stop n2; add n2; promote n2", (2, 1, 1, 1, 2)),
+    "stop two of five at once": Known(5, "stop [n4, n5]", (2, 0), 1),
+    "remove two of five at once": Known(5, "change {n4: remove, n5: remove}; stop [n4, n5]", (2, 1, 1)),
+    "stop one of four": Known(4, "stop n4", (1, 0), 1),
+    "remove one of four": Known(4, "remove n4; stop n4", (1, 1, 1)),
+    "restart a non-voter": Known(
+        [{"id": "n1"}, {"id": "n2"}, {"id": "n3"}, {"id": "n4", "voter": False}], "stop n4; start n4", (1, 1, 1)
+    ),
+    "stop the smaller of two zones": Known(
+        _in_zones(n1="eu", n2="eu", n3="eu", n4="us", n5="us"), "stop {zone: us}; start {zone: us}", (2, 0, 2), 1, ZONES
+    ),
+    "move to a new zone": Known(
+        _in_zones(n1="eu", n2="eu", n3="us"),
+        "add n4 zone us; promote n4; remove n2; stop n2; add n5 zone us; promote n5; transfer n4; remove n1; stop n1",
+        (1,) * 10,
+        network=ZONES,
+    ),
+    "remove the leader of five": Known(5, "remove n1; stop n1", (2, 1, 1)),
+    "fill the disk of one of three": Known(
+        3, "disk {node: n3, fill: 0}; put {count: 1000, clients: 8} via leader", (1, 0), 1
+    ),
+    "demote one of three": Known(3, "demote n3; stop n3", (1, 0, 0), 1),
+    "upgrade two of five with a transfer": Known(
+        5, "stop n2; start n2; transfer n2; stop n1; start n1", (2, 1, 2, 2, 1, 2)
+    ),
+    "begin with a dead server": Known(
+        [{"id": "n1"}, {"id": "n2"}, {"id": "n3", "up": False}], "remove n3; add n4; promote n4", (0, 0, 0, 1), 0
+    ),
+}

@@ -1,0 +1,168 @@
+"""Plans with known answers get the right verdict and margins, and a safe order if there is one."""
+
+import threading
+import time
+from functools import cache
+from multiprocessing.process import BaseProcess
+
+import pytest
+
+from raftsim.ops.plan import assessment as module
+from raftsim.ops.plan.assessment import Assessment, NoOrder, assess, safe_order, shortest_scenario
+from raftsim.ops.plan.plan import LEADER, first_forecast, words
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.runner import play_live, play_simulated
+from raftsim.scenario.steps.run_report import PASS, VIOLATED
+from tests.ops.plan.plans import PLANS, plan
+
+WRITE = [LEADER, {"put": 1, "via": "leader"}]
+UNSAFE = [name for name, known in PLANS.items() if known.unsafe is not None]
+# Each needs other real events: a stopped server, a removed one, a full disk
+FEW = ("stop two of five at once", "replace one of three, the old one first", "fill the disk of one of three")
+
+
+@cache
+def assessed(name: str) -> Assessment:
+    return assess(PLANS[name].plan, range(1), 1, lambda _: None)
+
+
+def counterexample(name: str) -> tuple[str, int]:
+    """The shortest scenario that shows why the plan is not safe, and its seed."""
+    found = assessed(name)
+    assert found.first_problem is not None
+    problem = found.rows[found.first_problem].problem
+    assert problem is not None
+    return shortest_scenario(found.plan, found.first_problem, problem), problem.seed
+
+
+@pytest.mark.parametrize("name", PLANS)
+def test_the_margins_are_those_of_the_configuration(name: str) -> None:
+    plan = PLANS[name].plan
+    forecast = first_forecast(parse(plan.scenario(plan.steps), "").cluster)
+    spare = [forecast.spare]
+    for step in (plan.steps[number] for number in plan.acts):
+        after = forecast.after(step)
+        assert after is not None
+        forecast = after
+        spare.append(forecast.spare)
+    assert tuple(spare) == PLANS[name].spare
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", PLANS)
+def test_the_verdict_is_right(name: str) -> None:
+    found, known = assessed(name), PLANS[name]
+    assert found.first_problem == known.unsafe
+    assert tuple(row.members.spare for row in found.rows) == known.spare
+    assert [row.problem is None for row in found.rows] == [spare > 0 for spare in known.spare]
+
+
+@pytest.mark.slow
+def test_the_answer_does_not_depend_on_the_number_of_processes() -> None:
+    name = "stop the smaller of two zones"
+    found = assess(PLANS[name].plan, range(1), 3, lambda _: None)
+    assert [row.problem for row in found.rows] == [row.problem for row in assessed(name).rows]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("more", [0, 1])
+@pytest.mark.parametrize("name", PLANS)
+def test_as_many_servers_may_die_as_the_margin_allows(name: str, more: int) -> None:
+    plan, members = PLANS[name].plan, assessed(name).rows[-1].members
+    crashes = [{"crash": server} for server in members.working[: members.spare + more]]
+    report = play_simulated(parse(plan.scenario(plan.steps, [*crashes, *WRITE]), ""), 0, lambda _: None)
+    assert report.verdict == (VIOLATED if more else PASS)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", UNSAFE)
+def test_a_plan_that_is_not_safe_is_confirmed_by_its_replay(name: str) -> None:
+    text, seed = counterexample(name)
+    assert play_simulated(parse(text, ""), seed, lambda _: None).verdict == VIOLATED, text
+
+
+@pytest.mark.slow
+@pytest.mark.live
+@pytest.mark.parametrize(
+    "name", [name if name in FEW else pytest.param(name, marks=pytest.mark.soak) for name in UNSAFE]
+)
+def test_real_servers_confirm_it_too(name: str) -> None:
+    text, seed = counterexample(name)
+    assert play_live(parse(text, ""), seed, 1.0, lambda _: None).verdict == VIOLATED, text
+
+
+def ordered(nodes: object, do: str, added: int = 0) -> str:
+    return "; ".join(map(words, safe_order(plan({"name": "x", "cluster": {"nodes": nodes}}, do), added).steps))
+
+
+@pytest.mark.parametrize(
+    ("nodes", "do", "order"),
+    [
+        (3, "stop n2; remove n2; add n6; promote n6", "add n6; promote n6; remove n2; stop n2"),
+        (5, "stop n2; start n2; stop n3; start n3", "stop n2; start n2; stop n3; start n3"),
+        (5, "stop n2; stop n3; remove n2; remove n3", "stop n2; remove n2; remove n3; stop n3"),
+        (5, "stop n2; transfer n3; stop n1; start n1; start n2", "stop n2; transfer n3; start n2; stop n1; start n1"),
+        (
+            [{"id": "n1"}, {"id": "n2"}, {"id": "n3"}, {"id": "n4", "voter": False}],
+            "demote n1; promote n4",
+            "promote n4; demote n1",
+        ),
+    ],
+)
+def test_the_same_steps_in_a_safe_order(nodes: object, do: str, order: str) -> None:
+    assert ordered(nodes, do) == order
+
+
+@pytest.mark.parametrize(
+    "typed",
+    [
+        "add n4 n5 zone eu us; promote n4 n5",
+        "add n4 n5 zone eu eu; stop [n1, {zone: eu}]",
+        "partition [[n1], [n2, n3]]",
+    ],
+)
+def test_printed_steps_can_be_typed(typed: str) -> None:
+    head = {"name": "x", "cluster": {"nodes": [{"id": f"n{i}", "zone": "eu"} for i in (1, 2, 3)]}}
+    steps = plan(head, typed).steps
+    assert "; ".join(map(words, steps)) == typed
+    assert plan(head, "; ".join(map(words, steps))).steps == steps
+
+
+def test_new_servers_make_some_plans_safe() -> None:
+    restart = "stop n2; start n2"
+    for added in (0, 1):
+        with pytest.raises(NoOrder, match="No order of these steps is safe"):
+            ordered(3, restart, added)
+    assert ordered(3, restart, 2) == "add n4; promote n4; add n5; promote n5; stop n2; start n2"
+
+
+def test_the_reasons_why_there_is_no_order(monkeypatch: pytest.MonkeyPatch) -> None:
+    with pytest.raises(NoOrder, match="does not survive a failure now"):
+        ordered(2, "add n3; promote n3")
+    with pytest.raises(NoOrder, match="only for steps that name their servers, unlike 'leader'"):
+        ordered(3, "stop leader")
+    monkeypatch.setattr(module, "MOST_STATES", 3)
+    with pytest.raises(NoOrder, match="5 steps have too many orders"):
+        ordered(5, "remove n5; stop n4; start n4; stop n3; stop [n1, n2]")
+
+
+def test_ctrl_c_leaves_no_error_in_the_process_pool(monkeypatch: pytest.MonkeyPatch) -> None:
+    errors: list[object] = []
+    kill = BaseProcess.kill
+
+    def kill_noticed(process: BaseProcess) -> None:
+        """Kill the process, and let the pool notice its death before it is shut down."""
+        kill(process)
+        time.sleep(0.2)
+
+    def interrupt_second(_: int) -> None:
+        calls.append(None)
+        if len(calls) == 2:
+            raise KeyboardInterrupt
+
+    calls: list[None] = []
+    monkeypatch.setattr(threading, "excepthook", errors.append)
+    monkeypatch.setattr(BaseProcess, "kill", kill_noticed)
+    with pytest.raises(KeyboardInterrupt):
+        assess(plan({"name": "x", "cluster": {"nodes": 3}}, "add n4"), range(20), 1, interrupt_second)
+    assert errors == []

@@ -1,0 +1,125 @@
+"""A checkpoint puts objects back as they were, so each further failure meets the same cluster."""
+
+from __future__ import annotations
+
+from collections import Counter, OrderedDict, defaultdict, deque
+from dataclasses import dataclass
+from functools import partial
+from hashlib import sha256
+from itertools import count
+from random import Random
+from types import CellType
+
+import pytest
+
+from raftsim.ops.plan import rehearsal
+from raftsim.ops.plan.rehearsal import checkpoint, rehearse
+from raftsim.scenario.simulated.sim_target import SimTarget
+from raftsim.trace.events import Digest
+from tests.ops.plan.plans import PLANS, plan
+
+
+@dataclass(slots=True)
+class Slotted:
+    value: object
+
+
+class Both(Slotted):
+    """It has a slot and a dict."""
+
+
+def restore(undo):
+    for call, arguments in undo:
+        call(*arguments)
+
+
+@pytest.mark.parametrize(
+    ("make", "change"),
+    [
+        (lambda: [1, [2]], lambda one: one.pop().append(3)),
+        (list, lambda one: one.append(3)),
+        (lambda: {"a": 1, "b": 2}, lambda one: one.update(a=one.pop("a"))),
+        (lambda: ({1},), lambda one: one[0].add(2)),
+        (lambda: Counter(a=2), lambda one: one.update("ab")),
+        (lambda: defaultdict(list, a=[]), lambda one: one["a"].append(one["b"])),
+        (lambda: deque([1, 2], maxlen=2), lambda one: one.append(3)),
+        (lambda: bytearray(b"a"), lambda one: one.extend(b"b")),
+        (lambda: Both(Slotted(1)), lambda one: setattr(one.value, "value", 2)),
+    ],
+)
+def test_containers_and_slots_are_restored_again_and_again(make, change) -> None:
+    one = make()
+    undo = checkpoint(one)
+    for _ in range(2):
+        change(one)
+        assert repr(one) != repr(make())
+        restore(undo)
+        assert repr(one) == repr(make())
+
+
+def test_objects_behind_functions_are_restored() -> None:
+    rng, numbers, defaults, calls = Random(1), [1], [], 0
+    both = Both(0)
+    both.old = 1
+
+    def change(default=defaults):
+        nonlocal calls
+        calls += 1
+        default.append(1)
+        both.new = vars(both).pop("old")
+
+    functions = [change, rng.random, partial(numbers.append, 2)]
+    undo = checkpoint(functions)
+    first = [function() for function in functions]
+    restore(undo)
+    assert (calls, numbers, defaults, vars(both), rng.random()) == (0, [1], [], {"old": 1}, first[1])
+
+
+@pytest.mark.parametrize(
+    "hidden",
+    [(one for one in "ab"), iter([1]), count(), sha256(), OrderedDict(), Slotted.__new__(Slotted), CellType()],
+    ids=type,
+)
+def test_there_is_no_checkpoint_of_a_state_that_cannot_be_set(hidden) -> None:
+    assert checkpoint([Both({"key": hidden})]) is None
+
+
+FIVE = {"name": "five", "cluster": {"nodes": 5}}
+SOME = {
+    **{name: known.plan for name, known in PLANS.items()},
+    "snapshots": plan(FIVE | {"settings": {"snapshot_threshold_entries": 20}}, "stop n2; put {count: 90}; start n2"),
+    "files": plan(FIVE | {"disks": {"form": "bytes"}}, "stop n1; start n1"),
+    "autopilot": plan({"name": "a", "cluster": {"nodes": 3, "product": "nomad"}}, "add n4; wait 15s; leave n1"),
+}
+QUICK = "stop one of four"
+digests = []  # a global, so that no checkpoint has it
+
+
+def observe(event):
+    digests[-1](event)
+
+
+@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.slow] * (name != QUICK)) for name in SOME])
+def test_futures_have_the_events_of_a_new_cluster_with_the_same_past(name, monkeypatch) -> None:
+    play, made, played = rehearsal._Futures._play, [], []
+
+    def digested(future, futures):
+        digests.append(Digest())
+        result = future(futures)
+        played.append((result, digests.pop().hexdigest()))
+        return result
+
+    def counted(root):
+        made.append(checkpoint(root))
+        return made[-1]
+
+    def futures_with(save):
+        digests[:], played[:] = [lambda _: None], []
+        monkeypatch.setattr(rehearsal, "checkpoint", save)
+        return rehearse(SOME[name].scenario(SOME[name].steps), 0, 0, 2), [*played]
+
+    monkeypatch.setattr(rehearsal, "SimTarget", partial(SimTarget, observers=[observe]))
+    monkeypatch.setattr(rehearsal._Futures, "_play", lambda futures, future: play(futures, partial(digested, future)))
+    assert futures_with(counted) == futures_with(lambda _: None)
+    assert made
+    assert all(made), "the simulator has a new kind of object, which makes plans slow"

@@ -1,0 +1,30 @@
+"""The situations of `headlines.json`, in which `raftsim why` and the page must say the same."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any, Final
+
+from raftsim.bughunt.swarm.final_repair import elected
+from raftsim.raft.config import LEARNER
+from raftsim.sim.server_config import Observer
+from raftsim.sim.world import World
+from tests.sim.scenes import change
+
+SITUATIONS: Final[list[dict[str, Any]]] = json.loads(Path(__file__).with_name("headlines.json").read_text())
+
+
+def situation(servers: int, steps: list[tuple[str, Any]], *observers: Observer) -> World:
+    """A cluster that n1 leads, after these steps: a method of `World` and its argument."""
+    world = World(servers, seed=1, observers=observers)
+    world.start_pings()
+    assert elected(world) == "n1"
+    world.run(2)
+    for verb, argument in steps:
+        if verb == "learner":
+            world.add(argument)
+            change(world, **{argument: LEARNER})
+        else:
+            getattr(world, verb)(argument)
+    return world

@@ -1,0 +1,81 @@
+"""Runs for the tests of reports. Each is played once."""
+
+from __future__ import annotations
+
+from dataclasses import fields, is_dataclass, replace
+from functools import cache
+from pathlib import Path
+from typing import Any, TypeVar
+
+from raftsim.check import Map, Operation, linearizable
+from raftsim.cli.runs.play_scenarios import play
+from raftsim.cli.runs.scenario_arguments import RunOptions
+from raftsim.report.report_model import Clients, Run, Trace
+from raftsim.report.requests import clients
+from raftsim.scenario.language.load import load, parse
+from raftsim.scenario.model.scenario_model import Scenario
+
+SCENARIOS = Path(__file__).parents[3] / "scenarios"
+Plain = TypeVar("Plain")
+
+
+GOES_BACK = [
+    Operation("app-1", "put", "x", "old", None, 1.0, 2.0),
+    Operation("app-1", "put", "x", "new", None, 3.0, 4.0),
+    Operation("app-2", "get", "x", None, "new", 4.1, 4.9),
+    Operation("app-3", "put", "y", "other", None, 4.5, 4.6),
+    Operation("app-2", "get", "x", None, "old", 5.0, 6.0),
+    Operation("app-1", "put", "x", "newer", None, 5.5, None),
+    Operation("app-3", "get", "y", None, "other", 7.0, 8.0),
+]
+
+
+def gone_back() -> Clients:
+    """A client reads an old value."""
+    found = clients({"app": GOES_BACK}, linearizable(GOES_BACK, Map()), 9.0)
+    assert found is not None
+    return found
+
+
+@cache
+def played(name: str, seed: int, mutant: str = "") -> Run:
+    """A scenario of the repository with a planted bug."""
+    return run(load(str(SCENARIOS / f"{name}.yaml")), seed, mutant)
+
+
+def broken() -> Run:
+    """A run with a violated invariant and an illegal client history, so that its report has every section."""
+    return replace(played("figure-8", 17, "commit-prior-term"), clients=gone_back(), recording=None)
+
+
+def from_text(steps: str, seed: int = 7) -> Run:
+    """A scenario with these steps."""
+    return run(parse(f"name: written\nsteps:\n{steps}", "written.yaml"), seed)
+
+
+def run(scenario: Scenario, seed: int, mutant: str = "") -> Run:
+    found = play(scenario, seed, RunOptions(mutant=mutant, report="run.html"), lambda _: None).page
+    assert found is not None
+    return found
+
+
+def trace(run: Run) -> Trace:
+    assert run.trace is not None
+    return run.trace
+
+
+def saying(value: Plain, text: str) -> Plain:
+    """The same run with `text` in place of every text."""
+    return _saying(value, text)  # type: ignore[no-any-return]
+
+
+def _saying(value: Any, text: str) -> Any:
+    if isinstance(value, str):
+        return text
+    if isinstance(value, tuple):
+        return tuple(_saying(item, text) for item in value)
+    if isinstance(value, dict):
+        return {_saying(key, text): item for key, item in value.items()}
+    if is_dataclass(value) and not isinstance(value, type):
+        return replace(value, **{field.name: _saying(getattr(value, field.name), text) for field in fields(value)})
+    return value

@@ -1,0 +1,230 @@
+"""The HTML page of a report: all texts are escaped, and it needs no other file."""
+
+from __future__ import annotations
+
+import gzip
+import re
+from collections import Counter
+from dataclasses import replace
+from html import unescape
+from html.parser import HTMLParser
+from pathlib import Path
+
+import pytest
+
+from raftsim.report import report_page as recordings
+from raftsim.report.html import tag, text
+from raftsim.report.report_model import Run, Span, Step, Told
+from raftsim.report.report_page import index, page, recording
+from raftsim.report.sections import scenario_steps
+from raftsim.trace.events import DELIVER, SEND
+from raftsim.trace.highlights import excerpt
+from tests.report.runs import broken, from_text, played, saying, trace
+from tests.trace import runs
+
+HOSTILE = (
+    "<script>alert(1)</script>",
+    "</title></style><script>alert(1)</script>",
+    "\"><img src=x onerror='alert(1)'>",
+    "' onload='alert(1)",
+    "--><svg/onload=alert(1)>",
+    "]]><script>alert(1)</script>",
+    "&lt;script&gt;",
+)
+
+
+class Structure(HTMLParser):
+    """The elements of a page with the names of their attributes, and all texts."""
+
+    def __init__(self, document: str) -> None:
+        super().__init__()
+        self.elements: list[tuple[str, ...]] = []
+        self.text = ""
+        self.feed(document)
+        self.close()
+
+    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
+        self.elements.append((tag, *(name for name, _ in attrs)))
+
+    def handle_data(self, data: str) -> None:
+        self.text += data
+
+
+@pytest.fixture
+def run() -> Run:
+    """A run whose report has every section."""
+    return broken()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("hostile", HOSTILE)
+def test_all_texts_are_escaped(run: Run, hostile: str) -> None:
+    """The page has the same elements and attributes for any texts."""
+    found = Structure(page([saying(run, hostile)]))
+    harmless = Structure(page([saying(run, "x" * len(hostile))]))
+    assert found.elements == harmless.elements
+    assert "script" not in {name for name, *_ in found.elements}
+    assert hostile in found.text
+
+
+def test_control_characters_are_replaced() -> None:
+    assert text("a\x00b\x1bc\ud800d\u202ee\nf") == "a\ufffdb\ufffdc\ufffdd\ufffde\nf"
+    assert tag("p", "<", title='"') == '<p title="&quot;">&lt;</p>'
+
+
+def test_the_page_needs_no_other_file(run: Run) -> None:
+    document = page([run])
+    assert re.findall(r'(?:src|href|action)="(?!#|data:)', document) == []
+    assert re.findall(r"url\(|@import|<script| style=| on\w+=", document) == []
+    assert "default-src 'none'" in unescape(document)
+
+
+@pytest.mark.slow
+def test_playing_a_run_needs_no_other_file() -> None:
+    """A report can be read without a script. Elements that need one are hidden until it runs."""
+    document = page([played("leader-isolated", 7)])
+    scripts = [attributes for name, *attributes in Structure(document).elements if name == "script"]
+    assert scripts == [["type"], ["type", "id", "data-seen"], ["type"]]
+    assert re.findall(r'(?:src|href|action)="(?!#|\?|data:)', document) == []
+    assert re.findall(r'<p class="play" hidden="">', document)
+    assert len(document) < 1_000_000
+
+
+def test_the_order_of_sections(run: Run) -> None:
+    """From the story to the counters."""
+    document = page([run])
+    titles = re.findall(r"<h2[^>]*>([^<]+)</h2>", document)
+    assert titles == [
+        "Scenario",
+        "Faults",
+        "Elections",
+        "Invariants",
+        "What clients saw",
+        "Configurations",
+        "Messages",
+        "Figures",
+    ]
+    whole = Structure(document).text
+    places = [
+        whole.index(text) for text in ("No leader for", "n1 is elected", "Scenario", "Exit code", "The same again")
+    ]
+    assert places == sorted(places)
+
+
+def test_the_same_run_gives_the_same_page(run: Run) -> None:
+    assert page([run]) == page([run])
+
+
+def test_several_runs_have_an_index(run: Run) -> None:
+    passed = played("leader-isolated", 7)
+    document = page([passed, run])
+    assert "2 scenarios: 1 PASS, 1 FAIL" in document
+    for number, name in enumerate(("leader-isolated", "figure-8"), 1):
+        assert f'<a href="#run-{number}">{name}</a>' in document
+        assert document.count(f'id="run-{number}"') == 1
+
+
+def test_the_schedule_says_where_a_run_ended() -> None:
+    """At the step, or at the final expectation."""
+    steps = "  - until: {leader: one}\n  - check: {voters: 4}\n  - run: 1s\n"
+    *_, check, rest = from_text(steps).facts.steps
+    assert [line.wrong for line in check.told] == [True]
+    assert (rest.source, rest.time_s) == ("run: 1s", None)
+    expected = from_text("  - until: {leader: one}\nexpect: {voters: 4}\n").facts.steps[-1]
+    assert (expected.source, [line.wrong for line in expected.told]) == ("expect: {voters: 4}", [True])
+
+
+def test_a_run_on_real_processes_has_a_client_part() -> None:
+    """Such runs have no trace."""
+    titles = re.findall(r"<h2[^>]*>([^<]+)</h2>", page([replace(broken(), trace=None)]))
+    assert titles == ["Scenario", "What clients saw", "Events", "Figures"]
+
+
+def test_a_page_is_bounded() -> None:
+    """A long list is cut, and its caption says so."""
+    run = broken()
+    many = tuple(Span("n1", "down", "", number / 1000, number / 1000 + 0.0005) for number in range(10_000))
+    document = page([replace(run, trace=replace(trace(run), faults=many))])
+    assert "the first 500 of 10,000" in document
+    assert len(document) < 2_000_000
+
+
+def test_a_sweep_that_was_stopped_has_not_passed() -> None:
+    counts = {"done": 8, "passed": 8, "failed": 0, "vacuous": 0}
+    found = {"subject": "swarm", "seeds": [0, 9], **counts, "failures": [], "seen": {}, "never_seen": []}
+    text = Structure(index(found, {})).text
+    assert "STOPPED swarm" in text
+    assert "8 of 8 seeds passed, 0 failed, 0 prove nothing, 2 not done." in text
+
+
+# The steps of a scenario file, with their output.
+
+TEXT = """\
+name: x
+steps:
+  - run: 1s
+  # Whoever leads
+  # is lost.
+  - crash: leader
+    as: old
+
+  - check:
+      - {leader: one}
+      - {voters: 3}
+  - run: 2s
+expect:
+  - {acked: present}
+"""
+
+
+def test_output_belongs_to_its_step() -> None:
+    """Output of a part of a step belongs to the step. A final expectation is not a step, but its output is shown as
+    well.
+    """
+    told = [Told(float(time), f"line {line}") for time, line in enumerate((0, 3, 6, 10, 11, 14))]
+    account = list(zip((0, 3, 6, 10, 11, 14), told, strict=True))
+    assert scenario_steps(TEXT, [3, 6, 9, 12], {3: 0.0, 6: 1.0, 9: 1.5}, account) == [
+        Step(3, "", "run: 1s", 0.0, (told[1],)),
+        Step(6, "Whoever leads is lost.", "crash: leader\nas: old", 1.0, (told[2],)),
+        Step(9, "", "check:\n  - {leader: one}\n  - {voters: 3}", 1.5, (told[3], told[4])),
+        Step(12, "", "run: 2s", None, ()),
+        Step(14, "", "{acked: present}", 5.0, (told[5],)),
+    ]
+
+
+# The trace inside a report: complete, an excerpt, or none.
+
+
+def test_a_small_trace_is_complete(trace: Path) -> None:
+    found = recording(str(trace))
+    assert found is not None
+    assert found.whole
+    assert gzip.decompress(found.packed) == gzip.decompress(trace.read_bytes())
+
+
+@pytest.mark.slow
+def test_a_large_trace_becomes_an_excerpt(trace: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(recordings, "MOST_BYTES", trace.stat().st_size * 3 // 4)
+    found = recording(str(trace))
+    assert found is not None
+    assert not found.whole
+    assert gzip.decompress(found.packed).decode().splitlines() == list(excerpt(str(trace)))
+    monkeypatch.setattr(recordings, "MOST_BYTES", 1000)
+    assert recording(str(trace)) is None
+
+
+def test_an_excerpt_is_a_trace(trace: Path, tmp_path: Path) -> None:
+    """An excerpt lacks only messages. Deliveries have their send, and elections their votes."""
+    path = tmp_path / "excerpt.jsonl"
+    path.write_text("".join(f"{line}\n" for line in excerpt(str(trace))))
+    whole, part = runs.read(trace), runs.read(path)
+    kinds, kept = Counter(record.kind for record in whole), Counter(record.kind for record in part)
+    assert kept[SEND] < kinds[SEND] / 2
+    assert {kind for kind in kinds if kept[kind] < kinds[kind]} <= {SEND, DELIVER, "drop", "duplicate"}
+    for record in part:
+        cause = part[record.cause - 1] if record.cause else None
+        if record.kind == DELIVER and cause is not None and cause.kind == SEND:
+            assert cause.fields == record.fields
+        if record.kind == "role" and record.fields["role"] == "leader":
+            assert cause is not None
+            assert cause.kind == DELIVER

@@ -1,0 +1,197 @@
+"""The smallest illegal history and the longest waits, computed from handwritten events."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+from raftsim.check import Judgement
+from raftsim.machine.sessions import session_command
+from raftsim.machine.variables import decode_command, delete_command, put_command
+from raftsim.report.report_model import Clients
+from raftsim.report.requests import Requests, clients
+from raftsim.trace.events import APPLY, OUTCOME, REQUEST
+from raftsim.trace.file import Record, TraceReader
+from tests.report.runs import GOES_BACK, gone_back, played
+
+
+class Story:
+    """Requests to n1 and their outcomes, one second apart or at given times."""
+
+    def __init__(self) -> None:
+        self.now = 0.0
+        self._requests = Requests()
+        self._seq = 0
+
+    def put(self, number: int, value: str, at: float | None = None) -> None:
+        self.ask(number, put_command("default", "x", {"value": value}, None, 0), at)
+
+    def ask(self, number: int, command: bytes, at: float | None = None) -> None:
+        self._note(REQUEST, [number, {"type": "Command", "data": command.hex()}], at)
+
+    def apply(self, index: int, command: bytes) -> None:
+        self._note(APPLY, [index, {"type": "Entry", "term": 1, "kind": 1, "data": command.hex()}], None)
+
+    def get(self, number: int, at: float | None = None) -> None:
+        self._note(REQUEST, [number, {"type": "Query", "query": ["get", "default", "x"], "stale": False}], at)
+
+    def answer(
+        self, number: int, kind: str = "ok", value: str | None = None, at: float | None = None, **told: Any
+    ) -> None:
+        items = {"Namespace": "default", "Path": "x", "Items": {"value": value}, **told}
+        self.end(number, kind, {"variable": None if value is None else items}, at)
+
+    def end(self, number: int, kind: str, found: Any, at: float | None = None) -> None:
+        self._note(OUTCOME, [number, {"type": "Outcome", "kind": kind, "reason": "", "value": found}], at)
+
+    def clients(self, *, complete: bool = False) -> Clients:
+        found = self._requests.result(self.now, decode_command, complete=complete)
+        assert found is not None
+        return found
+
+    def _note(self, kind: str, fields: Any, at: float | None) -> None:
+        self._seq += 1
+        self.now = self.now + 1 if at is None else at
+        self._requests.note(Record(self.now, self._seq, "n1", kind, None, fields))
+
+
+def test_a_read_that_goes_back_in_time() -> None:
+    story = Story()
+    for number, value in enumerate(("old", "new"), 1):
+        story.put(number, value)
+        story.answer(number)
+    story.get(3)
+    story.answer(3, value="old")
+    found = story.clients()
+    assert found.verdict == "violated"
+    assert [(one.function, one.key, one.value) for one in found.illegal] == [
+        ("put", "default/x", "old"),
+        ("put", "default/x", "new"),
+        ("get", "default/x", "old"),
+    ]
+    assert (found.illegal[-1].called_s, found.illegal[-1].returned_s) == (5.0, 6.0)
+
+
+def test_unseen_requests_are_no_violation() -> None:
+    """The variable exists before the trace begins, and a client whose request is not in the trace deletes it."""
+    story = Story()
+    story.get(1)
+    story.answer(1, value="from before", ModifyIndex=7)
+    story.apply(9, delete_command("default", "x", None))
+    story.get(2)
+    story.answer(2)
+    assert story.clients().verdict == "ok"
+
+
+def test_a_complete_trace_has_the_entry_of_each_version() -> None:
+    story = Story()
+    story.apply(7, put_command("default", "y", {"value": "lost"}, None, 0))
+    story.get(1)
+    story.answer(1, value="new", ModifyIndex=7)
+    assert story.clients(complete=True).verdict == "violated"
+    story.apply(7, put_command("default", "x", {"value": "new"}, None, 0))  # after a recovery
+    assert story.clients(complete=True).verdict == "ok"
+
+
+def test_no_part_of_a_good_run_looks_wrong(tmp_path: Path) -> None:
+    """The trace begins at any event, and some requests are missing, as for a busy server."""
+    recording = played("leader-isolated", 7).recording
+    assert recording is not None
+    (tmp_path / "run.jsonl.gz").write_bytes(recording.packed)
+    with TraceReader(str(tmp_path / "run.jsonl.gz")) as trace:
+        records = list(trace)
+    for begin in range(0, len(records), len(records) // 12):
+        for left_out in (None, REQUEST, OUTCOME):
+            requests = Requests()
+            for record in records[begin:]:
+                if record.kind != left_out or record.seq % 3:
+                    requests.note(record)
+            found = requests.result(records[-1].time, decode_command)
+            assert found is None or found.verdict == "ok", (begin, left_out, found)
+
+
+def test_a_failed_check_and_set_is_a_read() -> None:
+    """The check-and-set failed, so no read may return its value."""
+    story = Story()
+    story.put(1, "first")
+    story.answer(1)
+    story.ask(2, put_command("default", "x", {"value": "late"}, 0, 0))
+    story.end(2, "ok", {"result": "conflict", "variable": {"Items": {"value": "first"}}})
+    assert story.clients().verdict == "ok"
+    story.get(3)
+    story.answer(3, value="late")
+    assert story.clients().verdict == "violated"
+
+
+def test_a_repeated_session_command_is_applied_once() -> None:
+    """The second answer belongs to a moment before the other write."""
+    story = Story()
+    command = session_command(5, 1, put_command("default", "x", {"value": "early"}, None, 0))
+    story.ask(1, command)
+    story.answer(1, "unknown")
+    story.put(2, "later")
+    story.answer(2)
+    story.ask(3, command)
+    story.end(3, "ok", {"outcome": "ok", "value": {"result": "ok"}})
+    story.get(4)
+    story.answer(4, value="later")
+    assert story.clients().verdict == "ok"
+
+
+def test_the_longest_wait_begins_with_the_first_failure() -> None:
+    story = Story()
+    story.put(1, "a", at=1)
+    story.answer(1, at=2)
+    story.put(2, "b", at=3)
+    story.answer(2, "refused", at=6)
+    story.put(3, "b", at=6.1)
+    story.answer(3, at=9)
+    (client,) = story.clients().clients
+    assert (client.since_s, client.longest_s, client.served_again) == (3, 6, True)
+    assert (client.ok, client.refused, client.unknown) == (2, 1, 0)
+
+
+def test_a_client_that_gave_up_does_not_wait() -> None:
+    story = Story()
+    story.put(1, "a", at=1)
+    story.answer(1, "refused", at=2)
+    story.get(2, at=50)
+    story.answer(2, at=51)
+    (client,) = story.clients().clients
+    assert (client.since_s, client.longest_s, client.served_again) == (1, 1, False)
+
+
+def test_a_trace_without_requests() -> None:
+    assert Requests().result(1.0, decode_command) is None
+
+
+# the client part of a report
+
+
+def test_a_history_that_goes_back_in_time() -> None:
+    """The smallest illegal history has only the operations that are needed. Its last one contradicts the others."""
+    found = gone_back()
+    assert (found.verdict, found.reason) == ("violated", "3 operations")
+    assert [(one.client, one.function, one.key, one.value) for one in found.illegal] == [
+        ("app-1", "put", "x", "old"),
+        ("app-1", "put", "x", "new"),
+        ("app-2", "get", "x", "old"),
+    ]
+
+
+def test_each_client_by_its_name() -> None:
+    waits = {client.name: client for client in gone_back().clients}
+    assert set(waits) == {"app-1", "app-2", "app-3"}
+    assert (waits["app-1"].ok, waits["app-1"].unknown) == (2, 1)
+    assert (waits["app-1"].since_s, waits["app-1"].longest_s, waits["app-1"].served_again) == (5.5, 3.5, False)
+
+
+def test_a_run_without_clients() -> None:
+    assert clients({}, None, 1.0) is None
+    assert clients({"app": []}, Judgement("ok", 0), 1.0) is None
+
+
+def test_a_run_that_ended_before_its_clients_were_judged() -> None:
+    found = clients({"app": GOES_BACK}, None, 9.0)
+    assert found is not None
+    assert found.verdict == "violated"

@@ -1,0 +1,94 @@
+"""The story of a run in sentences: faults, times without a leader, and broken invariants."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+
+from raftsim.report.report_model import Election, Span, Standstill, Trace, Traffic
+from raftsim.report.requests import OK, REFUSED, UNKNOWN, Asked, standstill
+from raftsim.report.story import MAX_TOLD, steps_told, story, summary
+from tests.report.runs import from_text
+
+QUIET = Trace(
+    servers=("n1", "n2", "n3"),
+    end_s=10.0,
+    events=1,
+    roles=(Span("n1", "leader", "term 1", 1.0, None),),
+    faults=(),
+    elections=(Election(1.0, 1, "n1", 0.9, ("n1", "n2"), ()),),
+    traffic=Traffic({}, {}, 0, 0, 0),
+    invariants=(),
+    configurations=(),
+    scenes=(),
+    scenes_left_out=0,
+)
+SECOND = Election(4.5, 2, "n2", 4.4, ("n2", "n3"), ())
+
+
+def told(trace: Trace) -> list[str]:
+    return [line.text.replace("\N{NO-BREAK SPACE}", " ") for line in story(trace)[0]]
+
+
+def test_a_killed_leader() -> None:
+    roles = (Span("n1", "leader", "term 1", 1.0, 3.0), Span("n2", "leader", "term 2", 4.5, None))
+    killed = replace(
+        QUIET, roles=roles, faults=(Span("n1", "down", "", 3.0, 6.0),), elections=(*QUIET.elections, SECOND)
+    )
+    assert told(killed) == [
+        "n1 is elected, the first leader.",
+        "n1, the leader, is down for 3.00 s.",
+        "No leader for 1.50 s, until n2 is elected.",
+    ]
+    assert summary(killed, None) == "No leader for 1.50\N{NO-BREAK SPACE}s."
+
+
+@pytest.mark.parametrize(
+    ("detail", "leads"),
+    [("from n2, n3", False), ("cannot reach n2, n3", False), ("from n3", True)],
+)
+def test_a_leader_without_a_majority_is_none(detail: str, leads: bool) -> None:
+    cut = replace(QUIET, faults=(Span("n1", "cut off", detail, 2.0, 4.0),))
+    assert (told(cut)[-1] == "No leader for 2.00 s, until n1 can lead again.") != leads
+
+
+def test_equal_faults_share_a_sentence() -> None:
+    faults = tuple(Span(name, "down", "", 2.0, None) for name in ("n1", "n3"))
+    assert told(replace(QUIET, faults=faults))[1] == "n1 (the leader) and n3 are down until the end."
+
+
+def test_a_long_story_is_cut() -> None:
+    faults = tuple(Span("n3", "frozen", "", start, start + 0.01 * start) for start in range(2, 9) for _ in range(9))
+    faults += tuple(Span("n2", "frozen", "", float(start), start + 0.001) for start in range(2, 9))
+    sentences, left_out = story(replace(QUIET, faults=faults))
+    assert len(sentences) == MAX_TOLD
+    assert left_out == 15 - MAX_TOLD
+    assert "n1 is elected, the first leader." in [line.text for line in sentences]
+
+
+def test_quiet_runs_and_runs_without_a_leader() -> None:
+    assert summary(QUIET, None) == "After the first election there was always a leader."
+    assert summary(replace(QUIET, roles=(), elections=()), None) == "No leader was ever elected."
+
+
+def test_without_a_trace_the_steps_tell_the_story() -> None:
+    steps = "  - until: {leader: one}\n  - say: It dies.\n  - put: 2\n  - crash: leader\n  - until: {leader: one}\n"
+    facts = from_text(steps).facts
+    lines = [line.text for line in steps_told(facts)[0]]
+    assert [line.split()[1] for line in lines] == ["LEADER", "leader", "LEADER"]
+    assert lines[1].startswith("crash leader")
+
+
+def test_writes_stand_still_while_a_client_waits() -> None:
+    """From the success before, or from the next request, until the next success. Reads do not count."""
+    busy = [Asked("put", 0.0, 0.1, OK), Asked("put", 0.1, 1.0, REFUSED), Asked("put", 1.2, 1.5, OK)]
+    assert standstill({"a": busy}, 9.0) == Standstill(0.1, 1.4, served_again=True)
+    idle = [Asked("put", 0.0, 0.1, OK), Asked("put", 5.0, 5.2, OK), Asked("get", 5.2, 9.0, OK)]
+    found = standstill({"a": idle}, 9.0)
+    assert found is not None
+    assert found.since_s == 5.0
+    assert standstill({"a": busy, "b": [Asked("put", 1.5, None, UNKNOWN)]}, 9.0) == Standstill(
+        1.5, 7.5, served_again=False
+    )
+    assert standstill({"a": idle[2:]}, 9.0) is None

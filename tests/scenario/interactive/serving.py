@@ -1,0 +1,67 @@
+"""Virtual clusters with ports. A thread lets them go on, as `raftsim demo -time=virtual` does in its main one."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from typing import Any
+
+from raftsim.scenario.interactive.http_ports import HttpPorts
+from raftsim.scenario.interactive.time_travel import RewindableCluster, VirtualCluster
+from raftsim.scenario.language.read_scenario import headed
+from raftsim.scenario.model.scenario_model import Scenario
+
+PATIENCE_S = 60
+THREE = {"name": "three", "cluster": {"nodes": 3}}
+
+
+def events(history: RewindableCluster) -> list[str]:
+    return [line for lines in history.recorded() for line in lines][1:-1]
+
+
+@contextmanager
+def with_leader(**cluster: Any) -> Iterator[tuple[VirtualCluster, HttpPorts]]:
+    """Three servers. `cluster`: more keys of that section of a scenario."""
+    scenario = headed({"name": "three", "cluster": {"nodes": 3, **cluster}}, "")
+    with HttpPorts(acl=scenario.cluster.acl) as ports, closing(VirtualCluster(scenario, 1, ports)) as three:
+        while three.target.leader() is None:
+            ports.serve(three.turn())
+        yield three, ports
+
+
+@contextmanager
+def served(**cluster: Any) -> Iterator[tuple[VirtualCluster, HttpPorts]]:
+    """The same, and they go on until the end of the block."""
+    with with_leader(**cluster) as (three, ports), _going_on(three, ports):
+        yield three, ports
+
+
+@contextmanager
+def remembered(scenario: Scenario | None = None) -> Iterator[tuple[RewindableCluster, HttpPorts]]:
+    """A cluster that goes on and can go back."""
+    with (
+        HttpPorts() as ports,
+        closing(RewindableCluster(scenario or headed(THREE, ""), 1, ports)) as history,
+        _going_on(history, ports),
+    ):
+        yield history, ports
+
+
+@contextmanager
+def _going_on(cluster: VirtualCluster | RewindableCluster, ports: HttpPorts) -> Iterator[None]:
+    over = threading.Event()
+
+    def go_on() -> None:
+        while not over.is_set():
+            ports.serve(cluster.turn())
+
+    with ThreadPoolExecutor(1) as pool:
+        passing = pool.submit(go_on)
+        try:
+            yield
+        finally:
+            over.set()
+            cluster.pace.set(1)
+            passing.result(PATIENCE_S)

@@ -1,0 +1,45 @@
+"""The speed of virtual time: it follows the setting, and never catches up."""
+
+from __future__ import annotations
+
+import pytest
+
+from raftsim.scenario.interactive.paced_target import Pace
+
+
+def test_time_passes_at_its_speed_and_in_steps() -> None:
+    wall = [0.0]
+    pace = Pace(lambda: wall[0])
+    wall[0] = 0.01
+    assert pace.allows() == pytest.approx(0.01)
+    pace.passed(0.004)
+    assert pace.allows() == pytest.approx(0.006), "what did not pass is not lost"
+    pace.set(10)
+    wall[0] = 60
+    assert pace.allows() == pytest.approx(0.5), "nor is it made up for"
+    pace.set(0)
+    assert pace.allows() == 0
+    pace.step(0.02)
+    pace.passed(0.005)
+    assert pace.allows() == pytest.approx(0.015)
+    pace.passed(0.015)
+    assert pace.still
+    pace.step()
+    assert pace.allows() > 1
+    pace.happened()
+    assert pace.still
+    pace.happened()
+    wall[0] = 70
+    assert pace.allows() == 0
+
+
+@pytest.mark.parametrize("speed", [-1, 1001, float("nan")])
+def test_an_invalid_speed_is_refused(speed: float) -> None:
+    with pytest.raises(ValueError, match="the speed must be from 0 to 1000"):
+        Pace(lambda: 0.0).set(speed)
+
+
+@pytest.mark.parametrize("seconds", [0, -1, 61, float("nan")])
+def test_an_invalid_step_is_refused(seconds: float) -> None:
+    with pytest.raises(ValueError, match="a step must be"):
+        Pace(lambda: 0.0).step(seconds)

@@ -1,0 +1,216 @@
+"""Steps of users that take time: the cluster goes on meanwhile, its clock obeys, and its past can be played again."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from concurrent.futures import Future
+from contextlib import closing
+from http.client import HTTPConnection
+from typing import Any
+
+import pytest
+
+from raftsim.raft.messages import Message
+from raftsim.scenario.interactive.simulated_steps import GONE, MAX_WAITING
+from raftsim.scenario.interactive.time_travel import RewindableCluster
+from raftsim.scenario.language.read_scenario import headed
+from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.trace.events import plain
+from raftsim.web.page_actions import Refused
+from tests.scenario.interactive.serving import PATIENCE_S, THREE, events, served, with_leader
+from tests.scenario.interactive.test_http_ports import asked
+
+ROUNDING_S = 1e-9
+
+
+@pytest.fixture
+def history() -> Iterator[RewindableCluster]:
+    with closing(led()) as history:
+        yield history
+
+
+def led() -> RewindableCluster:
+    """Time stands still, and passes only in the steps of this test."""
+    history = RewindableCluster(headed(THREE, ""), 1)
+    history.pace.set(0)
+    while history.present.target.leader() is None:
+        if history.pace.still:
+            history.pace.step()  # to the next event, so that the inputs of all runs come at the same time
+        history.turn()
+    return history
+
+
+def pass_time(history: RewindableCluster, seconds: float) -> None:
+    target = history.present.target
+    end = target.now() + seconds
+    history.pace.step(seconds)
+    while target.now() < end - ROUNDING_S:
+        history.turn()
+
+
+def result(history: RewindableCluster, answer: Future[str]) -> str:
+    while not answer.done():
+        history.turn()
+    return answer.result()
+
+
+def begin(history: RewindableCluster, step: dict[str, Any]) -> Future[str]:
+    """Begin a step now, before time passes."""
+    answer = history.do(step)
+    history.turn()
+    return answer
+
+
+def without_majority(history: RewindableCluster) -> Future[str]:
+    """A write that waits for a majority."""
+    leader = history.present.target.leader()
+    for name in history.present.target.names:
+        if name != leader:
+            assert result(history, history.do({"crash": name})) == f"{name} was killed"
+    return begin(history, {"put": 1})
+
+
+def test_the_clock_obeys_and_undo_works_while_a_write_waits(history: RewindableCluster) -> None:
+    written = without_majority(history)
+    pass_time(history, 0.25)
+    before, now = events(history), history.present.target.now()
+    for _ in range(5):
+        history.turn()
+    assert (events(history), history.present.target.now(), written.done()) == (before, now, False)
+    pass_time(history, 0.25)
+    assert len(events(history)) > len(before), "the servers go on"
+    restarted = begin(history, {"restart": "down"})
+    assert not restarted.done(), "it waits for the write"
+    assert "0.500 s and 1 act are undone" in result(history, history.undo())
+    for answer in (written, restarted):
+        with pytest.raises(Refused, match=GONE):
+            answer.result(0)
+    assert len(history.present.target.world.alive) == 2
+    assert events(history) == before[: len(events(history))]
+    again = begin(history, {"put": 1})
+    pass_time(history, 1)
+    assert again.result(0) == "put 1 via any  1 write: 1 acknowledged"
+
+
+def test_a_write_ends_when_its_leader_has_given_up(history: RewindableCluster) -> None:
+    written = without_majority(history)
+    pass_time(history, 30)
+    with pytest.raises(Refused, match="put 1: 1 write: 1 unknown"):
+        written.result(0)
+    assert result(history, history.do({"crash": "n1"})) == "n1 was killed", "and the next step is taken"
+
+
+def test_the_same_inputs_give_the_same_trace_in_parts_of_any_length(history: RewindableCluster) -> None:
+    def write(history: RewindableCluster, part_s: float) -> list[str]:
+        written = without_majority(history)
+        for _ in range(round(4 / part_s)):
+            pass_time(history, part_s)
+        assert written.done()
+        return events(history)
+
+    whole = write(history, 4.0)
+    with closing(led()) as other:
+        parts = write(other, 0.125)
+    count = min(len(whole), len(parts))  # the end of the last part is rounded
+    assert count > len(whole) - 10
+    assert parts[:count] == whole[:count]
+
+
+def test_a_past_with_steps_that_took_time_is_played_again(history: RewindableCluster) -> None:
+    """Also a moment in the middle of a step: the step goes on from there."""
+    joined, written = begin(history, {"join": 1}), history.do({"put": 20})
+    pass_time(history, 0.01)
+    assert not joined.done()
+    middle = json.loads(events(history)[-1])["time"]
+    pass_time(history, 5)
+    assert [answer.result(0) for answer in (joined, written)] == [
+        "n4 joined with a vote",
+        "put 20 via any  20 writes: 20 acknowledged",
+    ]
+    whole = events(history)
+    assert result(history, history.do({"crash": "n4"})) == "n4 was killed"
+    result(history, history.undo())
+    assert events(history) == whole
+    result(history, history.go_back(middle, 1))
+    assert events(history) == whole[: len(events(history))]
+    assert history.script == ""
+    pass_time(history, 1)
+    assert "  - join: 1\n" in history.script
+
+
+def test_steps_by_hand() -> None:
+    with served() as (cluster, ports):
+        gone = next(name for name in cluster.target.names if name != cluster.target.leader())
+        cluster.pace.set(0)
+        assert cluster.desk.do({"crash": gone}).result(PATIENCE_S) == f"{gone} was killed", "which takes no time"
+        written = cluster.desk.do({"put": 1})
+        with pytest.raises(TimeoutError):
+            written.result(0.1)
+        cluster.pace.set(1)
+        assert written.result(PATIENCE_S) == "put 1 via any  1 write: 1 acknowledged"
+        with pytest.raises(Refused, match="no server is called 'n9' here"):
+            cluster.desk.do({"crash": "n9"}).result(PATIENCE_S)
+        assert cluster.desk.do({"join": 1}).result(PATIENCE_S) == "n4 joined with a vote"
+        with asked(ports, "n4", "/v1/status/leader"):
+            pass
+        assert f"\n  - crash: {gone}\n  - put: 1\n" in cluster.desk.script
+
+
+def test_steps_by_hand_need_no_token() -> None:
+    with served(acl=True) as (cluster, ports):
+        heir = next(name for name in cluster.target.names if name != cluster.target.leader())
+        assert cluster.desk.do({"transfer": heir}).result(PATIENCE_S) == f"{heir} leads"
+        with closing(HTTPConnection("127.0.0.1", ports.numbers[heir], timeout=PATIENCE_S)) as client:
+            client.request("GET", "/v1/operator/raft/configuration")
+            assert client.getresponse().status == 403
+
+
+def test_the_selected_message_is_caught() -> None:
+    with with_leader() as (cluster, _):
+        target, network = cluster.target, cluster.target.world.network
+        src, dst = (target.leader() or "", next(name for name in target.names if name != target.leader()))
+        target.world.link(src, dst, NetworkModel(delay=Uniform(0.25, 0.25)))
+
+        def flying() -> list[Message]:
+            return [message for message, _ in network.on_their_way() if message.dst == target.ids[dst]]
+
+        def catch(message: Message, fate: Any, **more: float) -> str:
+            cluster.pace.set(0)
+            told = cluster.desk.do({"catch": plain(message), "fate": fate, **more})
+            cluster.turn()
+            cluster.pace.set(1)
+            return told.result(0)
+
+        assert target.wait(lambda: len(flying()) == 3, PATIENCE_S)
+        first, second, third = flying()
+        assert catch(second, "drop") == f"the heartbeat from {src} to {dst} is lost"
+        assert flying() == [first, third]
+        with pytest.raises(Refused, match="not on its way any more"):
+            catch(second, "hold")
+        with pytest.raises(Refused, match="then there is hold, drop, deliver, duplicate, delay"):
+            catch(first, ["drop"])
+        assert catch(first, "hold") == f"the heartbeat from {src} to {dst} waits as m2"
+        assert [message for _, message in network.holds[0].held] == [first]
+        assert cluster.desk.holds["m2"]["catch"] == plain(first)
+        assert catch(third, "duplicate").endswith("arrives twice")
+        before = network.delivered
+        target.wait(lambda: False, 0)
+        assert (network.delivered - before, flying()) == (2, [])
+        assert target.wait(lambda: len(flying()) == 1, PATIENCE_S)
+        (late,) = flying()
+        with pytest.raises(Refused, match="at most 60,000 ms"):
+            catch(late, "delay", by_ms=60_001)
+        due = target.now() + 0.02
+        assert catch(late, "delay", by_ms=20) == f"the heartbeat from {src} to {dst} is late, as m4"
+        assert target.wait(lambda: "m4" not in cluster.desk.holds, 0.03)
+        assert target.now() == pytest.approx(due)
+        assert "  - deliver: m4\n" in cluster.desk.script
+
+
+def test_the_number_of_waiting_steps_is_limited() -> None:
+    with with_leader() as (cluster, _):
+        for _ in range(MAX_WAITING):
+            cluster.desk.do({"put": 1})
+        with pytest.raises(Refused, match=f"{MAX_WAITING} steps wait already"):
+            cluster.desk.do({"put": 1}).result(0)

@@ -1,0 +1,115 @@
+"""Time travel: the past of a simulated cluster is repeated exactly, and later events are undone."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from contextlib import closing
+from http.client import HTTPConnection
+from typing import Any
+
+import pytest
+
+from raftsim.scenario.interactive import paced_target
+from raftsim.scenario.interactive.http_ports import HttpPorts
+from raftsim.scenario.interactive.time_travel import RewindableCluster
+from raftsim.scenario.language.load import program
+from raftsim.web.page_actions import Refused
+from tests.agent.processes import wait_until
+from tests.scenario.interactive.serving import PATIENCE_S, events, remembered
+
+
+@pytest.fixture
+def served() -> Iterator[tuple[RewindableCluster, HttpPorts]]:
+    with remembered() as served:
+        yield served
+
+
+@pytest.fixture
+def history(served: tuple[RewindableCluster, HttpPorts]) -> RewindableCluster:
+    return served[0]
+
+
+def ask(ports: HttpPorts, method: str, path: str, body: str | None = None) -> Any:
+    with closing(HTTPConnection(ports.address("n1"), timeout=PATIENCE_S)) as client:
+        client.request(method, path, body)
+        return json.loads(client.getresponse().read())
+
+
+def write(ports: HttpPorts, path: str) -> None:
+    ask(ports, "PUT", f"/v1/var/{path}", json.dumps({"Path": path, "Items": {"a": "b"}}))
+
+
+def last(lines: list[str]) -> tuple[float, int]:
+    """The end of a trace, as the page names it."""
+    times = [json.loads(line)["time"] for line in lines]
+    return times[-1], times.count(times[-1])
+
+
+def test_a_cluster_goes_back_and_continues_from_there(served: tuple[RewindableCluster, HttpPorts]) -> None:
+    history, ports = served
+    write(ports, "before")
+    assert history.do({"join": 1}).result(PATIENCE_S) == "n4 joined with a vote"
+    history.pace.set(0)
+    moment = last(before := events(history))
+    address = ports.address("n1")
+    history.pace.set(1)
+    with closing(HTTPConnection(address, timeout=PATIENCE_S)) as client:
+        client.request("GET", "/v1/event/stream?topic=Variable")
+        stream = client.getresponse()
+        write(ports, "after")
+        assert history.do({"crash": "n4"}).result(PATIENCE_S) == "n4 was killed"
+        assert " s and 1 act are undone" in history.go_back(*moment).result(PATIENCE_S)
+        assert b"after" in stream.read(), "and it ends"
+    again = events(history)
+    assert again[: len(before)] == before
+    assert last(again)[0] == moment[0], "when the turn of that event has ended"
+    assert history.script.endswith("  - join: 1\n  - run: 1s\n")
+    assert ports.address("n1") == address
+    history.pace.set(1)
+    assert [found["Path"] for found in ask(ports, "GET", "/v1/vars")] == ["before"]
+
+
+def test_undo_and_a_future_with_other_random_numbers(history: RewindableCluster) -> None:
+    with pytest.raises(Refused, match="nothing was done yet"):
+        history.undo().result(PATIENCE_S)
+    history.do({"put": 1}).result(PATIENCE_S)
+    history.do({"crash": "leader"}).result(PATIENCE_S)
+    first = events(history)
+    assert " s and 1 act are undone" in history.undo().result(PATIENCE_S)
+    moment = last(before := events(history))
+    assert before == first[: len(before)]
+    found = set()
+    for otherwise in (False, False, True, True):
+        history.go_back(*moment, otherwise=otherwise).result(PATIENCE_S)
+        history.do({"crash": "leader"}).result(PATIENCE_S)
+        history.pace.set(10)
+        wait_until(lambda: len(events(history)) > len(before) + 30)
+        found.add(tuple(events(history)[: len(before) + 30]))
+    assert len(found) == 3, "the first two are the same"
+
+
+def test_a_run_that_is_too_long_to_go_back(history: RewindableCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+    history.do({"put": 1}).result(PATIENCE_S)
+    moment = last(events(history))
+    monkeypatch.setattr(paced_target, "MAX_EVENTS", 1)
+    history.do({"put": 1}).result(PATIENCE_S)
+    with pytest.raises(Refused, match=r"this run is too long: only its first \d s can be played again"):
+        history.undo().result(PATIENCE_S)
+    history.go_back(*moment).result(PATIENCE_S)
+    with pytest.raises(Refused, match="that moment is not kept any more"):
+        history.go_back(1e9, 1).result(PATIENCE_S)
+
+
+def test_a_program_is_served_and_played_again() -> None:
+    """It blocks while it waits."""
+    waiting = program("def scenario(c):\n    while c.status('n3'):\n        c.run('50ms')\n", "waiting.py")
+    with remembered(waiting) as (history, ports):
+        write(ports, "before")
+        before = events(history)
+        assert history.do({"put": 1}).result(PATIENCE_S) == "put 1 via any  1 write: 1 acknowledged"
+        assert " s and 1 act are undone" in history.undo().result(PATIENCE_S)
+        assert events(history)[: len(before)] == before
+        history.pace.set(1)
+        assert [found["Path"] for found in ask(ports, "GET", "/v1/vars")] == ["before"]
+        history.do({"crash": "n3"}).result(PATIENCE_S)

@@ -1,0 +1,99 @@
+"""A simulated cluster without ports and threads, as a browser runs it."""
+
+import subprocess
+import sys
+from collections.abc import Iterator
+from concurrent.futures import Future
+from contextlib import closing
+from typing import Any
+
+import pytest
+
+from raftsim.scenario.interactive.time_travel import RewindableCluster, VirtualCluster
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.read_scenario import headed
+from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.steps.run_report import Report
+from raftsim.web.page_actions import page_actions
+from tests.scenario.interactive.serving import THREE
+
+SHORT = """
+name: short
+steps:
+  - until: {leader: one}
+  - put: 5
+  - crash: leader
+  - until: {leader: one}
+"""
+
+
+def test_a_served_scenario_is_the_same_run_as_a_simulated_one() -> None:
+    scenario = parse(SHORT, "short.yaml")
+    reports: list[Report] = []
+    with closing(VirtualCluster(scenario, 7, ended=reports.append)) as cluster:
+        cluster.pace.set(1000)
+        while not reports:
+            cluster.turn()
+    expected = play_simulated(scenario, 7, lambda _: None)
+    assert [(report.verdict, report.digest, report.taken) for report in reports] == [
+        (expected.verdict, expected.digest, expected.taken)
+    ]
+
+
+# A simulated cluster needs no server, no thread and no event loop: its caller lets it go on, as in a browser.
+
+NOT_IN_A_BROWSER = {"aiohttp", "asyncio", "resource", "selectors", "signal", "socket", "ssl", "subprocess"}
+IMPORT = """
+import sys
+platform, sys.platform = sys.platform, "emscripten"
+import raftsim.base.system
+sys.platform = platform
+import raftsim.scenario.interactive.time_travel, raftsim.web.page_actions
+print(*sys.modules)
+"""
+
+
+@pytest.fixture
+def history() -> Iterator[RewindableCluster]:
+    with closing(RewindableCluster(headed(THREE, ""), 1)) as history:
+        yield history
+
+
+def act(history: RewindableCluster, path: str, wish: dict[str, Any]) -> dict[str, Any]:
+    """The answer to a request of the page."""
+    answer = page_actions(history, history.pace, history, None)[path](wish)
+    if isinstance(answer, Future):
+        while not answer.done():
+            history.turn()
+        answer = answer.result()
+    assert isinstance(answer, dict)
+    return answer
+
+
+def test_it_imports_nothing_that_a_browser_does_not_have() -> None:
+    imported = subprocess.run([sys.executable, "-c", IMPORT], capture_output=True, text=True, check=True).stdout.split()
+    assert "raftsim.scenario.interactive.time_travel" in imported
+    assert not NOT_IN_A_BROWSER.intersection(imported)
+
+
+def test_steps_and_ways_back_by_turns_alone(history: RewindableCluster) -> None:
+    lines = history.follow()
+    assert next(lines)[0].startswith('{"schema"')
+    while history.present.target.leader() is None:
+        history.turn()
+    assert act(history, "time", {"speed": 0}) == {"speed": 0}
+    moment = history.present.target.now()
+    done = act(history, "do", {"steps": [{"crash": "leader"}, {"pause": "any"}, {"crash": "n9"}, {"heal": "all"}]})
+    assert "no server is called 'n9' here" in done["error"]
+    assert "  - crash: leader\n  - pause: any\n  - run: 1s\n" in done["script"]
+    assert history.present.target.now() == moment, "no time passes between the steps of one request"
+    assert any('"kind":"crash"' in line for line in next(lines))
+    assert next(lines) == []
+    undone = act(history, "back", {"undo": "deed"})
+    assert "0.000 s and 1 act are undone" in undone["told"]
+    assert undone["script"] == "", "the steps of one request are undone together"
+    assert history.present.target.now() == moment
+    assert next(lines)[0].startswith('{"schema"'), "another trace begins"
+    assert "it is 0.000 s again" in act(history, "back", {"time": 0, "nth": 1})["told"]
+    assert history.present.target.leader() is None
+    assert act(history, "actions", {})["speed"] == 0

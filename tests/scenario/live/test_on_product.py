@@ -1,0 +1,218 @@
+"""`-on` names the steps that a product cannot do before anything starts. Scripts stand for the programs."""
+
+from __future__ import annotations
+
+import json
+import re
+import socket
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from raftsim.agent.process import DEAD, ProcessId
+from raftsim.cli.commands.fidelity import _cells
+from raftsim.local_cluster import product_node
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.machine.variables import put_command
+from raftsim.measure.fidelity import Course
+from raftsim.scenario.language.load import drawn, parse
+from raftsim.scenario.live.live_clients import ask_product
+from raftsim.scenario.live.on_product import as_simulated, impossible, on_product, settings_on
+from raftsim.scenario.runner import play_live
+from raftsim.server.requests import Command, Query
+from tests.agent.processes import wait_until
+from tests.cli.terminal import run
+
+pytestmark = pytest.mark.linux
+
+VERSIONS = {
+    "nomad": "Nomad v1.11.3",
+    "consul": "Consul v1.7.3",
+    "vault": "Vault v2.0.1",
+    "etcd": "etcd Version: 3.4.23",
+}
+
+
+@pytest.fixture(scope="module")
+def programs(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("programs")
+    for name, version in {**VERSIONS, "nomad-other": "cat 9.1.0"}.items():
+        (folder / name).write_text(f"#!/bin/sh\necho '{version}'\n")
+        (folder / name).chmod(0o755)
+    return folder
+
+
+def cluster_of(program, folder, nodes=1):
+    spec = ClusterSpec(nodes, http_port=0, rpc_port=0, raft_protocol=3, program=str(program))
+    return LocalCluster.create(folder / "c", spec)
+
+
+def scenario_on(program, steps="{put: 1}", head=""):
+    return on_product(parse(f"name: x\n{head}\nsteps: [{steps}]", "x"), str(program))
+
+
+@pytest.mark.parametrize(
+    ("product", "steps", "keys"),
+    [
+        ("nomad", "{crash: n1}, {restart: n1}, {transfer: n2}, {link: {from: n1, to: n2, delay: 1s}}, {join: 1}", []),
+        ("nomad", "{repeat: 2, steps: [{disk: {node: n1, slow: 2}}]}", ["disk"]),
+        ("nomad", "{link: {from: n1, to: n2, loss: 5%}}", ["link: loss"]),
+        ("nomad", "{operator: {node: n1, get: /v1/raftsim/status}}", ["operator: /v1/raftsim/status"]),
+        ("nomad", "{demote: n1}", ["change"]),
+        ("consul", "{transfer: n2}, {operator: {node: n1, get: /v1/var/x}}", ["transfer", "operator: /v1/var/x"]),
+        ("vault", "{transfer: n2}", ["transfer"]),
+        ("etcd", "{until: {node: n1, role: candidate}}", ["role: candidate"]),
+        ("etcd", "{check: {committed: '>= leader.last_index'}}", ["last_index"]),
+        ("nomad", "{until: {node: n1, role: candidate, last_index: 5}}", []),
+        ("nomad", "{check: {exactly_once: true}}", ["exactly_once"]),
+        ("vault", "{run: 1s, throughout: {node: n1, term: unchanged}}", ["term without role: leader"]),
+        ("vault", "{check: {node: n1, disturbs: none}}", ["term without role: leader"]),
+        ("vault", "{run: 1s, throughout: [{node: n1, role: leader, term: unchanged}, {term: unchanged}]}", []),
+        ("etcd", "{run: 1s, throughout: {node: n1, role: follower, term: unchanged}}", []),
+    ],
+)
+def test_impossible_steps_are_named(programs, product, steps, keys):
+    assert impossible(scenario_on(programs / product, steps)) == keys
+
+
+def test_impossible_parts_of_the_head_are_named(programs):
+    head = "network: {loss: 1%}\nclients: [{name: a, retry: same_id}]\nsettings: {autopilot: true}"
+    assert impossible(scenario_on(programs / "etcd", head=head)) == [
+        "settings.autopilot",
+        "clients: same_id",
+        "network.loss",
+    ]
+
+
+def test_etcd_without_pre_vote_cannot_show_that_a_server_follows(programs):
+    scenario = scenario_on(programs / "etcd", "{check: {node: n1, role: follower}}", "cluster: {prevote: false}")
+    assert impossible(scenario) == ["role: follower without pre-vote"]
+
+
+def test_a_drawn_value_that_a_product_cannot_have_is_named(programs):
+    scenario = scenario_on(programs / "etcd", head="vary: {loss: {choose: [0%, 5%]}}\nnetwork: {loss: $loss}")
+    seed = next(seed for seed in range(99) if drawn(scenario, seed).network.model.loss)
+    report = play_live(scenario, seed, 1.0, print)
+    assert (report.verdict, report.reason) == ("invalid", "network.loss cannot be done on etcd 3.4.23")
+
+
+def test_the_simulation_gets_the_timeouts_that_the_product_has(programs):
+    scenario = scenario_on(programs / "consul", head="cluster: {election: [500ms, 1s]}\nsettings: {dead_after: 2s}")
+    assert settings_on(scenario).endswith("1 to 2 s, every 'within' times 5; it keeps its own dead_after, prevote")
+    settings = as_simulated(scenario).cluster.settings
+    assert (settings.election_timeout_min_s, settings.election_timeout_max_s, settings.pre_vote) == (1, 2, False)
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        ("run leader-crash -live -on=/nowhere/nomad", "is no program. Install it:\n  micromamba create"),
+        ("run leader-crash -live -on=zookeeper", "expected nomad, consul, vault, etcd"),
+        ("run leader-crash -live -on=nomad-other", "is not nomad"),
+        ("run leader-crash -on=nomad", "-on needs -live"),
+        ("run slow-disks -live -on=nomad", "cannot be done on Nomad 1.11.3"),
+        ("demo -on=etcd -tls", "-tls is of raftsim's own servers"),
+    ],
+)
+def test_bad_input_starts_nothing(programs, words, message):
+    ended = run(*words.split(), PATH=str(programs))
+    assert (bool(ended.code), ended.out) == (True, "")
+    assert message in ended.err
+
+
+@pytest.mark.parametrize("product", VERSIONS)
+def test_a_configuration_names_only_loopback(programs, product, tmp_path):
+    configuration = cluster_of(programs / product, tmp_path, nodes=3).nodes["n2"].configuration()
+    assert set(re.findall(r"\d+\.\d+\.\d+\.\d+", json.dumps(configuration))) == {"127.0.0.1", "127.0.0.2"}
+    assert configuration.get("disable_update_check", product in ("vault", "etcd"))
+    assert not {"client", "telemetry"} & configuration.keys()
+
+
+def test_a_server_inherits_no_proxy_and_no_address(monkeypatch):
+    for name in ("HTTPS_PROXY", "VAULT_ADDR", "CONSUL_HTTP_ADDR"):
+        monkeypatch.setenv(name, "http://127.0.0.1:1")
+    assert "127.0.0.1" not in str(product_node._environment())
+
+
+@pytest.mark.parametrize(
+    ("error", "kind"), [(ConnectionRefusedError, "refused"), (TimeoutError, "unknown"), (KeyError, "unknown")]
+)
+def test_only_a_write_that_was_not_sent_is_refused(error, kind):
+    class Node:
+        def put(self, *_):
+            raise error
+
+    assert ask_product(Node(), Command(put_command("default", "k", {"value": "v"}, None, 1))).kind == kind
+
+
+@pytest.mark.parametrize("answer", [b"Content-Length: 90\r\n\r\n", b""], ids=["in the body", "in the headers"])
+@pytest.mark.parametrize(
+    "asked",
+    [Query(("get", "default", "k")), Command(put_command("default", "k", {"value": "v"}, 7, 1))],
+    ids=["get", "cas"],
+)
+def test_an_answer_that_breaks_off_is_no_missing_key_and_no_conflict(programs, tmp_path, asked, answer):
+    node = cluster_of(programs / "nomad", tmp_path).nodes["n1"]
+    with socket.create_server(("127.0.0.1", node.plan.http_port)) as server, ThreadPoolExecutor(1) as pool:
+        outcome = pool.submit(ask_product, node, asked)
+        with server.accept()[0] as connection:
+            connection.sendall(b"HTTP/1.1 200 OK\r\n" + answer)
+            connection.shutdown(socket.SHUT_WR)
+            assert outcome.result().kind == "unknown"
+
+
+def test_the_variables_for_a_trainee_lead_to_no_other_cluster(programs, tmp_path, monkeypatch):
+    others = ("VAULT_AGENT_ADDR", "VAULT_NAMESPACE", "NOMAD_ADDR", "CONSUL_HTTP_ADDR")
+    for name in (*others, "VAULT_ADDR", "VAULT_TOKEN"):
+        monkeypatch.setenv(name, "mine")
+    cluster = cluster_of(programs / "vault", tmp_path)
+    (cluster.directory / "vault-keys.json").write_text('{"root_token": "root"}')
+    address = cluster.plan.nodes[0].http_address
+    wanted = {**dict.fromkeys(others, ""), "VAULT_ADDR": f"http://{address}", "VAULT_TOKEN": "root"}
+    assert wanted.items() <= cluster.environment(address).items()
+
+
+def test_another_server_at_the_http_port_gets_no_request(programs, tmp_path):
+    cluster = cluster_of(programs / "vault", tmp_path)
+    with socket.create_server(("127.0.0.1", cluster.plan.nodes[0].http_port)) as mine:
+        with pytest.raises(ClusterError, match=r"Address already in use.*choose free ports"):
+            cluster.start()
+        mine.setblocking(False)  # noqa: FBT003
+        with pytest.raises(BlockingIOError):
+            mine.accept()
+
+
+def test_why_does_not_take_a_dead_server_of_a_product_for_one_of_its_own(programs, tmp_path):
+    spec = ClusterSpec(1, http_port=0, rpc_port=0, raft_protocol=3, program=str(programs / "consul"))
+    address = LocalCluster.create(tmp_path / "clusters" / "demo", spec).plan.nodes[0].http_address
+    ended = run("why", NOMAD_ADDR=f"http://{address}", RAFTSIM_HOME=str(tmp_path))
+    assert "refused" in ended.err, ended.err
+
+
+def test_the_table_does_not_say_that_a_failed_run_lost_nothing():
+    passed, failed = Course("pass", "", ("n1",), 1.0, lost=False), Course("violated", "late", ("n1",), 1.0, lost=None)
+    cells = [_cells(runs)[-1] for runs in ([passed], [passed, failed], [failed])]
+    assert cells == ["nothing", "nothing in 1", "unknown"]
+
+
+CHILD = """
+import json, os, socket, sys, time
+port = int(json.load(open(sys.argv[-1]))["listen-client-urls"].rpartition(":")[2])
+open(sys.argv[-1] + ".pid", "w").write(str(os.getpid()))
+with socket.create_server(("127.0.0.1", port)):
+    time.sleep(120)
+"""
+
+
+@pytest.mark.slow
+def test_a_script_that_runs_the_server_as_its_child_is_refused(tmp_path):
+    (tmp_path / "child.py").write_text(CHILD)
+    (script := tmp_path / "etcd").write_text(f'#!/bin/sh\n"{sys.executable}" "{tmp_path}/child.py" "$@"\nexit\n')
+    script.chmod(0o755)
+    with pytest.raises(ClusterError, match="runs its server as another process"):
+        cluster_of(script, tmp_path).start()
+    child = ProcessId.of(int((tmp_path / "c/n1/agent.json.pid").read_text()))
+    wait_until(lambda: child is None or child.state() == DEAD)
