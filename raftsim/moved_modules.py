@@ -15,8 +15,9 @@ from typing import Final
 
 MOVED: Final[dict[str, str]] = {  # old name: new name
     "raftsim.cli.runs.compiled_worker": "raftsim.cli.runs.compiled_form",
+    "raftsim.experiments.swarm.swarm_run": "raftsim.bughunt.swarm.swarm_run",
     "raftsim.node.requests": "raftsim.server.requests",
-    "raftsim.swarm.run": "raftsim.experiments.swarm.swarm_run",
+    "raftsim.swarm.run": "raftsim.bughunt.swarm.swarm_run",
 }
 
 

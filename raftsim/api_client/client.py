@@ -20,7 +20,8 @@ from urllib.parse import quote, unquote, urlencode
 from raftsim.api_client import server_address
 from raftsim.api_client.http_connection import HttpConnection, HttpError, HttpResponse, IncompleteRead, TimeLimit
 from raftsim.api_client.server_address import TlsOptions, general_options, parse_address, split_login
-from raftsim.cli.arguments.go_style_options import F, Failure
+from raftsim.base.errors import Failure
+from raftsim.cli.arguments.go_style_options import F
 
 if TYPE_CHECKING:
     import hashlib

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Final
 from urllib.parse import unquote, urlsplit
 
-from raftsim.cli.arguments.go_style_options import Failure
+from raftsim.base.errors import Failure
 
 _PORT: Final = 80
 _MAX_HEAD_BYTES: Final = 64 << 10

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from urllib.parse import urlsplit
 
 from raftsim.api_client.http_connection import Connector, TcpConnector, UnixConnector
-from raftsim.cli.arguments.go_style_options import F, Failure, option
+from raftsim.base.errors import Failure
+from raftsim.cli.arguments.go_style_options import F, option
 
 if TYPE_CHECKING:
     from raftsim.api_client.http_proxy import HttpProxy

@@ -1,0 +1,1 @@
+"""Utilities that any package may use. They import nothing else from raftsim."""

@@ -7,7 +7,8 @@ import sys
 
 import click
 
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, Lazy, UnknownCommand
+from raftsim.base.errors import Failure
+from raftsim.cli.arguments.go_style_options import GoGroup, Lazy, UnknownCommand
 from raftsim.cli.printing.tables import escaped, show_hint
 
 FIRST, LATER = True, False  # whether `raftsim` alone lists a command, for newcomers

@@ -53,6 +53,7 @@ _NEEDED: Final = (
     "bughunt/explore",
     "bughunt/swarm",
     "compiled",
+    "base",
 )
 
 
@@ -65,7 +66,7 @@ def compiled_files() -> list[str]:
 def needed_files() -> list[str]:
     """The sources that a build needs, as paths in the package."""
     files = [name for name in os.listdir(SOURCES) if name.endswith(".py")]
-    files.append("experiments/__init__.py")
+    files.append("bughunt/__init__.py")
     for folder in _NEEDED:
         for place, _, names in os.walk(SOURCES / folder):  # several times as fast as `Path.rglob`
             where = os.path.relpath(place, SOURCES)

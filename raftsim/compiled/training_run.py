@@ -20,7 +20,7 @@ QUIET_S: Final = 100.0  # of simulations without faults
 
 def main(folder: str) -> None:
     import_from(Path(folder))
-    swarm = importlib.import_module(f"{PACKAGE}.experiments.swarm.swarm_run")
+    swarm = importlib.import_module(f"{PACKAGE}.bughunt.swarm.swarm_run")
     for seed in range(SEEDS):
         swarm.play(seed, STORM_S)
     sim, clients = (importlib.import_module(f"{PACKAGE}.sim.{name}") for name in ("world", "clients"))

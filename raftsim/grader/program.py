@@ -33,7 +33,7 @@ COMPUTING_S: Final = 1.0  # of processor time, which no call needs: an endless l
 _STEP_S: Final = 0.25
 _AGAIN_S: Final = 0.05
 _JUMPS: Final = 1_000  # in loops of the user, between two looks at the clock
-PACKAGE: Final = str(Path((lambda: None).__code__.co_filename).parents[2])  # raftsim, as tracebacks name it
+PACKAGE: Final = str(Path((lambda: None).__code__.co_filename).parents[1])  # raftsim, as tracebacks name it
 
 
 class CallTooLong(BaseException):

@@ -11,6 +11,8 @@ from typing import Final
 from aiohttp import web
 
 from raftsim.http.client_connection import TOO_MANY, TOO_MANY_OF_ONE, ClientConnection
+from raftsim.http.log_filter import is_own_error
+from raftsim.http.origin_check import foreign_header
 from raftsim.http.request_response import HttpError
 from raftsim.http.responder import LOGGER, Responder
 from raftsim.http.server_interface import AgentView
@@ -18,7 +20,6 @@ from raftsim.network.peer_streams import ConnectionWarnings, stop_listening
 from raftsim.network.settings import HttpLimits
 from raftsim.network.tls.connections import TlsPorts
 from raftsim.network.tls.contexts import TLS_REQUIRED
-from raftsim.web.page_server import foreign_header, is_own_error
 
 STOP_TIMEOUT_S: Final = 1.0  # aiohttp takes up to half of it for each of its two steps
 LINGER_S: Final = 1.0  # the rest of a refused body is read for this long, so that the client gets the response

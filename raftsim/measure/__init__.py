@@ -1,0 +1,1 @@
+"""Measurements in the simulator: published experiments, timeout advice, and fidelity to real servers."""

@@ -16,7 +16,7 @@ from typing import Any, Final, TypeVar
 from urllib.parse import urlsplit
 
 from raftsim.api_client.client import Answer, ApiError, Client, record
-from raftsim.cli.arguments.go_style_options import Failure
+from raftsim.base.errors import Failure
 from raftsim.cli.runs.find_cluster import SEAL_OF_VAULT, STATUS, Servers
 from raftsim.network.wire.frames import endpoint
 from raftsim.ops.why.status_verdict import DEAD, MUTE, Status

@@ -15,6 +15,7 @@ from functools import partial
 from pathlib import Path
 from typing import IO, Any, Final, NamedTuple, Protocol, Self
 
+from raftsim.base.errors import Refused
 from raftsim.trace.events import compact
 from raftsim.trace.file import GZIP, Ending, TraceReader
 from raftsim.trace.state_so_far import SCHEMA, Part, parts_file, tail
@@ -73,10 +74,6 @@ class TraceParts:
 
 
 # Interfaces through which the page controls a cluster, in steps of the scenario language.
-
-
-class Refused(Exception):
-    """The step was refused. The message gives the reason."""
 
 
 class StepRunner(Protocol):

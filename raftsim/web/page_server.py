@@ -13,34 +13,24 @@ import logging
 import secrets
 import socket
 import zlib
-from collections.abc import Awaitable, Callable, Collection, Generator, Iterator
+from collections.abc import Awaitable, Callable, Generator, Iterator
 from concurrent.futures import Future
 from contextlib import closing
-from functools import lru_cache, partial
+from functools import partial
 from io import IOBase
-from ipaddress import ip_address
 from pathlib import Path
 from threading import BoundedSemaphore, Thread
 from typing import IO, Any, Final, Self, TypeVar
-from urllib.parse import urlsplit
 
 from aiohttp import BufferedReaderPayload, web
-from aiohttp.http import HttpProcessingError
 
+from raftsim.base.errors import Refused
+from raftsim.http.log_filter import is_own_error
+from raftsim.http.origin_check import foreign_header
 from raftsim.trace.file import GZIP
 from raftsim.trace.kept_events import AT_ONCE
 from raftsim.web.bundle import HEADERS, served_files
-from raftsim.web.page_actions import (
-    OFFER,
-    Action,
-    Answer,
-    Clock,
-    Refused,
-    StepRunner,
-    TimeTravel,
-    TraceParts,
-    page_actions,
-)
+from raftsim.web.page_actions import OFFER, Action, Answer, Clock, StepRunner, TimeTravel, TraceParts, page_actions
 
 PAGE: Final = "/ui/"
 MAX_VIEWERS: Final = 16
@@ -57,11 +47,6 @@ Tour = Callable[[str], bytes | None]  # returns the trace of a run of the guided
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
 LOGGER: Final = logging.getLogger(__name__)
-
-
-def is_own_error(record: logging.LogRecord) -> bool:
-    """A filter for the messages of aiohttp: a malformed request is no error of this program."""
-    return not record.exc_info or not isinstance(record.exc_info[1], HttpProcessingError)
 
 
 LOGGER.addFilter(is_own_error)
@@ -306,63 +291,6 @@ async def _set_headers(_: web.Request, response: web.StreamResponse) -> None:
     for name, value in HEADERS.items():
         response.headers.setdefault(name, value)
     response.headers.pop("Server", None)
-
-
-# Recognizes requests that a browser sends for a page of another site.
-#
-# Every page that a browser shows can send requests to the servers of this machine. The browser puts the page's site
-# into `Origin`. It sends none with reads of the page's own site, but a site can give the address of this machine as its
-# own (DNS rebinding). Then `Host` has the name of that site. Other programs send no `Origin`, and name the server as
-# their user does.
-
-ANY: Final = "*"
-_LOCAL: Final = "localhost"
-_PRIVATE: Final = (".localhost", ".internal")  # no site has such a name; containers know this machine by the second
-_PORTS: Final = {"http": 80, "https": 443}
-
-
-@lru_cache(maxsize=64)
-def foreign_header(host: str, origin: str, port: int, names: Collection[str] = (), allowed: str = "") -> str:
-    """The header that shows the other site, for example `Origin: http://a.example`; "" for all other requests.
-
-    `host` and `origin` are the headers, "" if they are missing. The server listens on `port`, and is known by `names`.
-    `allowed`: an origin whose pages may use this server, or ANY. Proxies and port forwards may change the port in
-    `host`.
-    """
-    if allowed == ANY:
-        return ""
-    try:
-        name, forwarded_port = _place(f"//{host}")
-        if host and not (_is_address(name) or _is_private(name) or name in {*names, _place(allowed)[0]}):
-            return f"Host: {host}"
-        if origin in ("", allowed):
-            return ""
-        page, page_port = _place(origin)
-    except ValueError:
-        return f"Host: {host}" + f", Origin: {origin}" * bool(origin)
-    usual = _PORTS.get(urlsplit(origin).scheme, 0)
-    same = (page, page_port or usual) == (name, forwarded_port or usual)
-    here = page == _LOCAL or page in names or (_is_address(page) and ip_address(page).is_loopback)
-    return "" if page and (same or (here and (page_port or usual) == port)) else f"Origin: {origin}"
-
-
-def _place(url: str) -> tuple[str, int]:
-    """The name in a URL without the dot of the root, and its port or 0. Raises ValueError."""
-    found = urlsplit(url)
-    return (found.hostname or "").rstrip("."), found.port or 0
-
-
-def _is_address(name: str) -> bool:
-    try:
-        ip_address(name)
-    except ValueError:
-        return False
-    return True
-
-
-def _is_private(name: str) -> bool:
-    """A name without a dot is one of this machine or of its network."""
-    return "." not in name or name.endswith(_PRIVATE)
 
 
 # Awaits the results of long calls in an event loop.

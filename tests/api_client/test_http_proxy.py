@@ -9,7 +9,7 @@ import pytest
 
 from raftsim.api_client.client import Client
 from raftsim.api_client.http_proxy import HttpProxy, ProxyError, proxy_for
-from raftsim.cli.arguments.go_style_options import Failure
+from raftsim.base.errors import Failure
 from raftsim.cli.main import main
 from tests.cli.scripted_server import scripted
 from tests.cli.stub import Stub

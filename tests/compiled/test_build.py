@@ -36,8 +36,8 @@ def test_a_build_belongs_to_its_sources(tmp_path: Path, monkeypatch: pytest.Monk
     assert import_hook.existing_build(tmp_path) is not None
     package = tmp_path / "raftsim"
     (package / "raft").mkdir(parents=True)
-    (package / "experiments").mkdir()
-    (package / "experiments" / "__init__.py").touch()
+    (package / "bughunt").mkdir()
+    (package / "bughunt" / "__init__.py").touch()
     monkeypatch.setattr(modules, "SOURCES", package)
     found = {modules.fingerprint()}
     for name, text in (("one.py", "a"), ("raft/two.py", "a"), ("raft/two.py", "b")):

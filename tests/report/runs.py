@@ -15,7 +15,7 @@ from raftsim.report.requests import clients
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.model.scenario_model import Scenario
 
-SCENARIOS = Path(__file__).parents[3] / "scenarios"
+SCENARIOS = Path(__file__).parents[2] / "scenarios"
 Plain = TypeVar("Plain")
 
 

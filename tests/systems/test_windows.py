@@ -18,7 +18,7 @@ from tests.web.test_page_actions import ENDLESS, SHORT, search
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the imitation needs Linux")
 ENVIRONMENT = os.environ | imitating("windows")
-MY_RAFT = str(Path(__file__).parents[1] / "experiments" / "user_raft" / "my_raft.py")
+MY_RAFT = str(Path(__file__).parents[1] / "grader" / "my_raft.py")
 
 
 @pytest.fixture(autouse=True)

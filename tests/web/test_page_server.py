@@ -16,8 +16,9 @@ from urllib.parse import urlsplit
 import pytest
 
 from raftsim.cli.main import main
+from raftsim.http.origin_check import ANY, foreign_header
 from raftsim.web.bundle import STATIC
-from raftsim.web.page_server import ANY, PageServer, foreign_header
+from raftsim.web.page_server import PageServer
 from tests.web.asking import TIMEOUT_S, ask
 
 

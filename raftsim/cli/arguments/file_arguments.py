@@ -10,8 +10,8 @@ from pathlib import Path
 
 import click
 
+from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.base.text_files import decode_text
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, failing
 
 
 def read_text(path: str, most_bytes: int) -> str:

@@ -13,39 +13,19 @@ from __future__ import annotations
 import importlib
 import inspect
 import os
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
-from typing import Any, Final, NamedTuple, NoReturn, TypeVar
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any, NamedTuple, NoReturn, TypeVar
 
 import click
 
 F = TypeVar("F", bound=Callable[..., Any])
 
-BAD_INPUT: Final = 2  # the exit code of wrong usage and bad files, in commands whose code 1 is a finding
 
 _TRUE = ("1", "t", "T", "TRUE", "true", "True")
 _FALSE = ("0", "f", "F", "FALSE", "false", "False")
 _NUMBERS = ("no", "one", "two", "three", "four")
 _OFTEN_FROM_VARIABLES = ("region", "namespace", "token", "config")
 _PATHS = ("dir", "file", "path")  # placeholders of values that are paths
-
-
-class Failure(click.ClickException):
-    """Ends a command with an error. `message` goes to stderr as it is, `hint` follows on a terminal only."""
-
-    def __init__(self, message: str, hint: str = "", code: int = 1) -> None:
-        super().__init__(message)
-        self.hint = hint
-        self.code = code
-
-
-@contextmanager
-def failing(kind: type[Exception], prefix: str = "", *, code: int = 1) -> Iterator[None]:
-    """Turn an error of this kind into the failure of the command: `<prefix>: <error>`, or the error alone."""
-    try:
-        yield
-    except kind as error:
-        raise Failure(f"{prefix}: {error}" if prefix else str(error), code=code) from None
 
 
 class UnknownCommand(click.UsageError):

@@ -9,8 +9,9 @@ from typing import Any
 import click
 
 from raftsim.api_client.client import Client, record, records, reported, with_client
+from raftsim.base.errors import Failure
 from raftsim.cli.arguments.file_arguments import read_text
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, option
+from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.commands.acl_policy import policy, role
 from raftsim.cli.printing.tables import Form, document_options, fields, format_kv, format_list, go_text, show_list
 

@@ -8,8 +8,9 @@ from typing import Any
 import click
 
 from raftsim.api_client.client import ApiError, Client, record, records, reported, with_client
+from raftsim.base.errors import Failure
 from raftsim.cli.arguments.file_arguments import read_text
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, option
+from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import Form, document_options, escaped, fields, format_kv, show_answer, show_list
 from raftsim.http.query import quote
 from raftsim.machine.acl_policy import MAX_RULES_BYTES

@@ -7,8 +7,9 @@ from typing import Any, Final
 
 from raftsim.agent.config_values import format_duration
 from raftsim.api_client.client import ApiError, Client, record, reported, with_client
+from raftsim.base.errors import BAD_INPUT, failing
 from raftsim.bughunt.sweep.process_pool import processes
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, failing, jobs_option, number_option, option
+from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.printing.tables import Progress, columnize, show_json
 from raftsim.measure.latencies import (
     ENOUGH,

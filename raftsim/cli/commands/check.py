@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import click
 
+from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments import shell_completion
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, command
+from raftsim.cli.arguments.go_style_options import command
 from raftsim.cli.runs.scenario_arguments import bad_input, load_one
 
 

@@ -13,8 +13,9 @@ import click
 
 from raftsim.agent.process import DEAD
 from raftsim.base import system
+from raftsim.base.errors import Failure, failing
 from raftsim.cli.arguments import shell_completion
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, failing, option
+from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import columnize, show_json
 from raftsim.cli.runs.scenario_arguments import own_machine
 from raftsim.local_cluster.cluster import LocalCluster, entry_point, owner_of

@@ -12,7 +12,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Final
 
-from raftsim.cli.arguments.go_style_options import Failure, command, option
+from raftsim.base.errors import Failure
+from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.tables import Progress
 from raftsim.cli.runs.compiled_form import builds_folder
 from raftsim.local_cluster.server_starters import RUN_MODULE

@@ -15,7 +15,8 @@ from raftsim.agent.config import build
 from raftsim.agent.config_schema import KEYS
 from raftsim.agent.config_sources import SourcedValue, read_all, read_layers, resolve
 from raftsim.agent.identity import listed_self
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, failing, option
+from raftsim.base.errors import Failure, failing
+from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.commands.agent import KEYS as OPTIONS
 from raftsim.cli.commands.agent import agent, sources
 

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import click
 
+from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments.file_arguments import bad_traces
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, command
+from raftsim.cli.arguments.go_style_options import command
 from raftsim.trace.file import Record, TraceReader, first_difference
 from raftsim.trace.highlights import Chain, pick
 from raftsim.trace.sentences import Names, event_line

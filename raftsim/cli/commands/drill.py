@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
+from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.arguments import shell_completion
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, number_option, option
+from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.cli.commands.run import unwind_on_signals
 from raftsim.cli.printing import run_output
 from raftsim.cli.printing.tables import show_json

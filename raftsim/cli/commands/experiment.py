@@ -7,8 +7,9 @@ from typing import Any
 
 import click
 
+from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.bughunt.sweep.process_pool import processes
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, jobs_option, number_option, option
+from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.printing.tables import Progress, columnize, show_json
 from raftsim.measure.published.experiment_result import Figure, Report, svg, text
 from raftsim.measure.published.run_experiment import run

@@ -6,8 +6,9 @@ from collections.abc import Iterator, Sequence
 
 import click
 
+from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.arguments.file_arguments import bad_traces, check_writable, write_new
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.tables import Form, document_options
 from raftsim.cli.runs.explain_logs import are_logs, explain_logs
 from raftsim.trace.file import TraceReader

@@ -13,8 +13,9 @@ from typing import IO, Final
 
 import click
 
+from raftsim.base.errors import BAD_INPUT, failing
 from raftsim.cli.arguments.file_arguments import bad_traces, refuse_input_as_output
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, failing, option
+from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.machine.variables import decode_command
 from raftsim.trace.export.histories import NoRegister
 from raftsim.trace.file import Record, TraceReader

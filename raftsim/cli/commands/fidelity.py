@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from raftsim.base.errors import BAD_INPUT, failing
 from raftsim.cli.arguments import shell_completion
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, failing, number_option, option
+from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.cli.commands.run import unwind_on_signals
 from raftsim.cli.printing.tables import Progress, columnize, show_json
 from raftsim.cli.runs.scenario_arguments import load_all, program_of

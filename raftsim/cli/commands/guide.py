@@ -15,7 +15,8 @@ from typing import Final
 import click
 
 from raftsim.base.data_files import shipped
-from raftsim.cli.arguments.go_style_options import Failure, closest, command
+from raftsim.base.errors import Failure
+from raftsim.cli.arguments.go_style_options import closest, command
 from raftsim.cli.arguments.shell_completion import starting_with
 from raftsim.cli.printing.tables import columnize
 

@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
+from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments import shell_completion
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, failing, number_option, option
+from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.cli.printing.tables import Progress
 from raftsim.cli.runs.scenario_arguments import MAX_SEED, check_mutant, load_all, mutant_option, text_from_here
 

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 import click
 
+from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.check.all_checkers import INVARIANTS
 from raftsim.check.client_history.history_files import BadHistory, read_jepsen, read_porcupine
 from raftsim.check.client_history.linearizable import linearizable
@@ -16,7 +17,7 @@ from raftsim.check.client_history.models import Map
 from raftsim.check.expected_state import Limits
 from raftsim.check.recorded_events import WITHOUT_PAST, RecordedRun
 from raftsim.cli.arguments.file_arguments import bad_traces
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.machine.variables import decode_command
 from raftsim.report.report_model import Clients
 from raftsim.report.requests import MAX_JUDGED, Requests, judged

@@ -9,7 +9,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from raftsim.base.data_files import shipped
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, option
+from raftsim.base.errors import BAD_INPUT
+from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing import run_output
 from raftsim.cli.printing.tables import columnize, show_json
 from raftsim.cli.runs.scenario_arguments import load_one

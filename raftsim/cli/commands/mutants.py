@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments import go_style_options as layout
 from raftsim.cli.arguments import shell_completion
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, jobs_option, number_option, option
+from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.commands.sweep import MAX_STORM_S, seeds_of
 from raftsim.cli.printing.tables import Progress, columnize, show_json
 from raftsim.cli.runs.compiled_form import use_compiled_form

@@ -7,7 +7,8 @@ from typing import Any
 import click
 
 from raftsim.api_client.client import ApiError, Client, record, records, reported, with_client
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, option
+from raftsim.base.errors import Failure
+from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import Form, document_options, fields, format_kv, show_json, show_list
 
 _PATH = "/v1/namespace"

@@ -7,8 +7,9 @@ from typing import Final
 
 import click
 
+from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.arguments.file_arguments import write_new
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command
+from raftsim.cli.arguments.go_style_options import command
 
 _TEXT: Final = """\
 # Describe the events of the scenario, and the failure that it tests for.

@@ -17,7 +17,8 @@ import click
 from raftsim.api_client.client import TOKEN, Client, is_header_value, with_client
 from raftsim.api_client.http_connection import HttpResponse
 from raftsim.api_client.server_address import UNIX, TlsOptions, split_login
-from raftsim.cli.arguments.go_style_options import Failure, command, option
+from raftsim.base.errors import Failure
+from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.tables import Form, document_options
 
 # `raftsim operator api`: sends any request, with the address and the token of the other commands.

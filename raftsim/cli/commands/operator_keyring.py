@@ -8,7 +8,8 @@ from typing import Any
 import click
 
 from raftsim.api_client.client import Client, record, records, with_client
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, option
+from raftsim.base.errors import Failure
+from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import format_list
 
 _KEYRING = "/v1/operator/keyring"

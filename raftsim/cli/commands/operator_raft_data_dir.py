@@ -16,7 +16,8 @@ from typing import Any, Final
 import click
 import msgpack
 
-from raftsim.cli.arguments.go_style_options import Failure, command, failing, number_option, option
+from raftsim.base.errors import Failure, failing
+from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.machine.acl_commands import describe
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.base import at_once

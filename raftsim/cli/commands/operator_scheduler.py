@@ -7,7 +7,8 @@ from typing import Final
 import click
 
 from raftsim.api_client.client import Client, record, reported, with_client
-from raftsim.cli.arguments.go_style_options import F, Failure, GoGroup, option
+from raftsim.base.errors import Failure
+from raftsim.cli.arguments.go_style_options import F, GoGroup, option
 from raftsim.cli.printing.tables import Form, document_options, fields, format_kv, show_answer
 from raftsim.cli.printing.variable_output import check_index_option
 from raftsim.machine.replicated_config import ALGORITHMS

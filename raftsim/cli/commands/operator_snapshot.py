@@ -15,8 +15,9 @@ import click
 
 from raftsim.api_client.client import Client, reported, with_client
 from raftsim.base import system
+from raftsim.base.errors import Failure, failing
 from raftsim.cli.arguments.file_arguments import owner_only
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, failing, option
+from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import Form, columnize, document_options, format_kv
 from raftsim.http.query import quote
 

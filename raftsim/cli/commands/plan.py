@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
+from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, refuse_input_as_output
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, jobs_option, number_option, option
+from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.printing.tables import Progress, show_json
 from raftsim.cli.runs.scenario_arguments import bad_input, do_option
 

@@ -7,9 +7,10 @@ import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import write_new
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, failing, option
+from raftsim.cli.arguments.go_style_options import command, option
 
 if TYPE_CHECKING:
     from raftsim.local_cluster.cluster_spec import Plan

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import click
 
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, option
+from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.cli.arguments.go_style_options import command, option
 
 SAME, DIFFERENT = 0, 1
 

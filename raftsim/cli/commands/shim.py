@@ -10,7 +10,8 @@ from typing import Final
 import click
 
 from raftsim import __version__
-from raftsim.cli.arguments.go_style_options import Failure, command
+from raftsim.base.errors import Failure
+from raftsim.cli.arguments.go_style_options import command
 from raftsim.local_cluster.server_starters import RUN_MODULE
 
 NOMAD: Final = "2.0.6-dev"  # the version with the same operator API

@@ -9,8 +9,9 @@ from typing import Final
 
 import click
 
+from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments import shell_completion
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, number_option
+from raftsim.cli.arguments.go_style_options import command, number_option
 from raftsim.cli.printing import run_output
 from raftsim.cli.runs.scenario_arguments import MAX_SEED, load_all
 

@@ -13,9 +13,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import refuse_input_as_output
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, number_option, option
+from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.cli.commands.sweep import subject_of
 from raftsim.cli.printing.tables import Progress
 from raftsim.cli.runs import scenario_arguments

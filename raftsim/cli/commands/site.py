@@ -9,7 +9,8 @@ from pathlib import Path
 
 import click
 
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, command, option
+from raftsim.base.errors import BAD_INPUT
+from raftsim.cli.arguments.go_style_options import command, option
 
 
 @command(

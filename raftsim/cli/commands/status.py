@@ -7,7 +7,8 @@ import sys
 import click
 
 from raftsim.api_client.client import Client, reported, with_client
-from raftsim.cli.arguments.go_style_options import Failure, command
+from raftsim.base.errors import Failure
+from raftsim.cli.arguments.go_style_options import command
 from raftsim.http.endpoints.nomad_objects import nomad_command
 from raftsim.http.query import quote
 

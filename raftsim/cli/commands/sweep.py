@@ -13,9 +13,10 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
+from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, refuse_input_as_output
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, failing, jobs_option, option
+from raftsim.cli.arguments.go_style_options import command, jobs_option, option
 from raftsim.cli.printing.tables import Progress, columnize, show_json
 from raftsim.cli.runs import scenario_arguments
 from raftsim.cli.runs.compiled_form import use_compiled_form

@@ -12,8 +12,9 @@ from typing import Final
 import click
 
 from raftsim.base import system
+from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments.file_arguments import check_writable, refuse_input_as_output, write_new
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, failing, option
+from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.commands.demo import interruptible
 from raftsim.cli.printing.tables import Progress
 from raftsim.cli.runs.scenario_arguments import MAX_SEED

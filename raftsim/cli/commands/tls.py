@@ -8,7 +8,8 @@ from typing import Final
 
 import click
 
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, failing, option
+from raftsim.base.errors import Failure, failing
+from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import columnize
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.contexts import ca_files, certificate_files, issuing, read_pem, write_pem

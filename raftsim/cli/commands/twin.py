@@ -13,8 +13,9 @@ from typing import Final
 import click
 
 from raftsim.api_client.client import Client, reported, with_client
+from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments.file_arguments import write_new
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, failing, option
+from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.runs.find_cluster import find_cluster, identified
 from raftsim.ops.twin.twin_scenario import summary, twin_of
 from raftsim.products.observed_cluster import Observed, Unreadable, merge

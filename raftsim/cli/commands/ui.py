@@ -7,7 +7,8 @@ from threading import Event
 
 import click
 
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, command, number_option
+from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.cli.arguments.go_style_options import command, number_option
 
 
 @command(

@@ -13,8 +13,9 @@ from typing import Any
 import click
 
 from raftsim.api_client.client import ApiError, Client, records, reported, with_client
+from raftsim.base.errors import Failure, failing
 from raftsim.cli.arguments.file_arguments import write_new
-from raftsim.cli.arguments.go_style_options import Failure, GoGroup, failing, number_option, option
+from raftsim.cli.arguments.go_style_options import GoGroup, number_option, option
 from raftsim.cli.printing import variable_output
 from raftsim.cli.printing.tables import Form, format_list, show_json
 from raftsim.cli.printing.variable_output import HCL, JSON, NONE, Spec, is_spec, read_spec

@@ -10,10 +10,11 @@ from io import StringIO
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
+from raftsim.base.errors import Refused
 from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.scenario.language.read_cluster import MAX_NODES
 from raftsim.scenario.language.read_scenario import headed
-from raftsim.web.page_actions import RUN, Refused, page_actions, search_command
+from raftsim.web.page_actions import RUN, page_actions, search_command
 
 Send = Callable[[str], None]
 

@@ -17,7 +17,7 @@ from tempfile import TemporaryDirectory
 from typing import Final
 
 import raftsim
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure
+from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.web.page_actions import COMMANDS, JUDGE
 
 # Replaces the files of a site in its folder, and keeps all files that others have put there.

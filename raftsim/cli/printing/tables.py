@@ -12,7 +12,8 @@ from typing import Any, Final, TextIO
 
 import click
 
-from raftsim.cli.arguments.go_style_options import F, Failure, failing, option
+from raftsim.base.errors import Failure, failing
+from raftsim.cli.arguments.go_style_options import F, option
 
 
 def columnize(rows: Sequence[Sequence[str]], *, glue: str = "  ", empty: str = "") -> str:

@@ -15,8 +15,9 @@ from typing import Any
 import click
 
 from raftsim.api_client.client import ApiError, Client, record
+from raftsim.base.errors import Failure
 from raftsim.cli.arguments.file_arguments import read_text
-from raftsim.cli.arguments.go_style_options import F, Failure, option
+from raftsim.cli.arguments.go_style_options import F, option
 from raftsim.cli.printing.tables import TEMPLATE_HELP, Form, form_of, format_kv, is_terminal, show_json
 from raftsim.http.query import quote
 from raftsim.machine.hcl import Block, SyntaxProblem, parse_hcl

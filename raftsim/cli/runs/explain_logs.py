@@ -7,7 +7,7 @@ import zlib
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, failing
+from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.printing.tables import Progress
 
 if TYPE_CHECKING:

@@ -17,7 +17,7 @@ from click.core import ParameterSource
 
 from raftsim.api_client.client import TOKEN, ApiError, Client, is_header_value
 from raftsim.api_client.server_address import TlsOptions
-from raftsim.cli.arguments.go_style_options import Failure
+from raftsim.base.errors import Failure
 from raftsim.products.observed_cluster import CONSUL, ETCD, NOMAD, RAFTSIM, VAULT
 
 STATUS: Final = "/v1/raftsim/status"

@@ -15,7 +15,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any, Final
 
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure
+from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.printing import run_output
 from raftsim.cli.runs.scenario_arguments import RunOptions, is_lecture
 from raftsim.machine.variables import decode_command

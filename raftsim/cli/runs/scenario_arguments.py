@@ -14,9 +14,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable
-from raftsim.cli.arguments.go_style_options import BAD_INPUT, Failure, closest, failing, option
+from raftsim.cli.arguments.go_style_options import closest, option
 from raftsim.cli.printing.run_output import PREFIX
 
 if TYPE_CHECKING:

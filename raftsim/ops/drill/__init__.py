@@ -1,0 +1,1 @@
+"""`raftsim drill`: breaks a local cluster and grades your repair."""

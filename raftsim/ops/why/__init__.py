@@ -1,0 +1,1 @@
+"""`raftsim why`: diagnoses a running cluster."""

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import urlsplit
 
 from raftsim.api_client.client import ApiError, Client, record
-from raftsim.cli.arguments.go_style_options import Failure
+from raftsim.base.errors import Failure
 from raftsim.cli.runs.find_cluster import STATUS as PATH
 from raftsim.ops.why.status_verdict import DEAD, Facts, LocalProcesses, Status, Verdict, facts_of_all, verdict
 from raftsim.raft.election import LOST_ITS_MEMORY

@@ -9,6 +9,7 @@ from itertools import permutations
 from typing import Final, NamedTuple
 
 from raftsim.agent.process import DEAD, PAUSED
+from raftsim.base.errors import Refused
 from raftsim.local_cluster import local_node
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_faults import CUT, LinkFaults, link_faults
@@ -18,7 +19,6 @@ from raftsim.scenario.language.read_scenario import headed
 from raftsim.scenario.language.yaml_output import Step
 from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.live.live_target import LiveTarget
-from raftsim.web.page_actions import Refused
 
 SLACK: Final = 1.0
 

@@ -10,6 +10,7 @@ from dataclasses import fields
 from functools import partial
 from typing import Any, Final
 
+from raftsim.base.errors import Refused
 from raftsim.raft.messages import Message
 from raftsim.scenario.interactive.paced_target import MAX_STEP_S, InputLog, PacedTarget
 from raftsim.scenario.interactive.user_steps import InteractiveSteps, cluster_section
@@ -19,7 +20,6 @@ from raftsim.scenario.model.target import InvariantBroken
 from raftsim.scenario.steps.run_context import RunContext
 from raftsim.server.faults.link_model import kind_of
 from raftsim.trace.events import recorded_name
-from raftsim.web.page_actions import Refused
 
 # The step that catches a single message on its way: the one that a user clicked on.
 CATCH: Final = "catch"  # {"catch": {"type": "Vote", "src": ..., ...}, "fate": "drop"}; for "delay" with "by_ms": 300

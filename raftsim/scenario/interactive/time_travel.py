@@ -15,6 +15,7 @@ from functools import partial
 from math import inf
 from typing import Any, Final, Protocol
 
+from raftsim.base.errors import Refused
 from raftsim.check.violation import Violation
 from raftsim.machine.base import Listener
 from raftsim.scenario import runner
@@ -32,7 +33,6 @@ from raftsim.sim.world import World
 from raftsim.trace.events import FAULT, PAUSE, Event, plain
 from raftsim.trace.kept_events import SimulationBuffer
 from raftsim.trace.state_so_far import ActiveFaults
-from raftsim.web.page_actions import Refused
 
 # A simulated cluster for users who watch it: it goes on in short turns, and takes their inputs between two events.
 

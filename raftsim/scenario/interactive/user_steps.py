@@ -9,6 +9,7 @@ from dataclasses import replace
 from math import ceil
 from typing import TYPE_CHECKING, Final
 
+from raftsim.base.errors import Refused
 from raftsim.scenario.language.read_scenario import MAX_STEPS, headed
 from raftsim.scenario.language.yaml_fields import BadScenario
 from raftsim.scenario.language.yaml_output import Document, Step, duration, write
@@ -20,7 +21,6 @@ from raftsim.scenario.steps.fault_actions import Disk, Release
 from raftsim.scenario.steps.operator_actions import Operator, ask
 from raftsim.scenario.steps.run_context import Ended, Line, RunContext, run_until_complete
 from raftsim.scenario.steps.run_report import Report
-from raftsim.web.page_actions import Refused
 
 if TYPE_CHECKING:
     from raftsim.local_cluster.cluster_spec import ClusterSpec  # it needs sockets, which a browser does not have

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from raftsim.api_client.client import Client
-from raftsim.cli.arguments.go_style_options import Failure
+from raftsim.base.errors import Failure
 from raftsim.cli.commands import var_lock
 from tests.agent.processes import wait_until
 from tests.cli.stub import Stub

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.cli.arguments.go_style_options import Failure
+from raftsim.base.errors import Failure
 from raftsim.cli.page.site_folder import add_live_cluster
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.base.data_files import shipped
-from raftsim.cli.arguments.go_style_options import Failure
+from raftsim.base.errors import Failure
 from raftsim.cli.main import main
 from raftsim.cli.runs.scenario_arguments import override
 from raftsim.scenario.language.load import parse

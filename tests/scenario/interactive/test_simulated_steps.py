@@ -11,13 +11,13 @@ from typing import Any
 
 import pytest
 
+from raftsim.base.errors import Refused
 from raftsim.raft.messages import Message
 from raftsim.scenario.interactive.simulated_steps import GONE, MAX_WAITING
 from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.scenario.language.read_scenario import headed
 from raftsim.server.faults.link_model import NetworkModel, Uniform
 from raftsim.trace.events import plain
-from raftsim.web.page_actions import Refused
 from tests.scenario.interactive.serving import PATIENCE_S, THREE, events, served, with_leader
 from tests.scenario.interactive.test_http_ports import asked
 

@@ -10,11 +10,11 @@ from typing import Any
 
 import pytest
 
+from raftsim.base.errors import Refused
 from raftsim.scenario.interactive import paced_target
 from raftsim.scenario.interactive.http_ports import HttpPorts
 from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.scenario.language.load import program
-from raftsim.web.page_actions import Refused
 from tests.agent.processes import wait_until
 from tests.scenario.interactive.serving import PATIENCE_S, events, remembered
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from raftsim.base.errors import Refused
 from raftsim.scenario.interactive.live_steps import Seen, changes
 from raftsim.scenario.interactive.user_steps import FULL, NAME, InteractiveSteps
 from raftsim.scenario.language.load import parse
@@ -13,7 +14,6 @@ from raftsim.scenario.model.target import Call
 from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.run_context import Line
-from raftsim.web.page_actions import Refused
 
 WRITE = {"operator": {"node": "n1", "put": "/v1/var/app/db", "send": {"Items": {"user": "alice"}}}}
 READ = {"operator": {"node": "n2", "get": "/v1/var/app/db"}}

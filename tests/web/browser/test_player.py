@@ -21,7 +21,7 @@ from tests.web.browser.look import COLOURS, assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
 FIGURE_8 = Path(__file__).parents[3] / "scenarios" / "figure-8.yaml"
-TRAPS = Path(__file__).parents[3] / "raftsim" / "experiments" / "mutants" / "traps"
+TRAPS = Path(__file__).parents[3] / "raftsim" / "bughunt" / "mutants" / "traps"
 MUTANT = "commit-prior-term"
 PANELS = ("Messages", "Logs", "Why", "Story", "Judges")
 

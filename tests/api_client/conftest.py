@@ -1,0 +1,3 @@
+from tests.cli.conftest import stub
+
+__all__ = ["stub"]

@@ -1,0 +1,3 @@
+from tests.bughunt.conftest import executor
+
+__all__ = ["executor"]
