@@ -1,1 +1,1 @@
-"""The HTTP client of the commands, with the general options that say which server it talks to."""
+"""A small synchronous HTTP client for Nomad's API, used by commands and operator tools."""

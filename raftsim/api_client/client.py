@@ -7,7 +7,6 @@ so on), which may point at a production cluster. So it sends changes only to ser
 from __future__ import annotations
 
 import copy
-import functools
 import json
 import os
 import re
@@ -17,11 +16,10 @@ from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple
 from urllib.parse import quote, unquote, urlencode
 
-from raftsim.api_client import server_address
+from raftsim.api_client.connectors import TlsOptions
 from raftsim.api_client.http_connection import HttpConnection, HttpError, HttpResponse, IncompleteRead, TimeLimit
-from raftsim.api_client.server_address import TlsOptions, general_options, parse_address, split_login
+from raftsim.api_client.server_address import parse_address, split_login
 from raftsim.base.errors import Failure
-from raftsim.cli.arguments.go_style_options import F
 
 if TYPE_CHECKING:
     import hashlib
@@ -320,52 +318,9 @@ def reported(prefix: str) -> Iterator[None]:
         raise Failure(f"{prefix}: {error}", error.hint) from error
 
 
-def with_client(
-    problem: str = "Error", *, namespace: bool | None = False, writes: bool = False, several: bool = False
-) -> Callable[[F], F]:
-    """Give a command Nomad's general options, and call it with the `Client` they describe as first argument.
-
-    An ApiError of the command is `reported` with the prefix `problem`. `several`: the address may be a list with
-    commas, and the argument is a list. The other parameters are those of `general_options`.
-    """
-
-    def decorate(function: F) -> F:
-        @functools.wraps(function)
-        def call(
-            *, address: str, region: str, token: str, namespace: str = "", allow_real_nomad: bool = False, **rest: Any
-        ) -> Any:
-            tls = TlsOptions(**{name: _without_line_end(rest.pop(name)) for name in TlsOptions._fields})
-            address = _without_line_end(address or os.environ.get("NOMAD_ADDR", "")) or server_address.DEFAULT_ADDRESS
-            clients = [
-                Client(
-                    one.strip() if several else one,
-                    region=_without_line_end(region),
-                    namespace=_without_line_end(namespace),
-                    token=_without_line_end(token),
-                    allow_real_nomad=allow_real_nomad,
-                    tls=tls,
-                )
-                for one in (address.split(",") if several else [address])
-            ]
-            with reported(problem):
-                return function(clients if several else clients[0], **rest)
-
-        command: Any = call
-        for add in reversed(general_options(namespace=namespace, writes=writes)):
-            command = add(command)
-        return command  # type: ignore[no-any-return]
-
-    return decorate
-
-
 def is_header_value(text: str) -> bool:
     """Whether HTTP can send `text` in a header. Python's own error would show it, and it may be a secret."""
     return all(char == "\t" or (char.isprintable() and char <= "\xff") or char == "\xa0" for char in text)
-
-
-def _without_line_end(value: Any) -> Any:
-    """A text without the line ends of a file from which a variable was read."""
-    return value.strip("\r\n") if isinstance(value, str) else value
 
 
 def _authorization(login: str) -> dict[str, str]:

@@ -6,9 +6,10 @@ import time
 from typing import Any, Final
 
 from raftsim.agent.config_values import format_duration
-from raftsim.api_client.client import ApiError, Client, record, reported, with_client
+from raftsim.api_client.client import ApiError, Client, record, reported
 from raftsim.base.errors import BAD_INPUT, failing
 from raftsim.bughunt.sweep.process_pool import processes
+from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.printing.tables import Progress, columnize, show_json
 from raftsim.measure.latencies import (

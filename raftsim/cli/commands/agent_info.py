@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from raftsim.api_client.client import Client, record, with_client
+from raftsim.api_client.client import Client, record
+from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command
 from raftsim.cli.printing.tables import Form, document_options, show_answer
 

@@ -9,7 +9,8 @@ import time
 from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
-from raftsim.api_client.client import ApiError, Client, record, with_client
+from raftsim.api_client.client import ApiError, Client, record
+from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command, option
 
 MAX_FRAME_BYTES: Final = 1 << 20  # of one JSON object

@@ -14,10 +14,12 @@ from urllib.parse import parse_qsl, quote, urlencode, urlsplit
 
 import click
 
-from raftsim.api_client.client import TOKEN, Client, is_header_value, with_client
+from raftsim.api_client.client import TOKEN, Client, is_header_value
+from raftsim.api_client.connectors import TlsOptions
 from raftsim.api_client.http_connection import HttpResponse
-from raftsim.api_client.server_address import UNIX, TlsOptions, split_login
+from raftsim.api_client.server_address import UNIX, split_login
 from raftsim.base.errors import Failure
+from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.tables import Form, document_options
 

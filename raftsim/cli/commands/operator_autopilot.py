@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from raftsim.api_client.client import ApiError, Client, record, records, reported, with_client
+from raftsim.api_client.client import ApiError, Client, record, records, reported
+from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, number_option, option
 from raftsim.cli.printing.tables import Form, document_options, format_list, go_text, show_answer
 

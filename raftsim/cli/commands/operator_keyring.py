@@ -7,8 +7,9 @@ from typing import Any
 
 import click
 
-from raftsim.api_client.client import Client, record, records, with_client
+from raftsim.api_client.client import Client, record, records
 from raftsim.base.errors import Failure
+from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import format_list
 

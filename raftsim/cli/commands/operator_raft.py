@@ -8,8 +8,9 @@ from http import HTTPStatus
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from raftsim.api_client.client import ApiError, Client, record, records, reported, with_client
+from raftsim.api_client.client import ApiError, Client, record, records, reported
 from raftsim.base.errors import Failure
+from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import F, GoGroup, Lazy, option
 from raftsim.cli.printing.tables import Form, columnize, document_options, show_answer
 from raftsim.http.query import quote

@@ -6,8 +6,9 @@ from typing import Final
 
 import click
 
-from raftsim.api_client.client import Client, record, reported, with_client
+from raftsim.api_client.client import Client, record, reported
 from raftsim.base.errors import Failure
+from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import F, GoGroup, option
 from raftsim.cli.printing.tables import Form, document_options, fields, format_kv, show_answer
 from raftsim.cli.printing.variable_output import check_index_option

@@ -13,9 +13,10 @@ from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
 import click
 
-from raftsim.api_client.client import Client, reported, with_client
+from raftsim.api_client.client import Client, reported
 from raftsim.base import system
 from raftsim.base.errors import Failure, failing
+from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.file_arguments import owner_only
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import Form, columnize, document_options, format_kv

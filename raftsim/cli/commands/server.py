@@ -6,8 +6,9 @@ from typing import Any, Final
 
 import click
 
-from raftsim.api_client.client import ApiError, Client, record, records, reported, with_client
+from raftsim.api_client.client import ApiError, Client, record, records, reported
 from raftsim.base.errors import Failure
+from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import Form, columnize, document_options
 from raftsim.http.query import quote

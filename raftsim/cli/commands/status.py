@@ -6,8 +6,9 @@ import sys
 
 import click
 
-from raftsim.api_client.client import Client, reported, with_client
+from raftsim.api_client.client import Client, reported
 from raftsim.base.errors import Failure
+from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command
 from raftsim.http.endpoints.nomad_objects import nomad_command
 from raftsim.http.query import quote

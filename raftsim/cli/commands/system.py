@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from raftsim.api_client.client import Client, with_client
+from raftsim.api_client.client import Client
+from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup
 from raftsim.cli.printing.tables import show_hint
 

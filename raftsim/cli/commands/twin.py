@@ -12,8 +12,9 @@ from typing import Final
 
 import click
 
-from raftsim.api_client.client import Client, reported, with_client
+from raftsim.api_client.client import Client, reported
 from raftsim.base.errors import BAD_INPUT, Failure, failing
+from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.runs.find_cluster import find_cluster, identified

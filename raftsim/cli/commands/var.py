@@ -12,8 +12,9 @@ from typing import Any
 
 import click
 
-from raftsim.api_client.client import ApiError, Client, records, reported, with_client
+from raftsim.api_client.client import ApiError, Client, records, reported
 from raftsim.base.errors import Failure, failing
+from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import GoGroup, number_option, option
 from raftsim.cli.printing import variable_output

@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from raftsim.api_client.client import ApiError, Client, with_client
+from raftsim.api_client.client import ApiError, Client
 from raftsim.base.errors import Failure
+from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command
 from raftsim.cli.printing.tables import Form, document_options, is_terminal, show_hint
 from raftsim.cli.runs.explain_logs import refuse_log

@@ -16,7 +16,7 @@ import click
 from click.core import ParameterSource
 
 from raftsim.api_client.client import TOKEN, ApiError, Client, is_header_value
-from raftsim.api_client.server_address import TlsOptions
+from raftsim.api_client.connectors import TlsOptions
 from raftsim.base.errors import Failure
 from raftsim.products.observed_cluster import CONSUL, ETCD, NOMAD, RAFTSIM, VAULT
 

@@ -1,0 +1,126 @@
+"""Opens connections to a server over TCP, TLS, or a Unix socket.
+
+Only the methods of `TlsConnector` import `ssl`, because commands start faster without it.
+"""
+
+from __future__ import annotations
+
+import socket
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from raftsim.base import system
+from raftsim.base.errors import Failure
+
+if TYPE_CHECKING:
+    from raftsim.api_client.http_proxy import HttpProxy
+
+if TYPE_CHECKING:
+    from raftsim.api_client.http_proxy import HttpProxy
+
+
+class TlsOptions(NamedTuple):
+    """The general options for https addresses: the CA to trust, the certificate to show. An empty path means none."""
+
+    ca_cert: str = ""
+    ca_path: str = ""
+    client_cert: str = ""
+    client_key: str = ""
+    tls_server_name: str = ""
+    tls_skip_verify: bool = False
+
+
+_OTHER_NAME: Final = "Hostname mismatch", "IP address mismatch"
+_NAME_HINT: Final = "-tls-server-name or NOMAD_TLS_SERVER_NAME tell the name to expect, such as server.global.nomad."
+_CA_HINT: Final = "-ca-cert or NOMAD_CACERT name the CA to trust."
+_CERTIFICATE_HINT: Final = "-client-cert and -client-key, or NOMAD_CLIENT_CERT and NOMAD_CLIENT_KEY, name it."
+
+
+class Connector:
+    """Connects to one server."""
+
+    def connect(self, timeout_s: float) -> socket.socket:
+        """A new connection. The time-out is that of every operation on it. Raises OSError."""
+        raise NotImplementedError
+
+    def explain(self, error: OSError) -> tuple[str, str]:
+        """The reason of a connection error, and a hint, which may be empty."""
+        return error.strerror or str(error), ""
+
+
+class TcpConnector(Connector):
+    """Connects to a host and a port, or to the proxy that takes requests for them."""
+
+    def __init__(self, host: str, port: int, proxy: HttpProxy | None = None) -> None:
+        self._host = host
+        self._port = port
+        self._proxy = proxy
+
+    def connect(self, timeout_s: float) -> socket.socket:
+        if self._proxy is not None:
+            made = self._proxy.connect(timeout_s)
+        else:
+            made = socket.create_connection((self._host, self._port), timeout_s)
+        made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # the last piece of an upload is sent at once
+        return made
+
+
+class UnixConnector(Connector):
+    """Connects to the Unix socket at `path`."""
+
+    def __init__(self, path: str) -> None:
+        self._path = path
+
+    def connect(self, timeout_s: float) -> socket.socket:
+        made = socket.socket(system.AF_UNIX)
+        made.settimeout(timeout_s)
+        try:
+            made.connect(self._path)
+        except OSError:
+            made.close()
+            raise
+        return made
+
+
+class TlsConnector(TcpConnector):
+    """Connects with TLS. Raises Failure for invalid options or files."""
+
+    def __init__(self, host: str, port: int, options: TlsOptions, proxy: HttpProxy | None = None) -> None:
+        from raftsim.network.tls import TlsError
+        from raftsim.network.tls.contexts import client_context
+
+        super().__init__(host, port, proxy)
+        self._server_name = options.tls_server_name or host
+        try:
+            self._context = client_context(
+                ca_file=options.ca_cert,
+                ca_path=options.ca_path,
+                cert_file=options.client_cert,
+                key_file=options.client_key,
+                verify=not options.tls_skip_verify,
+            )
+        except TlsError as error:
+            raise Failure(f"Error initializing client: {error}") from None
+
+    def connect(self, timeout_s: float) -> socket.socket:
+        made = super().connect(timeout_s)
+        try:
+            if self._proxy is not None:
+                self._proxy.tunnel(made, self._host, self._port)
+            return self._context.wrap_socket(made, server_hostname=self._server_name)
+        except BaseException:
+            made.close()
+            raise
+
+    def explain(self, error: OSError) -> tuple[str, str]:
+        import ssl
+
+        from raftsim.network.tls.contexts import NO_TLS, describe_error
+
+        if not isinstance(error, ssl.SSLError):
+            return error.strerror or str(error), ""
+        reason = describe_error(error)
+        if reason == NO_TLS:
+            return reason, "without TLS, the address begins with http."
+        if isinstance(error, ssl.SSLCertVerificationError):
+            return reason, _NAME_HINT if any(words in reason for words in _OTHER_NAME) else _CA_HINT
+        return reason, _CERTIFICATE_HINT if "certificate" in reason else ""

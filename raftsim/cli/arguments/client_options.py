@@ -1,0 +1,114 @@
+"""Nomad's general options, such as -address and -token, and the API client that they configure."""
+
+from __future__ import annotations
+
+import functools
+import os
+from collections.abc import Callable
+from typing import Any
+
+from raftsim.api_client import server_address
+from raftsim.api_client.client import Client, reported
+from raftsim.api_client.connectors import TlsOptions
+from raftsim.api_client.server_address import DEFAULT_ADDRESS
+from raftsim.cli.arguments.go_style_options import F, option
+
+
+def general_options(*, namespace: bool | None, writes: bool) -> list[Callable[[F], F]]:
+    """Decorators that add the options. `writes` adds -allow-real-nomad.
+
+    `namespace`: whether -namespace has an effect. None: the command has an option of this name itself.
+    """
+
+    def text(name: str, value: str, variable: str, help: str, default: str = "") -> Callable[[F], F]:
+        return option(
+            name,
+            value=value,
+            envvar=variable,
+            default=default,
+            general=True,
+            help=f"{help} Overrides the {variable} environment variable if set.",
+        )
+
+    options = [
+        text(
+            "address", "<addr>", "NOMAD_ADDR", f"The server to talk to, by default {DEFAULT_ADDRESS}.", DEFAULT_ADDRESS
+        ),
+        text("region", "<region>", "NOMAD_REGION", "The region to send the request to, by default the server's own."),
+    ]
+    if namespace:
+        about = 'The namespace of the variables, by default "default".'
+        options.append(text("namespace", "<namespace>", "NOMAD_NAMESPACE", about))
+    elif namespace is False:  # every command of Nomad has this option, also those that have no use for it
+        options.append(option("namespace", value="<namespace>", help="", hidden=True, expose_value=False))
+    options.append(text("token", "<secret id>", "NOMAD_TOKEN", "The token to authenticate with."))
+    options += [
+        text("ca-cert", "<path>", "NOMAD_CACERT", "The CA in PEM form that has signed the server's certificate."),
+        text("ca-path", "<path>", "NOMAD_CAPATH", "A directory of such CAs; -ca-cert comes first."),
+        text("client-cert", "<path>", "NOMAD_CLIENT_CERT", "The certificate to show, with -client-key."),
+        text("client-key", "<path>", "NOMAD_CLIENT_KEY", "The key of -client-cert."),
+        text("tls-server-name", "<name>", "NOMAD_TLS_SERVER_NAME", "The server's name, by default that of -address."),
+        option(
+            "tls-skip-verify",
+            "insecure",
+            envvar="NOMAD_SKIP_VERIFY",
+            general=True,
+            help="Trust any server. Overrides the NOMAD_SKIP_VERIFY environment variable if set.",
+        ),
+    ]
+    options += [
+        option(
+            name,
+            general=True,
+            expose_value=False,
+            help="Accepted as by Nomad, without effect: the output has no colours.",
+        )
+        for name in ("no-color", "force-color")
+    ]
+    if writes:
+        about = "Send the change even to a server that is not raftsim, which is refused otherwise."
+        options.append(option("allow-real-nomad", general=True, help=about))
+    return options
+
+
+def with_client(
+    problem: str = "Error", *, namespace: bool | None = False, writes: bool = False, several: bool = False
+) -> Callable[[F], F]:
+    """Give a command Nomad's general options, and call it with the `Client` they describe as first argument.
+
+    An ApiError of the command is `reported` with the prefix `problem`. `several`: the address may be a list with
+    commas, and the argument is a list. The other parameters are those of `general_options`.
+    """
+
+    def decorate(function: F) -> F:
+        @functools.wraps(function)
+        def call(
+            *, address: str, region: str, token: str, namespace: str = "", allow_real_nomad: bool = False, **rest: Any
+        ) -> Any:
+            tls = TlsOptions(**{name: _without_line_end(rest.pop(name)) for name in TlsOptions._fields})
+            address = _without_line_end(address or os.environ.get("NOMAD_ADDR", "")) or server_address.DEFAULT_ADDRESS
+            clients = [
+                Client(
+                    one.strip() if several else one,
+                    region=_without_line_end(region),
+                    namespace=_without_line_end(namespace),
+                    token=_without_line_end(token),
+                    allow_real_nomad=allow_real_nomad,
+                    tls=tls,
+                )
+                for one in (address.split(",") if several else [address])
+            ]
+            with reported(problem):
+                return function(clients if several else clients[0], **rest)
+
+        command: Any = call
+        for add in reversed(general_options(namespace=namespace, writes=writes)):
+            command = add(command)
+        return command  # type: ignore[no-any-return]
+
+    return decorate
+
+
+def _without_line_end(value: Any) -> Any:
+    """A text without the line ends of a file from which a variable was read."""
+    return value.strip("\r\n") if isinstance(value, str) else value
