@@ -221,4 +221,4 @@ def _course(play: Callable[[Tell, Look], Report]) -> Course:
     report = play(lambda _: None, look)
     lost = True if report.judge == DURABILITY else False if report.verdict == PASS else None
     pause_s = longest_outage(report.histories.get(GROUP, []))
-    return Course(report.verdict, report.reason.partition("; there is: ")[0], tuple(leaders), pause_s, lost)
+    return Course(report.verdict, report.problem, tuple(leaders), pause_s, lost)

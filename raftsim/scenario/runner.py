@@ -64,15 +64,23 @@ async def play(scenario: Scenario, context: RunContext, before_step: Callable[[]
             _play(context, scenario, scenario.program)
         await run_phases.finish(context, scenario)
     except Ended as end:
-        report.verdict, report.reason, report.judge = end.verdict, end.reason, end.judge
+        report.verdict = end.verdict
+        report.problem = end.problem
+        report.state = end.state
+        report.judge = end.judge
         if end.verdict == VIOLATED and end.judge in {EXPECTATION, LIVENESS} and (unfelt := _unfelt(context)):
             # The expected consequence is missing because the fault had no effect.
-            report.verdict, report.reason, report.judge = VACUOUS, f"{'; '.join(unfelt)}; then {end.reason}", ""
+            report.verdict = VACUOUS
+            report.problem = f"{'; '.join(unfelt)}; then {end.problem}"
+            report.judge = ""
     except InvariantBroken as broken:
-        report.verdict, report.reason, report.violation = VIOLATED, f"invariant {broken}", broken.violation
+        report.verdict = VIOLATED
+        report.problem = f"invariant {broken}"
+        report.violation = broken.violation
         report.judge = broken.violation.invariant
     except TargetError as error:
-        report.verdict, report.reason = UNREACHABLE, str(error)
+        report.verdict = UNREACHABLE
+        report.problem = str(error)
     context.sum_up_elections()
     report.histories = {
         name: results.history() for name, results in context.server_groups.history.client_results.items()

@@ -198,8 +198,10 @@ class InteractiveSteps:
             reply, deed = await self._take(step)
         except BadScenario as bad:
             raise Refused("; ".join(problem.text for problem in bad.problems)) from None
-        except (Ended, TargetError) as error:
-            raise Refused(str(error).partition("; there is: ")[0]) from None
+        except Ended as end:
+            raise Refused(end.problem) from None
+        except TargetError as error:
+            raise Refused(str(error)) from None
         self._script.add(deed, now, leader, leadership, self._now())
         return reply
 

@@ -52,9 +52,7 @@ class Run:
         for condition in self.throughout:
             pinned = condition.pinned(view)
             if pinned is None:
-                raise Ended(
-                    INVALID, f"throughout {condition.text} has nothing to begin with; there is: {view.describe()}"
-                )
+                raise Ended(INVALID, f"throughout {condition.text} has nothing to begin with", state=view.describe())
             throughout.append(pinned)
         context.say(f"run {self.for_s:g} s")
         broken: list[Condition] = []

@@ -21,7 +21,7 @@ from raftsim.scenario.model.observed_state import ClientGroupResults, ServerGrou
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import ClientGroup, EffectCount, Held, Status, Target
 from raftsim.scenario.steps.put_and_get import Batch, Reads
-from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, STOPPED, VIOLATED, Report
+from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, STOPPED, VIOLATED, Report, with_state
 
 # Runs steps, which are coroutines without an event loop.
 #
@@ -102,13 +102,18 @@ class SavedState:
 
 
 class Ended(Exception):
-    """Ends a run before its last step."""
+    """Ends a run before its last step.
 
-    def __init__(self, verdict: str, reason: str, judge: str = "") -> None:
-        super().__init__(reason)
+    `reason` is the full message, made of the `problem` and the cluster `state`. `Report` describes the fields.
+    """
+
+    def __init__(self, verdict: str, reason: str, judge: str = "", *, state: str = "") -> None:
         self.verdict = verdict
-        self.reason = reason
+        self.problem = reason
+        self.state = state
+        self.reason = with_state(self.problem, state)
         self.judge = judge
+        super().__init__(self.reason)
 
 
 class TimedActions:
@@ -278,7 +283,7 @@ class RunContext:
         view = self.view()
         servers = tuple(name for name in selector.find(view) if of(name))
         if not servers:
-            raise Ended(INVALID, f"'{selector.text}' finds no such server{wish}; there is: {view.describe()}")
+            raise Ended(INVALID, f"'{selector.text}' finds no such server{wish}", state=view.describe())
         return servers
 
     def joined(self, name: str) -> None:
@@ -326,7 +331,7 @@ class RunContext:
         return f" (as {name})"
 
     def violated(self, reason: str, judge: str = EXPECTATION) -> Ended:
-        return Ended(VIOLATED, f"{reason}; there is: {self.view().describe()}", judge)
+        return Ended(VIOLATED, reason, judge, state=self.view().describe())
 
     def _note_members(self, status: Status) -> None:
         """Note which servers the committed configuration of this server has added or removed, by any request.

@@ -27,17 +27,26 @@ EXPECTATION = "expectation"  # any other condition of the file does not hold
 
 @dataclass(slots=True)
 class Report:
-    """`reason`: one sentence on why the verdict is not `pass`. `line`: the line of the step in the file, 0 for none.
+    """The result of one run of a scenario.
 
-    `judge`: the check that failed: the name of an invariant, LIVENESS, DURABILITY or EXPECTATION. `violation`: that of
-    an invariant. `taken`: the line and the time of every step.
+    `reason` is the full message for users. Code should read these fields instead of parsing it:
+
+    - `problem`: why the verdict isn't `pass`, without the cluster state. Empty if the run passed.
+    - `state`: a description of the servers at the time of the failure. Empty if the failure has none.
+    - `judge`: the check that failed, which is the name of an invariant, LIVENESS, DURABILITY or EXPECTATION.
+    - `violation`: the violation of an invariant, or None if no invariant was violated.
+    - `detail`: the same as `problem`, but without the name of the violated invariant.
+    - `line`: the line of the step in the file, or 0 if there's none.
+
+    `taken` holds the line and the time of every step.
     """
 
     name: str
     file: str
     seed: int
     verdict: str = PASS
-    reason: str = ""
+    problem: str = ""
+    state: str = ""
     judge: str = ""
     line: int = 0
     violation: Violation | None = None
@@ -55,6 +64,18 @@ class Report:
     wall_s: float = 0.0
     story: str = ""  # a sentence on the times without a leader and without a write, if the caller observed the run
     page: Run | None = None  # the data for the HTML report, if one was requested
+
+    @property
+    def reason(self) -> str:
+        """The full message for users: the problem, followed by the cluster state."""
+        return with_state(self.problem, self.state)
+
+    @property
+    def detail(self) -> str:
+        """The problem without the name of the violated invariant, for output that shows `judge` separately."""
+        if self.violation is None:
+            return self.problem
+        return f"at {self.violation.time:.6f} s: {self.violation.sentence}"
 
     def plain(self) -> dict[str, object]:
         """For `-json`."""
@@ -74,3 +95,8 @@ class Report:
             "virtual_s": None if self.virtual_s is None else round(self.virtual_s, 6),
             "wall_s": round(self.wall_s, 3),
         }
+
+
+def with_state(problem: str, state: str) -> str:
+    """Append the description of the cluster state, if there is one, to a failure message."""
+    return f"{problem}; there is: {state}" if state else problem
