@@ -39,6 +39,7 @@ _COMPILED: Final = (
 )
 _NOT_COMPILED: Final = {
     "raft/entry_serialization.py": "its patterns take unchecked data apart",
+    "server/status_types.py": "it only declares types",
     "check/recorded_events.py": "its objects get their attributes from a file",
     "check/violation.py": "a compiled class cannot be an exception over one of Python's",
 }

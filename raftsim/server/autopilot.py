@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Final
+from typing import Final
 
 from raftsim.machine.replicated_config import AUTOPILOT, AutopilotConfig, WithAutopilot, set_command
 from raftsim.raft.config import REMOVE, VOTER, Config
@@ -21,6 +21,7 @@ from raftsim.raft.messages import LEADER
 from raftsim.raft.raft import Raft
 from raftsim.server.ports import Clock, NodeSettings, Observer, PeerInfo
 from raftsim.server.requests import OK, ChangeMembership, Command, Outcome, Request, rollback_of
+from raftsim.server.status_types import AutopilotStatus, ServerHealthStatus
 from raftsim.trace.events import AUTOPILOT_CHANGE
 
 # The health of each server, judged by the leader: healthy, stable and dead in the sense of Nomad's autopilot.
@@ -198,14 +199,8 @@ class Autopilot:
         if self._doing is wish:
             self._doing = None
 
-    def view(self) -> dict[str, Any] | None:
-        """Plain data for the status; None on a server that does not lead. The wishes are those of the last check.
-
-        {"acts": bool, "healthy": bool, "failure_tolerance": int, "voters": [id, ...] by trust, "servers": [{"id",
-        "address": str, "name": str or None, "leader", "voter", "alive", "healthy": bool, "trouble": str,
-        "last_contact_s": float, "last_term", "last_index", "stable_since_ns": int}], "wishes": [{"id": str, "does":
-        "promote" or "remove", "held_back": str}]}
-        """
+    def view(self) -> AutopilotStatus | None:
+        """Return the autopilot's status, or None except on the leader. The wishes are from the last check."""
         if self._raft.role != LEADER:
             return None
         servers = list(self._healths(self._machine.config, self._clock.now()).values()) if self._raft.ready else []
@@ -225,7 +220,7 @@ class Autopilot:
             ],
         }
 
-    def _server(self, server: Health) -> dict[str, Any]:
+    def _server(self, server: Health) -> ServerHealthStatus:
         address = self._raft.config.address(server.id) or ""
         return {
             "id": server.id,

@@ -15,19 +15,26 @@ from raftsim.raft.log import Restored
 from raftsim.raft.messages import Committed, ConfigChanged, RoleChanged
 from raftsim.raft.progress import Progress
 from raftsim.raft.raft import Raft
-from raftsim.raft.status import reasons, status
 from raftsim.server.autopilot import Autopilot
 from raftsim.server.compaction import Compaction
 from raftsim.server.discovery import have_met, unresolved
 from raftsim.server.known_servers import FailureDetector
 from raftsim.server.ports import Clock, PeerInfo
+from raftsim.server.raft_status import reasons, status
 from raftsim.server.request_router import RequestRouter
+from raftsim.server.status_types import (
+    LatencySummary,
+    MeasuredStatus,
+    MemberStatus,
+    MemoryStatus,
+    ServerStatus,
+    WhyStatus,
+)
 from raftsim.trace.events import APPLY, COMMIT, CONFIG, ROLE, START, SYNCED
 
 # Recent latencies of disk syncs and peers, from which people choose election timeouts. No code decides by them.
 
 SAMPLES: Final = 256  # the latest, of each
-_SHARES: Final = {"min_ms": 0.0, "median_ms": 0.5, "p90_ms": 0.9, "p99_ms": 0.99, "max_ms": 1.0}
 
 
 class _Trips:
@@ -67,12 +74,11 @@ class LatencySamples:
             trips.proven = progress.confirmed_contact
             trips.times_s.append(now - progress.confirmed_contact)
 
-    def view(self) -> dict[str, Any]:
-        """{"syncs": TIMES, "round_trips": [{"id": str, **TIMES}]}, the latter on a leader for each other member.
+    def view(self) -> MeasuredStatus:
+        """Summarize the samples. Only a leader has round trips.
 
-        TIMES: {"count": int, "min_ms", "median_ms", "p90_ms", "p99_ms", "max_ms": float or None (no sample)}. The time
-        of a sync begins when the disk gets the write, so it may include the end of the sync before. A round trip lasts
-        from the beginning of a heartbeat round to the first reply, so it may include a sync of the follower.
+        A sync is timed from when the disk gets the write, so it may include the end of the previous sync. A round trip
+        lasts from the start of a heartbeat round to the first reply, so it may include a sync on the follower.
         """
         trips = {id: self._trips[id].times_s if id in self._trips else () for id in self._raft.progress}
         return {
@@ -81,13 +87,23 @@ class LatencySamples:
         }
 
 
-def _summary(times_s: Collection[float]) -> dict[str, Any]:
-    ordered = sorted(times_s)
-    last = len(ordered) - 1
+def _summary(times_s: Collection[float]) -> LatencySummary:
+    ordered_s = sorted(times_s)
     return {
-        "count": len(ordered),
-        **{name: round(1000 * ordered[round(share * last)], 3) if ordered else None for name, share in _SHARES.items()},
+        "count": len(ordered_s),
+        "min_ms": _quantile_ms(ordered_s, 0.0),
+        "median_ms": _quantile_ms(ordered_s, 0.5),
+        "p90_ms": _quantile_ms(ordered_s, 0.9),
+        "p99_ms": _quantile_ms(ordered_s, 0.99),
+        "max_ms": _quantile_ms(ordered_s, 1.0),
     }
+
+
+def _quantile_ms(ordered_s: list[float], quantile: float) -> float | None:
+    if not ordered_s:
+        return None
+    position = round(quantile * (len(ordered_s) - 1))
+    return round(1000 * ordered_s[position], 3)
 
 
 # The present state of a running server as a few events, so that an observer can begin with them at any time.
@@ -172,31 +188,27 @@ class NodeView:
         """The present state as the events that lead to it. Their subjects are objects of raft/."""
         return state_as_events(self._node.raft, self._node.durable_seq, self._node.applied_index)
 
-    def status(self, *, measured: bool = True) -> dict[str, Any]:
-        """The body of /v1/raftsim/status. `measured`: with latencies, which take as long to compute as all the rest.
+    def status(self, *, measured: bool = True) -> ServerStatus:
+        """Return the body of /v1/raftsim/status.
 
-        {"id", "name", "address": str, "role": "follower" | "pre-candidate" | "candidate" | "leader", "term": int,
-        "vote": id or None, "leader": id or None, "leader_address": str ("" when none), "ready": bool (a leader that
-        has committed in its term), "commit_index", "applied_index", "last_log_index", "last_log_term",
-        "snapshot_index", "snapshot_term", "pending_requests": int, "raft_protocol", "peer_protocol": int,
-        "last_contact_s": float or None (None: never; 0.0 on the leader),
-        "configuration": {"index": int, "committed": bool, "servers": [{"id", "address": str, "voter", "returning":
-        bool, "name": str or None (never seen), "alive": bool (heard in the last 3 s)}]},
-        "why": see raft/status.py, "rejected": see FailureDetector.rejected, and "waits_for": why this server
-        is in no cluster that has begun, None if it is,
-        "compaction": see SetCompaction, "measured": see LatencySamples.view, "autopilot": see Autopilot.view,
-        "followers": [{"id": str, "match_index", "next_index": int, "state": str, "last_contact_s": float}]}
+        `measured` includes the latencies, which take as long to compute as everything else together.
         """
         node = self._node
         now = node.clock.now()
         raft_status = status(node.raft, now)
-        for server in raft_status["configuration"]["servers"]:
+        servers = raft_status["configuration"]["servers"]
+        for server in servers:
             seen = node.router.seen.get(server["address"])
             server["name"] = seen.name if seen else None
             server["alive"] = node.failure_detector.is_alive(server["id"], now)
-        why = {**reasons(node.raft, now), "rejected": node.failure_detector.rejected(now)}
-        why["waits_for"] = self._waits_for(why["memory"], raft_status["configuration"]["servers"])
-        return {
+        raft_reasons = reasons(node.raft, now)
+        why: WhyStatus = {
+            **raft_reasons,
+            "rejected": node.failure_detector.rejected(now),
+            "waits_for": self._waits_for(raft_reasons["memory"], servers),
+            "waits_for_join": False,  # the agent sets this while the server has no cluster
+        }
+        server_status: ServerStatus = {
             **raft_status,
             "why": why,
             "name": node.info.name,
@@ -207,10 +219,12 @@ class NodeView:
             "pending_requests": len(node.router.jobs.open),
             "compaction": node.compaction.policy,
             "autopilot": node.autopilot.view(),
-            **({"measured": node.latencies.view()} if measured else {}),
         }
+        if measured:
+            server_status["measured"] = node.latencies.view()
+        return server_status
 
-    def _waits_for(self, memory: dict[str, Any] | None, servers: list[dict[str, Any]]) -> str | None:
+    def _waits_for(self, memory: MemoryStatus | None, servers: list[MemberStatus]) -> str | None:
         """The first servers that are missing before the cluster can have a leader, as a text."""
         if memory is None or not memory["not_met"] or memory["lost_since_met_by"]:
             return None

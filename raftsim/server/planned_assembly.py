@@ -43,6 +43,11 @@ class PlannedAssembly(Assembly):
         """Unlimited after contact with any other server, because the rest of the initial servers may start late."""
         return inf if self._has_contact or self._unanswered_members else 0.0
 
+    @property
+    def waits_for_join(self) -> bool:
+        """Always false, because the plan lists every server to contact."""
+        return False
+
     def hear(self, view: View, asked: str = "") -> None:
         self._has_contact = True
         super().hear(view, asked)

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from random import Random
-from typing import Any, Final
+from typing import Final
 
 from raftsim.check.all_checkers import Judges
 from raftsim.check.expected_state import Limits
@@ -29,6 +29,7 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.known_servers import PING_INTERVAL_S
 from raftsim.server.ports import PEER_PROTOCOL, NodeSettings
 from raftsim.server.requests import OK, ContactServers, Join, Outcome, Request, join_failure
+from raftsim.server.status_types import ServerStatus
 from raftsim.sim.disk import DiskFaults, DiskModel
 from raftsim.sim.host import Host
 from raftsim.sim.network import Network
@@ -206,7 +207,7 @@ class World(Simulation[Host]):
 
     # views
 
-    def status(self, name: str) -> dict[str, Any] | None:
+    def status(self, name: str) -> ServerStatus | None:
         """`NodeView.status()` of a server that is up, without its measurements, else None."""
         node = self.hosts[name].node
         return None if node is None else node.view.status(measured=False)

@@ -7,10 +7,10 @@ from dataclasses import replace
 import pytest
 
 from raftsim.raft.config import of
-from raftsim.raft.election import HEARS_LEADER
 from raftsim.raft.log import HardState
 from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE, Append, AppendReply, Vote, VoteReply
 from raftsim.raft.settings import Settings
+from raftsim.raft.vote_refusals import HEARS_LEADER
 from tests.raft.harness import Cluster, Host, log_of
 
 THREE = of("a", "b", "c")

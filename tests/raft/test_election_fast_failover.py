@@ -13,9 +13,9 @@ import pytest
 
 from benchmarks.failover_delay import failover_s
 from raftsim.raft.config import of, simple
-from raftsim.raft.election import HAS_VOTED
 from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE, Append, Vote, VoteReply
 from raftsim.raft.settings import Settings
+from raftsim.raft.vote_refusals import HAS_VOTED
 from tests.raft.harness import Host, log_of
 from tests.raft.members import listen, settled
 

@@ -12,7 +12,7 @@ from raftsim.api_client.client import ApiError, Client, record
 from raftsim.base.errors import Failure
 from raftsim.cli.runs.find_cluster import STATUS as PATH
 from raftsim.ops.why.status_verdict import DEAD, Facts, LocalProcesses, Status, Verdict, facts_of_all, verdict
-from raftsim.raft.election import LOST_ITS_MEMORY
+from raftsim.raft.vote_refusals import LOST_ITS_MEMORY
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

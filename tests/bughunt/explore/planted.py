@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.raft import commitment, config, election
+from raftsim.raft import commitment, config, election, vote_refusals
 from raftsim.raft import raft as raft_module
 from raftsim.raft.log import HardState
 from raftsim.raft.messages import CANDIDATE, FOLLOWER, Vote, VoteReply
@@ -50,8 +50,8 @@ def vote_forgotten(patch: pytest.MonkeyPatch) -> None:
         if raft.role != CANDIDATE and message.term == raft.term:
             raft.vote = None
         if message.term < raft.term or raft.vote not in (None, message.src):
-            return election.HAS_VOTED
-        return "" if raft.log.is_up_to_date(message.last_index, message.last_term) else election.HAS_NEWER_LOG
+            return vote_refusals.HAS_VOTED
+        return "" if raft.log.is_up_to_date(message.last_index, message.last_term) else vote_refusals.HAS_NEWER_LOG
 
     patch.setattr(election, "_refusal", refusal)
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from raftsim.bughunt.swarm.final_repair import elected, put
 from raftsim.ops.why import collect_status
-from raftsim.raft.election import HAS_NEWER_LOG, LOST_ITS_MEMORY
+from raftsim.raft.vote_refusals import HAS_NEWER_LOG, LOST_ITS_MEMORY
 from raftsim.sim.world import World
 
 N1, N2, N3, N4 = (f"127.0.0.1:{port}" for port in (1, 2, 3, 4))

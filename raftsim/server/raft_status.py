@@ -5,14 +5,22 @@ commit or change its membership.
 from __future__ import annotations
 
 from math import isfinite
-from typing import Any
 
 from raftsim.raft.messages import LEADER
 from raftsim.raft.progress import voting_followers
 from raftsim.raft.state import RaftState
+from raftsim.server.status_types import (
+    ConfigurationStatus,
+    ElectionStatus,
+    MemberStatus,
+    MemoryStatus,
+    RaftReasons,
+    RaftStatus,
+    UncommittedStatus,
+)
 
 
-def status(raft: RaftState, now: float) -> dict[str, Any]:
+def status(raft: RaftState, now: float) -> RaftStatus:
     """Role, term, indexes, configuration and followers. Times are in seconds ago, None for never."""
     leading = raft.role == LEADER
     contact = 0.0 if leading else now - raft.leader_contact
@@ -44,16 +52,17 @@ def status(raft: RaftState, now: float) -> dict[str, Any]:
     }
 
 
-def configuration(raft: RaftState) -> dict[str, Any]:
-    voters, returning = raft.config.voters, raft.config.returning
-    servers = [
+def configuration(raft: RaftState) -> ConfigurationStatus:
+    voters = raft.config.voters
+    returning = raft.config.returning
+    servers: list[MemberStatus] = [
         {"id": server.id, "address": server.address, "voter": server.id in voters, "returning": server.id in returning}
         for server in raft.config.servers
     ]
     return {"index": raft.config_index, "committed": raft.config_index <= raft.commit, "servers": servers}
 
 
-def reasons(raft: RaftState, now: float) -> dict[str, Any]:
+def reasons(raft: RaftState, now: float) -> RaftReasons:
     """The results of the functions below, by name. Those that need a leader are empty on other servers."""
     leading = raft.role == LEADER
     return {
@@ -65,7 +74,7 @@ def reasons(raft: RaftState, now: float) -> dict[str, Any]:
     }
 
 
-def _last_election(raft: RaftState) -> dict[str, Any] | None:
+def _last_election(raft: RaftState) -> ElectionStatus | None:
     """The last election in which this server was a candidate: votes, refusals with reasons, and silent voters."""
     if raft.last_election is None:
         return None
@@ -77,7 +86,7 @@ def _last_election(raft: RaftState) -> dict[str, Any] | None:
     return {"term": term, "pre_vote": pre, "granted": sorted(granted), "refused": refused, "silent": silent}
 
 
-def _uncommitted(raft: RaftState) -> dict[str, Any] | None:
+def _uncommitted(raft: RaftState) -> UncommittedStatus | None:
     """The range of uncommitted entries, and the voters that do not hold the first of them durably."""
     if raft.log.last_index == raft.commit:
         return None
@@ -119,7 +128,7 @@ def _cannot_lead(raft: RaftState, now: float) -> dict[str, str]:
     return reasons
 
 
-def _memory(raft: RaftState) -> dict[str, Any] | None:
+def _memory(raft: RaftState) -> MemoryStatus | None:
     """The first servers that have not confirmed the incarnation of this server, and those that refused it.
 
     None if this server needs no confirmation.

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from raftsim.raft.status import reasons
+from raftsim.server.raft_status import reasons
 from tests.raft.harness import Cluster
 
 
 def cannot_lead(cluster: Cluster, leader: str) -> dict[str, str]:
-    found: dict[str, str] = reasons(cluster.hosts[leader].raft, cluster.time.now)["cannot_lead"]
-    return found
+    return reasons(cluster.hosts[leader].raft, cluster.time.now)["cannot_lead"]
 
 
 def test_a_server_that_died_before_this_leader_was_elected() -> None:

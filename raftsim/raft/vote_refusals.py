@@ -1,0 +1,17 @@
+"""The reasons for refusing a vote, as sent in `VoteReply.reason`.
+
+These strings are frozen protocol values, not messages. They travel between servers of different releases, are stored in
+traces, and appear in the server status. Servers and tools compare them, so never reword one. To show different text to
+users, map from these constants.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+HEARS_LEADER: Final = "hears a leader"
+IS_BOUND: Final = "may have heard a leader, whose lease is not over"
+KNOWS_LATER_TERM: Final = "knows a later term"
+HAS_VOTED: Final = "has voted for another"
+HAS_NEWER_LOG: Final = "has a newer log"
+LOST_ITS_MEMORY: Final = "has lost its memory, and its vote with it"

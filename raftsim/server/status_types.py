@@ -1,0 +1,176 @@
+"""The type of a server's status: the result of `NodeView.status` and the body of GET /v1/raftsim/status.
+
+Start reading at `ServerStatus`, which comes last because it's built from the other types. A status is plain JSON data,
+and its keys are public (docs/reference/http-api.md). Servers are identified by ID unless a key says otherwise. This
+module imports only `typing`, so any command can use it without starting slower.
+"""
+
+from typing import NotRequired, TypedDict
+
+
+class MemberStatus(TypedDict):
+    """A server in the configuration. `NodeView.status` adds `name` and `alive`, which the protocol doesn't know."""
+
+    id: str
+    address: str
+    voter: bool
+    returning: bool  # it lost its data, and gets its vote back once it has caught up
+    name: NotRequired[str | None]  # None if this server has never met it
+    alive: NotRequired[bool]  # whether this server heard from it recently
+
+
+class ConfigurationStatus(TypedDict):
+    """The configuration in effect on this server."""
+
+    index: int
+    committed: bool
+    servers: list[MemberStatus]
+
+
+class FollowerStatus(TypedDict):
+    """The leader's replication progress for one follower."""
+
+    id: str
+    match_index: int
+    next_index: int
+    state: str  # "probe", "replicate", or "snapshot"
+    last_contact_s: float
+
+
+class ElectionStatus(TypedDict):
+    """The last election in which this server campaigned."""
+
+    term: int
+    pre_vote: bool
+    granted: list[str]
+    refused: dict[str, str]  # the values are those in raft/vote_refusals.py
+    silent: list[str]
+
+
+class UncommittedStatus(TypedDict):
+    """The range of uncommitted entries, and the voters that don't hold the first entry durably."""
+
+    first: int
+    last: int
+    missing: list[str]
+
+
+class MemoryStatus(TypedDict):
+    """The confirmations that a server needs after it started with an empty disk (raft/disk_incarnation.py)."""
+
+    not_met: list[str]  # initial servers that haven't responded yet
+    lost_since_met_by: list[str]  # servers that met this one before it lost its disk
+
+
+class RaftReasons(TypedDict):
+    """The part of `why` that comes from the protocol's state alone."""
+
+    last_election: ElectionStatus | None
+    uncommitted: UncommittedStatus | None
+    change_waits: str | None  # why no membership change can start, as a message
+    cannot_lead: dict[str, str]  # members that couldn't be elected now, each with a message
+    memory: MemoryStatus | None
+
+
+class WhyStatus(RaftReasons):
+    """Explanations of the current state. Servers of earlier releases omit the optional keys."""
+
+    rejected: NotRequired[dict[str, str]]  # members whose connections were rejected recently, each with a message
+    waits_for: NotRequired[str | None]  # why this server isn't in a running cluster yet, as a message
+    waits_for_join: NotRequired[bool]  # it has no cluster and no address to try, so an operator must join it
+
+
+class LatencySummary(TypedDict):
+    """The distribution of recent latencies. The times are None if there are no samples."""
+
+    count: int
+    min_ms: float | None
+    median_ms: float | None
+    p90_ms: float | None
+    p99_ms: float | None
+    max_ms: float | None
+
+
+class RoundTripSummary(LatencySummary):
+    """The round trips from the leader to one follower."""
+
+    id: str
+
+
+class MeasuredStatus(TypedDict):
+    """Recent latencies of this server's disk and, on the leader, of each follower."""
+
+    syncs: LatencySummary
+    round_trips: list[RoundTripSummary]
+
+
+class ServerHealthStatus(TypedDict):
+    """One server's health, as the leader's autopilot sees it."""
+
+    id: str
+    address: str
+    name: str | None
+    leader: bool
+    voter: bool
+    alive: bool
+    healthy: bool
+    trouble: str  # why it's unhealthy, as a message; "" if it's healthy
+    last_contact_s: float
+    last_term: int
+    last_index: int
+    stable_since_ns: int
+
+
+class WishStatus(TypedDict):
+    """A membership change that the autopilot intends to make."""
+
+    id: str
+    does: str  # "promote" or "remove"
+    held_back: str  # why it must wait, as a message; "" if it may start
+
+
+class AutopilotStatus(TypedDict):
+    """The cluster's health, and the decisions of the autopilot's last check."""
+
+    acts: bool  # whether the autopilot carries out its decisions
+    healthy: bool
+    failure_tolerance: int
+    voters: list[str]  # most trusted first
+    servers: list[ServerHealthStatus]
+    wishes: list[WishStatus]
+
+
+class RaftStatus(TypedDict):
+    """The part of the status that comes from the protocol's state alone."""
+
+    id: str
+    role: str  # "follower", "pre-candidate", "candidate", or "leader"
+    term: int
+    vote: str | None
+    leader: str | None
+    leader_address: str  # "" if there's no leader
+    ready: bool  # whether this is a leader that has committed an entry in its term
+    commit_index: int
+    last_log_index: int
+    last_log_term: int
+    snapshot_index: int  # 0 without a snapshot
+    snapshot_term: int
+    last_contact_s: float | None  # seconds since the last contact with the leader: 0.0 on the leader, None for never
+    configuration: ConfigurationStatus
+    followers: list[FollowerStatus]  # empty except on the leader
+
+
+class ServerStatus(RaftStatus):
+    """The complete status of one server."""
+
+    why: WhyStatus
+    name: str  # the member name, such as "n1.global"
+    address: str  # the address for peers
+    raft_protocol: int
+    peer_protocol: int
+    applied_index: int
+    pending_requests: int
+    compaction: dict[str, int]  # the fields of `requests.SetCompaction`
+    autopilot: AutopilotStatus | None  # None except on the leader
+    measured: NotRequired[MeasuredStatus]  # omitted by `status(measured=False)`, and so by the simulator
+    cluster_id: NotRequired[str]  # added by the HTTP API and the agent, but not to a status fetched from the leader
