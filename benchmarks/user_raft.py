@@ -17,8 +17,8 @@ from benchmarks.options import count, parser, run
 from benchmarks.report import Row, progress, publish
 from benchmarks.systems import BenchmarkError
 from raftsim.grader.implementation import Implementation
-from raftsim.grader.judgement import UserRaft
-from raftsim.grader.user_run import Options, Run
+from raftsim.grader.run import Options, Run
+from raftsim.grader.sweep_subject import UserRaft
 from tests.grader.javascript import javascript_program
 from tests.grader.planted_bugs import MY_RAFT
 

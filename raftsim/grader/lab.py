@@ -21,8 +21,9 @@ from pathlib import Path
 from typing import Any, ClassVar, Final
 
 from raftsim.base import system
+from raftsim.grader.call_limit import CALL_S
 from raftsim.grader.implementation import BadImplementation
-from raftsim.grader.program import CALL_S, Process, ProgramFailed
+from raftsim.grader.program_process import Process, ProgramFailed
 
 GO: Final = (1, 25)
 GET_GO: Final = "Install Go 1.25 from go.dev/dl or by 'conda install -c conda-forge go=1.25', and put it first on PATH"

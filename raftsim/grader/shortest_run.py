@@ -19,10 +19,13 @@ from typing import Any, Final, TextIO
 from raftsim import __version__
 from raftsim.check.ddmin import ddmin
 from raftsim.grader.cluster import Places
-from raftsim.grader.implementation import Implementation, Raft, invariants
+from raftsim.grader.contract import Raft
+from raftsim.grader.faults import Plan
+from raftsim.grader.implementation import Implementation
 from raftsim.grader.program import ProgramRaft
+from raftsim.grader.rules import invariants
+from raftsim.grader.run import Ending, Options, Run
 from raftsim.grader.state_facts import NAMES
-from raftsim.grader.user_run import Ending, Options, Plan, Run
 from raftsim.trace.events import FAULT, PAUSE, RESUME, Event, plain
 from raftsim.trace.file import Header, Record, TraceWriter
 from raftsim.trace.highlights import highlights

@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby
-from math import floor, inf, log10
+from math import inf
 from typing import Final
 
-from raftsim.report.html import Html, count, join, lasted, lasting, tag
-from raftsim.report.read_trace import CLOCK, CUT, DISK, DOWN, FROZEN, LEADER, LINK
-from raftsim.report.report_model import Facts, Invariant, Span, Standstill, Told, Trace
+from raftsim.report.formatting import count, lasted
+from raftsim.report.read_faults import CLOCK, CUT, DISK, DOWN, FROZEN, LINK
+from raftsim.report.read_roles import LEADER
+from raftsim.report.report_model import Facts, Span, Standstill, Told, Trace
 
 MAX_TOLD: Final = 6  # sentences
 HARMLESS: Final = frozenset(  # steps that break nothing
@@ -172,135 +173,3 @@ def _end(span: Span, trace: Trace) -> float:
 
 def more(left_out: int) -> str:
     return f"{count(left_out, 'event')} more, told below."
-
-
-# Draws the whole run: a lane for each server, with its roles and faults.
-
-WIDTH, LEFT, RIGHT, TOP, LANE = 1080, 56, 14, 30, 46
-MAX_SPANS: Final = 2000  # roles, and as many faults
-LETTER: Final = 6.6  # estimated width in pixels
-ROLES: Final = {"pre-candidate": "candidate", "candidate": "candidate", "leader": "leader"}
-
-
-class _Scale:
-    def __init__(self, end_s: float) -> None:
-        self.end_s = max(end_s, 1e-3)
-
-    def __call__(self, time_s: float | None) -> float:
-        share = 1.0 if time_s is None else min(1.0, time_s / self.end_s)
-        return LEFT + (WIDTH - LEFT - RIGHT) * share
-
-    def ticks(self) -> Iterator[float]:
-        """About ten round times."""
-        rough = self.end_s / 10
-        power = 10.0 ** floor(log10(rough))
-        step = next(factor * power for factor in (1, 2, 5, 10) if factor * power >= rough)
-        for number in range(int(self.end_s / step) + 1):
-            yield number * step
-
-
-def strip(facts: Facts, trace: Trace) -> Html:
-    """Tables next to the picture contain the same data."""
-    scale = _Scale(trace.end_s)
-    bottom = TOP + LANE * len(trace.servers)
-    lanes = {name: TOP + LANE * number for number, name in enumerate(trace.servers)}
-    broken = [invariant for invariant in trace.invariants if invariant.violation]
-    label = f"The run from 0 to {lasted(trace.end_s)}: roles and faults of {', '.join(trace.servers)}"
-    return tag(
-        "svg",
-        *_axis(scale, bottom),
-        *_steps(facts, scale, bottom),
-        *(_server(name, top) for name, top in lanes.items()),
-        *(_role(span, scale, lanes[span.server]) for span in _longest(trace.roles, trace.end_s)),
-        *(_fault_box(span, scale, lanes[span.server]) for span in _longest(trace.faults, trace.end_s)),
-        *(_broken(invariant, scale, bottom) for invariant in broken),
-        viewBox=f"0 0 {WIDTH} {bottom + 24 + 16 * len(broken)}",
-        class_="strip",
-        role="img",
-        aria_label=label,
-    )
-
-
-def _longest(spans: Sequence[Span], end_s: float) -> Sequence[Span]:
-    """In order of time. If there are too many, only the longest."""
-    if len(spans) <= MAX_SPANS:
-        return spans
-    chosen = sorted(spans, key=lambda span: (end_s if span.to_s is None else span.to_s) - span.from_s)[-MAX_SPANS:]
-    return sorted(chosen, key=lambda span: span.from_s)
-
-
-def _axis(scale: _Scale, bottom: float) -> Iterator[Html]:
-    for time_s in scale.ticks():
-        x = scale(time_s)
-        yield tag("line", x1=x, x2=x, y1=TOP, y2=bottom, class_="grid")
-        yield tag("text", f"{time_s:g} s", x=x, y=bottom + 16, class_="tick")
-
-
-def _steps(facts: Facts, scale: _Scale, bottom: float) -> Iterator[Html]:
-    """The numbers of the steps, as in the schedule. Numbers that would overlap become a range, such as 3-7."""
-    groups: list[tuple[float, int, int]] = []
-    for number, step in enumerate(facts.steps, 1):
-        if step.time_s is None:
-            continue
-        x = scale(step.time_s)
-        if groups and x - groups[-1][0] < 34:
-            groups[-1] = groups[-1][0], groups[-1][1], number
-        else:
-            groups.append((x, number, number))
-    for x, first, last in groups:
-        yield tag("line", x1=x, x2=x, y1=TOP - 8, y2=bottom, class_="step")
-        yield tag("text", str(first) if first == last else f"{first}\N{EN DASH}{last}", x=x, y=TOP - 13, class_="tick")
-
-
-def _server(name: str, top: float) -> Html:
-    return join(
-        tag("text", name, x=LEFT - 10, y=top + 17, class_="server"),
-        tag("line", x1=LEFT, x2=WIDTH - RIGHT, y1=top + 12, y2=top + 12, class_="idle"),
-    )
-
-
-def _role(span: Span, scale: _Scale, top: float) -> Html | None:
-    if span.what not in ROLES:
-        return None
-    left, right = scale(span.from_s), scale(span.to_s)
-    width = max(3.0, right - left)
-    role = ROLES[span.what]
-    what = "leader" if role == "leader" else "asks for votes"
-    words = (f"{what}, {span.detail}", what, span.detail, span.detail.removeprefix("term "))
-    return join(
-        tag("rect", tag("title", lasting(span)), **_box(left, top + 3, width, 18, role)),
-        _fitting(words, left, width, top + 16, f"on-{role}"),
-    )
-
-
-def _fault_box(span: Span, scale: _Scale, top: float) -> Html:
-    left, right = scale(span.from_s), scale(span.to_s)
-    title = tag("title", lasting(span))
-    if span.from_s == span.to_s:
-        return tag("path", title, d=f"M{left:.1f} {top + 24}l4 9h-8z", class_="fault moment")
-    width = max(3.0, right - left)
-    words = (f"{span.what} {span.detail}", span.what)
-    return join(
-        tag("rect", title, **_box(left, top + 24, width, 15, "fault")),
-        _fitting(words, left, width, top + 35, "on-fault"),
-    )
-
-
-def _broken(invariant: Invariant, scale: _Scale, bottom: float) -> Html | None:
-    if invariant.violation is None:
-        return None
-    x = scale(invariant.violation.time_s)
-    return join(
-        tag("line", x1=x, x2=x, y1=TOP - 4, y2=bottom + 24, class_="broken"),
-        tag("text", f"\N{MULTIPLICATION X} {invariant.name} violated", x=x - 6, y=bottom + 33, class_="on-broken"),
-    )
-
-
-def _box(x: float, y: float, width: float, height: float, role: str) -> dict[str, str | float | None]:
-    return {"x": x, "y": y, "width": width, "height": height, "rx": 2, "class_": role}
-
-
-def _fitting(words: tuple[str, ...], left: float, width: float, y: float, kind: str) -> Html | None:
-    """The longest of `words` that fits."""
-    longest = next((word for word in words if len(word) * LETTER + 8 <= width), None)
-    return None if longest is None else tag("text", longest, x=left + 5, y=y, class_=kind)

@@ -19,16 +19,16 @@ if TYPE_CHECKING:
     from raftsim.testing.strategies import TestedCluster as TestedCluster
     from raftsim.testing.strategies import clusters as clusters
     from raftsim.testing.strategies import faults as faults
-    from raftsim.testing.virtual.simulate import VirtualCluster as VirtualCluster
+    from raftsim.testing.virtual.isolation import OutsideSimulation as OutsideSimulation
     from raftsim.testing.virtual.simulate import simulate as simulate
-    from raftsim.testing.virtual.threads import OutsideSimulation as OutsideSimulation
     from raftsim.testing.virtual.threads import StandsStill as StandsStill
+    from raftsim.testing.virtual.virtual_cluster import VirtualCluster as VirtualCluster
 
 _LATER: Final = {  # loaded when they are first used: tests with real servers need no simulator, nor hypothesis
-    "OutsideSimulation": "virtual.threads",
+    "OutsideSimulation": "virtual.isolation",
     "StandsStill": "virtual.threads",
     "TestedCluster": "strategies",
-    "VirtualCluster": "virtual.simulate",
+    "VirtualCluster": "virtual.virtual_cluster",
     "clusters": "strategies",
     "faults": "strategies",
     "simulate": "virtual.simulate",

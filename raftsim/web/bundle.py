@@ -8,52 +8,11 @@ from __future__ import annotations
 
 import re
 from base64 import b64encode
-from dataclasses import dataclass
 from functools import cache, partial
-from hashlib import blake2b
-from pathlib import Path
 from posixpath import dirname, join, normpath
 from typing import Final, NamedTuple
 
-# The files of the page, with their HTTP headers.
-
-STATIC: Final = Path(__file__).parent / "static"
-TYPES: Final = {
-    ".html": "text/html; charset=utf-8",
-    ".js": "text/javascript; charset=utf-8",
-    ".css": "text/css; charset=utf-8",
-    ".svg": "image/svg+xml",
-}
-# Only files of this server: no other site, and no inline script.
-POLICY: Final = (
-    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; "
-    "form-action 'none'"
-)
-HEADERS: Final = {
-    "Content-Security-Policy": f"{POLICY}; frame-ancestors 'none'",
-    "X-Content-Type-Options": "nosniff",
-    "Referrer-Policy": "no-referrer",
-    "Cache-Control": "no-cache",
-}
-
-
-@dataclass(frozen=True, slots=True)
-class Asset:
-    body: bytes
-    content_type: str
-    etag: str
-
-
-@cache
-def assets() -> dict[str, Asset]:
-    """All files of the page, by their path in `static/`."""
-    files = (path for path in STATIC.rglob("*") if path.suffix in TYPES)
-    return {path.relative_to(STATIC).as_posix(): asset(path.read_bytes(), path.suffix) for path in files}
-
-
-def asset(body: bytes, suffix: str) -> Asset:
-    return Asset(body, TYPES[suffix], f'"{blake2b(body, digest_size=8).hexdigest()}"')
-
+from raftsim.web.assets import Asset, asset, assets
 
 _IMPORT: Final = re.compile(r'^import \{([^}]+)\} from "(\.{1,2}/[\w./]+)";$', re.MULTILINE)
 _EXPORT: Final = re.compile(r"^export (?=(?:async )?(?:const|class|function\*?) (\w+))", re.MULTILINE)
@@ -129,19 +88,3 @@ def _resolve(importer: str, reference: str) -> str:
 
 def _text(name: str) -> str:
     return assets()[name].body.decode()
-
-
-# The page as static files, for a folder that any web host can serve below any path.
-
-_HEAD: Final = '<html lang="en">\n<head>\n<meta charset="utf-8">\n'
-_FILES: Final = ("page.js", "page.css", "icon.svg")
-_WORKER: Final = POLICY.replace("script-src 'self'", "script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'")
-
-
-def site_page(*, live: bool) -> dict[str, bytes]:
-    """The files by name. `live`: the folder also has `worker.mjs`, which simulates a cluster with WebAssembly."""
-    files = served_files()
-    head = f'<meta http-equiv="Content-Security-Policy" content="{_WORKER if live else POLICY}">\n'
-    site = _HEAD.replace(">", f' data-site="{"live" if live else "recorded"}">', 1)
-    index = files[""].body.decode().replace(_HEAD, site + head)
-    return {"index.html": index.encode(), **{name: files[name].body for name in _FILES}}

@@ -17,10 +17,9 @@ from collections.abc import Awaitable, Callable, Generator, Iterator
 from concurrent.futures import Future
 from contextlib import closing
 from functools import partial
-from io import IOBase
 from pathlib import Path
-from threading import BoundedSemaphore, Thread
-from typing import IO, Any, Final, Self, TypeVar
+from threading import Thread
+from typing import IO, Any, Final, Self
 
 from aiohttp import BufferedReaderPayload, web
 
@@ -29,8 +28,12 @@ from raftsim.http.log_filter import is_own_error
 from raftsim.http.origin_check import foreign_header
 from raftsim.trace.file import GZIP
 from raftsim.trace.kept_events import AT_ONCE
-from raftsim.web.bundle import HEADERS, served_files
-from raftsim.web.page_actions import OFFER, Action, Answer, Clock, StepRunner, TimeTravel, TraceParts, page_actions
+from raftsim.web.assets import HEADERS
+from raftsim.web.bundle import served_files
+from raftsim.web.cluster_control import Clock, StepRunner, TimeTravel
+from raftsim.web.page_actions import OFFER, Action, Answer, page_actions
+from raftsim.web.pending_calls import PendingCalls, in_thread
+from raftsim.web.trace_parts import TraceParts
 
 PAGE: Final = "/ui/"
 MAX_VIEWERS: Final = 16
@@ -291,59 +294,3 @@ async def _set_headers(_: web.Request, response: web.StreamResponse) -> None:
     for name, value in HEADERS.items():
         response.headers.setdefault(name, value)
     response.headers.pop("Server", None)
-
-
-# Awaits the results of long calls in an event loop.
-
-T = TypeVar("T")
-
-
-class PendingCalls:
-    """Requests wait for at most `most` results at once."""
-
-    def __init__(self, most: int) -> None:
-        self._free = BoundedSemaphore(most)  # threads release it
-
-    async def result(self, call: Callable[..., T | Future[T]], *args: Any) -> T:
-        """What the call returns, or its future. Raises HTTPServiceUnavailable, and the exceptions of both."""
-        if not self._free.acquire(blocking=False):
-            raise web.HTTPServiceUnavailable(text="too much is asked at once\n")
-        try:
-            begun = call(*args)
-        except BaseException:
-            self._free.release()
-            raise
-        if not isinstance(begun, Future):
-            self._free.release()
-            return begun
-        begun.add_done_callback(lambda _: self._free.release())
-        try:
-            return await asyncio.wrap_future(begun)
-        except asyncio.CancelledError:
-            begun.add_done_callback(_close_file)
-            raise
-
-
-def in_thread(call: Callable[..., T], *args: Any) -> Future[T]:
-    """Run the call in a daemon thread of its own.
-
-    The process ends without waiting for it. It would wait for a thread of `asyncio.to_thread`, and a call can take
-    minutes.
-    """
-    result: Future[T] = Future()
-    result.set_running_or_notify_cancel()  # a thread cannot be cancelled
-    Thread(target=_work, args=(result, partial(call, *args)), daemon=True).start()
-    return result
-
-
-def _work(result: Future[T], call: Callable[[], T]) -> None:
-    try:
-        result.set_result(call())
-    except BaseException as error:  # noqa: BLE001 - the coroutine raises it
-        result.set_exception(error)
-
-
-def _close_file(result: Future[Any]) -> None:
-    """Close a file that a call returns after its request was given up."""
-    if not result.cancelled() and result.exception() is None and isinstance(file := result.result(), IOBase):
-        file.close()

@@ -31,9 +31,9 @@ from raftsim.check.client_history import client_guarantees
 from raftsim.check.client_history.client_guarantees import HISTORY_RULES
 from raftsim.check.expected_state import Limits
 from raftsim.cli.main import main
-from raftsim.grader.implementation import RULES, SAYS, SERVICE
-from raftsim.grader.judgement import UserRaft
-from raftsim.grader.user_run import Options
+from raftsim.grader.rules import RULES, SAYS, SERVICE
+from raftsim.grader.run import Options
+from raftsim.grader.sweep_subject import UserRaft
 from raftsim.server.requests import REFUSED, Outcome
 from raftsim.sim.clients import Clients
 from raftsim.sim.simulation import Simulation
@@ -303,7 +303,7 @@ def test_the_history_in_a_trace_of_a_users_raft_is_judged(capsys):
         ("sweep", "scenario.steps.final_checks"),
         ("swarm", "bughunt.swarm.swarm_run"),
         ("judge", "report.requests"),
-        ("test", "grader.user_run"),
+        ("test", "grader.run"),
     ],
 )
 def test_an_undecided_history_is_not_called_linearizable(name, module, monkeypatch, capsys):

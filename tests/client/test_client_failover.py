@@ -11,7 +11,7 @@ import pytest
 
 from raftsim.client import Client, Put, Refused, Unknown
 from raftsim.testing import simulate
-from raftsim.testing.virtual.simulate import VirtualCluster
+from raftsim.testing.virtual.virtual_cluster import VirtualCluster
 
 IDLE_S = 35  # longer than `timeout_s`, and shorter than `watch_wait_s`
 MOVE_S = 15  # enough to notice a failed server and to reach the next one, and less than the rest of `watch_wait_s`

@@ -13,7 +13,7 @@ import pytest
 
 from raftsim.client import Client, Put, Refused, Unknown
 from raftsim.testing import simulate
-from raftsim.testing.virtual.simulate import VirtualCluster
+from raftsim.testing.virtual.virtual_cluster import VirtualCluster
 
 ROUNDS = 4
 CATCH_UP_S = 25  # for a watch to see a committed write: it may try two bad servers before a good one

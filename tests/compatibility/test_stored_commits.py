@@ -12,13 +12,13 @@ import pytest
 
 from raftsim.cli.commands.replay import DIFFERENT, SAME
 from raftsim.cli.main import main
-from raftsim.grader.cluster import READ
+from raftsim.grader.client_commands import READ
 from raftsim.local_cluster.cluster_spec import load_plan
 from raftsim.local_cluster.credentials import GOSSIP_KEY
 from raftsim.server.storage import durable_end
 from raftsim.server.storage.files import OsDirectory
 from raftsim.trace.file import Record, TraceReader
-from raftsim.web.page_actions import TraceParts
+from raftsim.web.trace_parts import TraceParts
 from tests.agent import processes
 from tests.agent.processes import wait_until
 from tests.compatibility.stored import (

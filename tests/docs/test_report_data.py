@@ -8,8 +8,8 @@ from typing import Any, get_args, get_type_hints
 
 import pytest
 
+from raftsim.report.plan_section import PlanRun
 from raftsim.report.report_model import SCHEMA, Clients, Facts, Trace, document
-from raftsim.report.sections import PlanRun
 from tests.docs.tables import REFERENCE, marked, table
 from tests.report.runs import broken
 

@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from raftsim.grader.implementation import BadImplementation
-from raftsim.grader.judgement import UserRaft
-from raftsim.grader.user_run import Options
+from raftsim.grader.run import Options
+from raftsim.grader.sweep_subject import UserRaft
 from tests.grader import boss
 
 SOURCE = Path(boss.__file__).read_text()

@@ -12,10 +12,10 @@ import sys
 import pytest
 
 from raftsim.grader.implementation import BadImplementation, implementation
-from raftsim.grader.judgement import UserRaft
 from raftsim.grader.lab import LabServer, build
 from raftsim.grader.program import Programs
-from raftsim.grader.user_run import MIXED, Options, Run
+from raftsim.grader.run import MIXED, Options, Run
+from raftsim.grader.sweep_subject import UserRaft
 from tests.docs.pages import DOCS, blocks
 from tests.grader.lab_solutions import FORMS, FROM_0, MISTAKES, UNSAVED, solution
 

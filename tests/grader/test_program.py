@@ -7,10 +7,12 @@ from random import Random
 
 import pytest
 
-from raftsim.grader.implementation import BadImplementation, Node, load_program, unpacked
-from raftsim.grader.program import Log, Process, ProgramFailed, ProgramRaft
+from raftsim.grader.contract import Node, unpacked
+from raftsim.grader.implementation import BadImplementation, load_program
+from raftsim.grader.program import Log, ProgramRaft
+from raftsim.grader.program_process import Process, ProgramFailed
+from raftsim.grader.run import Run
 from raftsim.grader.state_facts import FactReader
-from raftsim.grader.user_run import Run
 from tests.grader.javascript import javascript_program
 
 PROGRAM = """

@@ -11,8 +11,8 @@ import pytest
 
 from raftsim.check import UNKNOWN, VIOLATED, linearizable
 from raftsim.cli.main import main
-from raftsim.grader import user_run
-from raftsim.grader.judgement import UserRaft
+from raftsim.grader import run as user_run
+from raftsim.grader.sweep_subject import UserRaft
 from raftsim.trace.file import TraceReader
 from tests.grader.planted_bugs import MY_RAFT
 

@@ -10,8 +10,8 @@ from typing import Any, TypeVar
 from raftsim.check import Map, Operation, linearizable
 from raftsim.cli.runs.play_scenarios import play
 from raftsim.cli.runs.scenario_arguments import RunOptions
+from raftsim.report.client_results import clients
 from raftsim.report.report_model import Clients, Run, Trace
-from raftsim.report.requests import clients
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.model.scenario_model import Scenario
 

@@ -12,11 +12,13 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.report import report_page as recordings
+from raftsim.report import recording as recordings
 from raftsim.report.html import tag, text
+from raftsim.report.recording import recording
 from raftsim.report.report_model import Run, Span, Step, Told
-from raftsim.report.report_page import index, page, recording
-from raftsim.report.sections import scenario_steps
+from raftsim.report.report_page import page
+from raftsim.report.scenario_steps import scenario_steps
+from raftsim.report.sweep_page import index
 from raftsim.trace.events import DELIVER, SEND
 from raftsim.trace.highlights import excerpt
 from tests.report.runs import broken, from_text, played, saying, trace

@@ -8,8 +8,9 @@ from typing import Any
 from raftsim.check import Judgement
 from raftsim.machine.sessions import session_command
 from raftsim.machine.variables import decode_command, delete_command, put_command
+from raftsim.report.client_results import clients
 from raftsim.report.report_model import Clients
-from raftsim.report.requests import Requests, clients
+from raftsim.report.requests import Requests
 from raftsim.trace.events import APPLY, OUTCOME, REQUEST
 from raftsim.trace.file import Record, TraceReader
 from tests.report.runs import GOES_BACK, gone_back, played

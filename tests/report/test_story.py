@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import pytest
 
+from raftsim.report.client_waits import OK, REFUSED, UNKNOWN, Asked, standstill
 from raftsim.report.report_model import Election, Span, Standstill, Trace, Traffic
-from raftsim.report.requests import OK, REFUSED, UNKNOWN, Asked, standstill
 from raftsim.report.story import MAX_TOLD, steps_told, story, summary
 from tests.report.runs import from_text
 

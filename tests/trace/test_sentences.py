@@ -10,7 +10,7 @@ import msgpack
 import pytest
 
 from raftsim.grader import state_facts
-from raftsim.grader.state_facts import CustomMessage
+from raftsim.grader.message_forms import CustomMessage
 from raftsim.machine import locks, variables
 from raftsim.machine.acl_commands import bootstrap_command
 from raftsim.machine.replicated_config import AUTOPILOT

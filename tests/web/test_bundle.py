@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.web import bundle
-from raftsim.web.bundle import Asset, assets
+from raftsim.web.assets import Asset, assets
 
 
 def test_imports_become_constants(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from raftsim.machine.variables import decode_command
+from raftsim.report.client_waits import MAX_CLIENTS
 from raftsim.report.read_trace import read_trace
-from raftsim.report.requests import MAX_CLIENTS
 from tests.trace import runs
 from tests.web.node import page_output
 

@@ -22,7 +22,7 @@ from raftsim.trace.file import TraceReader, TraceWriter, first_difference
 from raftsim.trace.highlights import highlights
 from raftsim.trace.sentences import WORDS, Names, printable, sentence
 from raftsim.trace.state_so_far import ActiveFaults
-from raftsim.web.bundle import STATIC
+from raftsim.web.assets import STATIC
 from tests.trace import runs
 from tests.trace.test_sentences import TOLD
 from tests.web.ghosts import Ghosts

@@ -18,8 +18,8 @@ from raftsim.scenario.language.load import load
 from raftsim.scenario.runner import play_traced
 from raftsim.trace import state_so_far
 from raftsim.trace.file import TraceReader
-from raftsim.web.page_actions import TraceParts
 from raftsim.web.page_server import PageServer
+from raftsim.web.trace_parts import TraceParts
 from tests.web.asking import Answer, ask
 from tests.web.node import page_output
 from tests.web.test_page_server_control import do

@@ -17,7 +17,7 @@ import pytest
 
 from raftsim.cli.main import main
 from raftsim.http.origin_check import ANY, foreign_header
-from raftsim.web.bundle import STATIC
+from raftsim.web.assets import STATIC
 from raftsim.web.page_server import PageServer
 from tests.web.asking import TIMEOUT_S, ask
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.cli.page.demo_page import play
+from raftsim.cli.page.play_tour import play
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.runner import play_traced
 from tests.web.node import node

@@ -19,9 +19,10 @@ from raftsim.check.recorded_events import WITHOUT_PAST, RecordedRun
 from raftsim.cli.arguments.file_arguments import bad_traces
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.machine.variables import decode_command
+from raftsim.report.client_results import judged
+from raftsim.report.linearizability_section import plain_verdict
 from raftsim.report.report_model import Clients
-from raftsim.report.requests import MAX_JUDGED, Requests, judged
-from raftsim.report.sections import plain_verdict
+from raftsim.report.requests import MAX_JUDGED, Requests
 from raftsim.trace.file import TraceReader, unpacked
 from raftsim.trace.sentences import printable
 
@@ -125,7 +126,7 @@ def _judged_history(file: str, data: bytes, *, edn: bool) -> Clients | None:
 
 
 def _judged_trace(file: str) -> tuple[Clients | None, Rules]:
-    from raftsim.grader.implementation import RULES, invariants
+    from raftsim.grader.rules import RULES, invariants
     from raftsim.raft.settings import Settings
     from raftsim.server.ports import NodeSettings
 

@@ -32,9 +32,10 @@ def site(*, folder: Path, pyodide: Path | None) -> None:
     FOLDER is new or empty, or has a site that this command has written before, which is replaced. Hidden files stay.
     The page works below any path and requests nothing from other hosts.
     """
-    from raftsim.cli.page.site_folder import add_live_cluster, new_site
     from raftsim.cli.printing.tables import Progress
-    from raftsim.web.bundle import site_page
+    from raftsim.web.static_site.output_directory import new_site
+    from raftsim.web.static_site.pyodide import add_live_cluster
+    from raftsim.web.static_site.site_page import site_page
 
     with Progress() as progress, new_site(folder) as new:
         if pyodide is not None:
@@ -48,7 +49,8 @@ def site(*, folder: Path, pyodide: Path | None) -> None:
 
 def _write_runs(site: Path, tell: Callable[[str], None]) -> None:
     """Write the compressed traces of all runs that the page can ask for."""
-    from raftsim.cli.page.demo_page import play, run_names
+    from raftsim.cli.page.play_tour import play
+    from raftsim.web.tour_runs import run_names
 
     runs = run_names()
     for number, name in enumerate(runs, 1):

@@ -101,9 +101,10 @@ def test(
     """
     from raftsim.cli.printing import grader_output
     from raftsim.grader.implementation import BadImplementation
-    from raftsim.grader.judgement import UserRaft, judge
+    from raftsim.grader.judgement import judge
     from raftsim.grader.lab import build
-    from raftsim.grader.user_run import MIXED, Options
+    from raftsim.grader.run import MIXED, Options
+    from raftsim.grader.sweep_subject import UserRaft
 
     context = click.get_current_context()
     if [file, program, lab].count(None) != 2 or (new and not file):

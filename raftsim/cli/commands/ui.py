@@ -31,7 +31,7 @@ def ui(*, files: tuple[str, ...], port: int) -> None:
     """
     from raftsim.cli.arguments.file_arguments import bad_traces
     from raftsim.cli.page.background_commands import BackgroundCommands
-    from raftsim.cli.page.demo_page import play
+    from raftsim.cli.page.play_tour import play
     from raftsim.cli.runs.explain_logs import are_logs, explain_logs
     from raftsim.trace.file import TraceReader
     from raftsim.web.page_server import PageServer

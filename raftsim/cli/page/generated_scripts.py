@@ -12,14 +12,14 @@ from raftsim import grader
 from raftsim.bughunt.mutants.catalogue import PARTS
 from raftsim.bughunt.mutants.mutant import Mutant
 from raftsim.check.all_checkers import INVARIANTS, KINDS, MESSAGES
-from raftsim.cli.page.demo_page import LECTURES
 from raftsim.cli.printing.run_output import title
 from raftsim.scenario.language.load import load
 from raftsim.scenario.library import groups
 from raftsim.trace.event_schema import FIELDS, OBJECTS
 from raftsim.trace.events import SEND
 from raftsim.trace.sentences import FIELD, WORDS
-from raftsim.web.bundle import STATIC
+from raftsim.web.assets import STATIC
+from raftsim.web.tour_runs import LECTURES
 
 TYPES = {int: "int", str: "str", bool: "bool", list: "list", dict: "typed", object: "anything", None: "null"}
 HEADINGS = {"client_outcomes": "Clients"}  # where the name of the module is no heading

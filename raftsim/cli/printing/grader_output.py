@@ -11,14 +11,15 @@ from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.bughunt.sweep.seed_result import FAILED, PASS, VACUOUS
 from raftsim.bughunt.sweep.sweep_output import ERROR, FAILURE, Case, document
 from raftsim.cli.runs import play_scenarios
-from raftsim.grader.implementation import SAYS, BadImplementation
+from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.judgement import Judgement
+from raftsim.grader.rules import SAYS
 from raftsim.grader.shortest_run import Recorded
 from raftsim.local_cluster.state_folder import state_folder, unwritable
 from raftsim.machine.variables import decode_command
 from raftsim.report.read_trace import read_trace
+from raftsim.report.recording import recording
 from raftsim.report.report_model import Facts, Run
-from raftsim.report.report_page import recording
 from raftsim.trace.sentences import printable
 
 KEPT: Final = 60  # files of the last runs; three belong to each

@@ -16,9 +16,9 @@ from raftsim.cli.runs.scenario_arguments import RunOptions
 from raftsim.ops.plan.assessment import Assessment, Pause, Row, Suggestion, shortest_scenario
 from raftsim.ops.plan.plan import ELECTIONS, WAITING, Entry, NoRunbook, runbook, words
 from raftsim.ops.plan.rehearsal import DISK, LINK, Failure
+from raftsim.report.plan_section import PlanRun, PlanStep
 from raftsim.report.report_model import Run, document
 from raftsim.report.report_page import page
-from raftsim.report.sections import PlanRun, PlanStep
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import Step, read, verb_of
 

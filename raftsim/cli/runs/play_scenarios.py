@@ -19,10 +19,13 @@ from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.printing import run_output
 from raftsim.cli.runs.scenario_arguments import RunOptions, is_lecture
 from raftsim.machine.variables import decode_command
-from raftsim.report.read_trace import LEADER, Faults, Roles, read_trace
+from raftsim.report.client_results import calls_of, clients
+from raftsim.report.client_waits import standstill
+from raftsim.report.read_faults import Faults
+from raftsim.report.read_roles import LEADER, Roles
+from raftsim.report.read_trace import read_trace
 from raftsim.report.report_model import Election, Facts, Run, Span, Told, Trace, Traffic, document
-from raftsim.report.requests import calls_of, clients, standstill
-from raftsim.report.sections import scenario_steps
+from raftsim.report.scenario_steps import scenario_steps
 from raftsim.report.story import summary
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.model.observed_state import View
@@ -219,7 +222,7 @@ def save_report(file: str, page: str, data: Mapping[str, Any]) -> None:
 
 def page_of(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Run:
     """The report of one run. The notes of its clients are preferred to their requests in the trace."""
-    from raftsim.report.report_page import recording
+    from raftsim.report.recording import recording
 
     facts = _facts(scenario, report, options, lines)
     if options.trace is None:
@@ -268,7 +271,7 @@ def write_sweep_report(file: str, subject: Swarm | Story, result: Mapping[str, A
     """Write the reports. `found` is the result of the sweep as `-json` prints it. Raises Failure."""
     from raftsim.bughunt.sweep.process_pool import processes
     from raftsim.bughunt.sweep.subjects import EXCEPTION
-    from raftsim.report.report_page import index
+    from raftsim.report.sweep_page import index
 
     path = Path(file)
     seeds = [failure["first_seed"] for failure in result["failures"][:MOST] if failure["judge"] != EXCEPTION]
@@ -299,7 +302,7 @@ def _story(subject: Story, seed: int) -> Run:
 def _swarm(subject: Swarm, seed: int) -> Run:
     from raftsim.bughunt.mutants.run_with_mutant import package
     from raftsim.bughunt.sweep.subjects import machine_in
-    from raftsim.report.report_page import recording
+    from raftsim.report.recording import recording
 
     with TemporaryDirectory(prefix="raftsim-") as folder:
         path = f"{folder}/trace.jsonl.gz"

@@ -16,7 +16,7 @@ from raftsim.ops.logs.incidents import STANDS, incidents, leader_of
 from raftsim.ops.logs.lines import TABLE, seconds
 from raftsim.ops.why.status_verdict import SENTENCES
 from raftsim.products.facts import PRODUCTS
-from raftsim.report.html import count, lasted
+from raftsim.report.formatting import count, lasted
 from raftsim.scenario.language import yaml_output
 from raftsim.trace.sentences import Names, phrase, printable
 

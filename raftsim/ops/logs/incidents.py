@@ -12,7 +12,7 @@ from typing import Final
 
 from raftsim.ops.logs.events import ELECTION_S, REPEAT_S, Event, clock
 from raftsim.ops.logs.lines import TABLE
-from raftsim.report.html import count, lasted
+from raftsim.report.formatting import count, lasted
 
 PEACE_S: Final = 5  # a leader that has led so long without trouble ends an incident
 SAME_TROUBLE_S: Final = 3 * REPEAT_S  # trouble of one server that goes on within this time is the same incident

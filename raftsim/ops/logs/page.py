@@ -13,7 +13,9 @@ from raftsim.ops.logs.answers import SHOWN, Answer, notes, nothing_found
 from raftsim.ops.logs.causes import FAULT, HARMLESS
 from raftsim.ops.logs.events import Event, Logs, clock
 from raftsim.ops.logs.incidents import STANDS, STEPS_DOWN
-from raftsim.report.html import Html, count, frame, join, tag
+from raftsim.report.formatting import count
+from raftsim.report.html import Html, join, tag
+from raftsim.report.html_document import frame
 from raftsim.trace.sentences import Names, phrase
 
 MARKS: Final = 120  # lines of one incident: the first and the last ones, and the proof

@@ -32,7 +32,7 @@ class Seen(NamedTuple):
 
 
 class LiveInteractiveSteps:
-    """Implements `web.page_actions.StepRunner`.
+    """Implements `web.cluster_control.StepRunner`.
 
     One thread takes all steps: a server process may be tied to the thread that started it, and ends with it.
     """

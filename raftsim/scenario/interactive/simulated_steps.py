@@ -55,7 +55,7 @@ def _cluster(scenario: Scenario) -> Document:
 
 
 class SimulatedSteps:
-    """Implements `page_actions.StepRunner`. `stage` tells the story of the cluster; `done` is called after a step.
+    """Implements `cluster_control.StepRunner`. `stage` tells the story of the cluster; `done` is called after a step.
 
     While a step takes time, the next ones wait, and `go_on` continues it again and again.
     """

@@ -217,7 +217,7 @@ class GoBack(BaseException):
 
 
 class RewindableCluster:
-    """Implements `page_actions.TimeTravel` and `page_actions.StepRunner`. For the arguments see `VirtualCluster`.
+    """Implements `cluster_control.TimeTravel` and `cluster_control.StepRunner`. For the arguments see `VirtualCluster`.
 
     `present` is the cluster as it is now. Followers of its events get the trace of the next one from the beginning.
     One thread calls `turn` and `close`; others may call the rest.

@@ -177,12 +177,12 @@ class InteractiveSteps:
 
     @property
     def holds(self) -> dict[str, Step]:
-        """See `web.page_actions.StepRunner`."""
+        """See `web.cluster_control.StepRunner`."""
         holds = [(name, wish, self._context.holds.get(name)) for name, wish in list(self._hold_arguments.items())]
         return {name: wish for name, wish, held in holds if held is not None and not held.over}
 
     def do(self, step: Step) -> str:
-        """See `web.page_actions.StepRunner.do`.
+        """See `web.cluster_control.StepRunner.do`.
 
         Not safe for threads: the target's time must not pass during the call.
         """

@@ -16,7 +16,8 @@ from random import Random
 from typing import Any, Final, NoReturn, Protocol
 from weakref import WeakValueDictionary
 
-from raftsim.testing.virtual.threads import OutsideSimulation, is_simulated, wait
+from raftsim.testing.virtual.isolation import OutsideSimulation, is_simulated
+from raftsim.testing.virtual.threads import wait
 
 CLIENT: Final = "client"  # the machine of the program
 _LOCAL: Final = "127.0.0.1"

@@ -1,4 +1,4 @@
-"""The threads of a simulation. They cannot leave it, and they run in virtual time.
+"""The threads of a simulation. They run in virtual time.
 
 One runs at a time, until it waits or ends: so a seed repeats their order. The event loop's thread gives the turns.
 Threads wait in `wait` alone. `Lock` brings them there, and with it everything that Python builds on locks: events,
@@ -10,70 +10,22 @@ from __future__ import annotations
 import logging
 import sys
 import threading
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from math import inf
-from typing import Any, Final
+from typing import Final
 
-# Refuses everything that would leave the simulation: an audit hook of Python sees it before it happens.
+from raftsim.testing.virtual.isolation import is_simulated, simulated
 
-_PROCESS: Final = "another process lives in real time: start it before simulate(), or replace it in the test"
-_SOCKET: Final = (
-    "this socket would reach the real network: use asyncio's streams and servers, or blocking TCP clients in"
-    " asyncio.to_thread"
-)
-_REASONS: Final = {
-    "subprocess.Popen": _PROCESS,
-    **{f"os.{call}": _PROCESS for call in ("exec", "fork", "forkpty", "posix_spawn", "spawn", "system")},
-    **{f"socket.{call}": _SOCKET for call in ("bind", "connect", "sendmsg", "sendto")},
-    **{f"socket.{call}": _SOCKET for call in ("getaddrinfo", "gethostbyaddr", "gethostbyname", "getnameinfo")},
-}
+PATIENCE_S: Final = 10.0  # real seconds that the others wait for a thread
 
-# `simulated`: whether this thread belongs to a simulation; `threads`: those of the simulation; `block`: lets others run
-# while this thread waits
+# `threads`: the simulation's threads; `block`: lets the other threads run while this one waits
 _here = threading.local()
-_hooked = threading.Event()
-
-
-class OutsideSimulation(RuntimeError):
-    """A program in virtual time tried to reach the real world. The message names the call and the alternative."""
 
 
 class StandsStill(RuntimeError):
     """The program in virtual time does not come to its end."""
-
-
-def is_simulated() -> bool:
-    """Whether the current thread belongs to a simulation."""
-    return getattr(_here, "simulated", False)
-
-
-@contextmanager
-def simulated(*, yes: bool = True) -> Iterator[None]:
-    """Let the current thread belong to a simulation, or not, for this block."""
-    if not _hooked.is_set():
-        _hooked.set()
-        sys.addaudithook(_refuse)  # for ever: Python cannot remove it
-    before, _here.simulated = is_simulated(), yes
-    try:
-        yield
-    finally:
-        _here.simulated = before
-
-
-def _refuse(event: str, _: tuple[Any, ...]) -> None:
-    if event in _REASONS and is_simulated():
-        raise refusal(event, _REASONS[event])
-
-
-def refusal(call: str, reason: str) -> OutsideSimulation:
-    return OutsideSimulation(f"{call} is refused in virtual time: {reason}")
-
-
-# Gives the threads their turns.
-
-PATIENCE_S: Final = 10.0  # real seconds that the others wait for a thread
 
 
 class Wait:

@@ -9,7 +9,8 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.cli.page import demo_page
+from raftsim.cli.page import play_tour
+from raftsim.web import tour_runs
 
 RUN = "lectures/election"
 
@@ -17,7 +18,7 @@ RUN = "lectures/election"
 @pytest.fixture(autouse=True)
 def _one_run(monkeypatch: pytest.MonkeyPatch) -> None:
     """Playing all of them takes many seconds."""
-    monkeypatch.setattr(demo_page, "run_names", lambda: [RUN])
+    monkeypatch.setattr(tour_runs, "run_names", lambda: [RUN])
 
 
 def files(folder: Path) -> dict[str, bytes]:
@@ -30,7 +31,7 @@ def test_a_site_is_written_and_replaced(tmp_path: Path, capsys: pytest.CaptureFi
     assert f"python3 -m http.server 0 -b 127.0.0.1 -d '{folder}'" in capsys.readouterr().out
     first = files(folder)
     assert {*first} == {"SHA256SUMS", "icon.svg", "index.html", "page.css", "page.js", f"tour/{RUN}.jsonl.gz"}
-    assert gzip.decompress(first[f"tour/{RUN}.jsonl.gz"]) == demo_page.play(RUN)
+    assert gzip.decompress(first[f"tour/{RUN}.jsonl.gz"]) == play_tour.play(RUN)
     assert str(Path.cwd()).encode() not in gzip.decompress(first[f"tour/{RUN}.jsonl.gz"])
     checksums = [
         f"{hashlib.sha256(content).hexdigest()}  {name}" for name, content in first.items() if name != "SHA256SUMS"
@@ -45,9 +46,9 @@ def test_a_site_is_written_and_replaced(tmp_path: Path, capsys: pytest.CaptureFi
 
 
 def test_files_of_an_earlier_release_are_removed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(demo_page, "run_names", lambda: [RUN, "lectures/reads"])
+    monkeypatch.setattr(tour_runs, "run_names", lambda: [RUN, "lectures/reads"])
     assert main(["site", str(tmp_path)]) == 0
-    monkeypatch.setattr(demo_page, "run_names", lambda: [RUN])
+    monkeypatch.setattr(tour_runs, "run_names", lambda: [RUN])
     assert main(["site", str(tmp_path)]) == 0
     assert [name for name in files(tmp_path) if name.startswith("tour/")] == [f"tour/{RUN}.jsonl.gz"]
 

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.grader.judgement import judge_text
+from raftsim.grader.browser_editor import judge_text
 from raftsim.trace.file import TraceReader
 from tests.forked import command
 from tests.grader import boss

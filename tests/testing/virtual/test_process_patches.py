@@ -308,7 +308,7 @@ def test_a_program_that_does_not_end(
     async def main(_: VirtualCluster) -> None:
         await act()
 
-    monkeypatch.setattr("raftsim.testing.virtual.process_patches.IDLE_TURNS", 1000)
+    monkeypatch.setattr("raftsim.testing.virtual.schedule.IDLE_TURNS", 1000)
     with pytest.raises(StandsStill, match=message):
         simulate(main, limit_s=50)
 

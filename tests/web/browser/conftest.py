@@ -13,9 +13,9 @@ from playwright.async_api import Browser, async_playwright, expect
 
 from benchmarks.static_host import served
 from raftsim.cli.main import main
-from raftsim.cli.page import demo_page
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.web import tour_runs
 from tests.web.browser.live import running
 from tests.web.browser.visit import Visit
 
@@ -97,7 +97,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
         pytest.skip(missing)
     folder = tmp_path_factory.mktemp("site")
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(demo_page, "run_names", lambda: ["leader-crash"])  # the page plays it at first
+        patch.setattr(tour_runs, "run_names", lambda: ["leader-crash"])  # the page plays it at first
         assert main(["site", str(folder), f"-pyodide={PYODIDE}"]) == 0
     with served(folder) as url:
         yield url

@@ -13,7 +13,7 @@ from tempfile import TemporaryDirectory
 from playwright.sync_api import Page, expect, sync_playwright
 
 from raftsim.cli.page.background_commands import BackgroundCommands
-from raftsim.cli.page.demo_page import play
+from raftsim.cli.page.play_tour import play
 from raftsim.web.page_server import PageServer
 from tests.docs.pages import DOCS
 from tests.web.browser.conftest import BROWSERS, FLAGS

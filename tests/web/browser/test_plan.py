@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from playwright.async_api import Page, expect
 
+from raftsim.report.plan_section import PlanRun, PlanStep
 from raftsim.report.report_page import page
-from raftsim.report.sections import PlanRun, PlanStep
 from tests.report.runs import from_text
 from tests.web.browser.evil import EVIL
 from tests.web.browser.look import assert_accessible, assert_fits

@@ -11,7 +11,8 @@ import pytest
 from playwright.async_api import expect
 
 from raftsim.report.report_model import Recording, Run
-from raftsim.report.report_page import index, page
+from raftsim.report.report_page import page
+from raftsim.report.sweep_page import index
 from tests.report.runs import broken, from_text, played, saying
 from tests.web.browser.evil import EVIL, spoilt
 from tests.web.browser.look import assert_accessible, assert_fits

@@ -13,7 +13,7 @@ from playwright.async_api import expect
 
 from benchmarks.static_host import Quiet, served
 from raftsim.trace.file import TraceReader
-from raftsim.web.bundle import site_page
+from raftsim.web.static_site.site_page import site_page
 from tests.web.browser.conftest import chromium_only
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit

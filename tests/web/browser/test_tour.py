@@ -10,7 +10,7 @@ import pytest
 from playwright.async_api import Page, expect
 
 from raftsim.cli.page.background_commands import BackgroundCommands
-from raftsim.cli.page.demo_page import play
+from raftsim.cli.page.play_tour import play
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.runner import play_traced
 from raftsim.web.page_server import PageServer

@@ -1,6 +1,6 @@
 /**
  * Decisions that the user takes in place of a server. After a wrong one the same steps are played with a planted bug that
- * decides like that, until a value that was promised to a client is gone. The runs are in raftsim/cli/page/tour.
+ * decides like that, until a value that was promised to a client is gone. The runs are in raftsim/web/tour.
  */
 
 import { stop, stopsOf } from "./stops.js";

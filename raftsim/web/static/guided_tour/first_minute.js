@@ -1,6 +1,6 @@
 /**
  * The two lessons with which the page opens: one server loses a value, three keep it. The visitor leads on by touching
- * servers. Their runs are in raftsim/cli/page/tour; each note there is one stop here.
+ * servers. Their runs are in raftsim/web/tour; each note there is one stop here.
  */
 
 import { stop } from "./stops.js";

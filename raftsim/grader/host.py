@@ -13,11 +13,14 @@ from math import inf
 from random import Random
 from typing import Any, Final
 
-from raftsim.grader import implementation
-from raftsim.grader.cluster import Cluster, KeyValueStore, StateEvents
-from raftsim.grader.implementation import Node, Output, Raft
-from raftsim.grader.program import CallTooLong
-from raftsim.grader.state_facts import COMMIT, ROLE, Facts, MessageForms, Sent
+from raftsim.grader import contract, implementation
+from raftsim.grader.call_limit import CallTooLong
+from raftsim.grader.client_commands import KeyValueStore
+from raftsim.grader.cluster import Cluster
+from raftsim.grader.contract import Node, Output, Raft
+from raftsim.grader.message_forms import MessageForms, Sent
+from raftsim.grader.state_events import StateEvents
+from raftsim.grader.state_facts import COMMIT, ROLE, Facts
 from raftsim.raft.messages import LEADER
 from raftsim.server.faults.link_model import CUT, DOWN
 from raftsim.server.ports import PeerInfo
@@ -83,7 +86,7 @@ class UserHost:
         peers = tuple(id for id in self._cluster.members.voters if id != self.id)
         self._calls = Node(self.id, peers, self._rng, self._cluster.user.numbering.apply)
         self._calls.observe(self._note, self._cluster.places.calling)
-        saved = None if self.saved is None else implementation.unpacked(self.saved)
+        saved = None if self.saved is None else contract.unpacked(self.saved)
         self._call(self._make, self._calls, saved)
         if self.life == 1 and self._deadline < inf:
             self.first_timer_s = self._deadline - self.clock.now()
@@ -161,7 +164,7 @@ class UserHost:
         assert self.node is not None
         self.emit(events.DELIVER, message)
         self._network.delivered += 1
-        content = implementation.unpacked(self._cluster.texts[id(message)][1])
+        content = contract.unpacked(self._cluster.texts[id(message)][1])
         self._received = message
         self._call(self.node.receive, message.src, content)
         self._received = None
@@ -258,7 +261,7 @@ class UserHost:
     def _take_snapshot(self, node: Raft) -> None:
         index = self._snapshot = self._applied
         state = self._store.state()
-        self._call(getattr(node, implementation.SNAPSHOT), index - self._cluster.user.numbering.apply, state)
+        self._call(getattr(node, contract.SNAPSHOT), index - self._cluster.user.numbering.apply, state)
         if self.node is not None:
             self._state.has_snapshot(index, _digest(state))
 
@@ -271,7 +274,7 @@ class UserHost:
         facts = cluster.user.reader.read(self.node)
         if facts.role != LEADER:
             self._tell_role(facts)
-        saves = [output for output in outputs if output.kind == implementation.SAVE]
+        saves = [output for output in outputs if output.kind == contract.SAVE]
         if not cluster.persists:
             self.place = saves[-1].place if saves else ""
             state.saved(facts)
@@ -280,10 +283,10 @@ class UserHost:
             end = int(self._crash_after * end)
         told = False
         for output in outputs[:end]:
-            if output.kind == implementation.SET_TIMER:
+            if output.kind == contract.SET_TIMER:
                 self._deadline = self.clock.now() + output.value
                 self.clock.wake_at(self._deadline)
-            elif output.kind == implementation.SAVE:
+            elif output.kind == contract.SAVE:
                 if self._save_s:
                     yield
                 self.place = output.place
@@ -293,7 +296,7 @@ class UserHost:
             else:
                 if not told:
                     told = True
-                    if output.kind == implementation.RESTORE:
+                    if output.kind == contract.RESTORE:
                         state.received(output.target)
                     self._tell_progress(facts)
                     if saves and facts.role == LEADER and cluster.persists:
@@ -327,7 +330,7 @@ class UserHost:
         self._network.send(self, message)  # type: ignore[arg-type]
 
     def _restore(self, output: Output) -> None:
-        index, content = output.target, implementation.unpacked(output.value)
+        index, content = output.target, contract.unpacked(output.value)
         self._state.restored(index, _digest(content))
         self._applied = self._snapshot = index
         self._store = KeyValueStore(content)
@@ -350,7 +353,7 @@ class UserHost:
 
     def _note(self, kind: str, peer: Any, value: Any) -> Facts | Sent | None:
         """What events say of a state or a message."""
-        if kind == implementation.SAVE:
+        if kind == contract.SAVE:
             return self._saved_facts(value)
         return self._forms.form(self.id, peer, value, self._received)
 
@@ -367,9 +370,9 @@ class UserHost:
 
 
 _ACTS: Final[Mapping[str, Callable[[UserHost, Output], None]]] = {
-    implementation.SEND: UserHost._send,
-    implementation.APPLY: UserHost._apply,
-    implementation.RESTORE: UserHost._restore,
+    contract.SEND: UserHost._send,
+    contract.APPLY: UserHost._apply,
+    contract.RESTORE: UserHost._restore,
 }
 
 

@@ -1,195 +1,20 @@
-"""Selects scenes: the short intervals of a run in which more happens than heartbeats and routine replication."""
+"""The report's section on messages: each scene as a diagram and as a list.
+
+A diagram has one lane per server. Time runs from left to right, and long gaps are folded.
+"""
 
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections import OrderedDict, deque
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
 from math import log10
-from typing import Any, Final
+from typing import Final
 
-from raftsim.report.html import Html, clock, count, join, lasted, lasting, tag
-from raftsim.report.report_model import Mark, Message, Scene, Span, Told, Trace
-from raftsim.report.sections import legend, scroll, told
-from raftsim.trace import events
-from raftsim.trace.file import Record
-from raftsim.trace.highlights import INCIDENTS
-from raftsim.trace.sentences import Names, loss_text, message_text, phrase
-
-BEFORE: Final = 6  # messages shown before the first event of a scene
-AFTER: Final = 6  # messages shown after its last event, for each server
-MAX_MESSAGES: Final = 12  # for each server, in one scene
-REST_S: Final = 0.02  # after a pause this long, the next event may begin a new scene
-ENOUGH, REST = 24, 4  # a scene ends at such a pause if its messages, and REST for each pause, add up to ENOUGH
-MAX_FIRST, MAX_LAST = 6, 8  # scenes that are kept from the start and from the end
-MAX_FLYING: Final = 10_000
-_DRAWN: Final = {"Vote", "VoteReply", "Append", "AppendReply", "Install", "InstallReply", "TimeoutNow"}
-
-
-@dataclass(slots=True)
-class _Message:
-    record: Record
-    arrived_s: float | None = None
-    lost: str = ""
-
-
-@dataclass(slots=True)
-class _Scene:
-    messages: list[_Message]
-    from_s: float
-    to_s: float
-    marks: list[Mark] = field(default_factory=list)
-    left: int = 0  # messages until the scene ends
-    left_out: int = 0
-    rests: int = 0
-
-
-class Scenes:
-    def __init__(self) -> None:
-        self._first: list[_Scene] = []
-        self._last: deque[_Scene] = deque(maxlen=MAX_LAST)
-        self._count = 0
-        self._scene: _Scene | None = None
-        self._recent: deque[_Message] = deque(maxlen=BEFORE)
-        self._flying: OrderedDict[int, _Message] = OrderedDict()
-        self._servers: set[str] = set()
-        self._roles: dict[str, str] = {}
-        self._beats: dict[str, int] = {}  # server -> delivery of its last heartbeat
-        self._config: object = None
-
-    def note(self, record: Record) -> None:
-        match record.kind:
-            case events.SEND:
-                self._send(record)
-            case events.DELIVER:
-                self._deliver(record)
-            case events.DROP:
-                if (message := self._flying.get(record.cause or 0)) is not None:
-                    message.lost, message.arrived_s = record.fields[1], record.time
-            case events.ROLE:
-                self._role(record)
-            case events.CONFIG:
-                if record.fields["config"] != self._config:
-                    if self._config is not None:
-                        self._turn(record)
-                    self._config = record.fields["config"]
-            case events.COMMIT:
-                if self._scene is not None and record.fields["role"] == "leader":
-                    index = record.fields["index"]
-                    self._mark(record, "commit", f"commits up to {index}")
-            case events.START:
-                self._servers.add(record.node)
-                if record.time > 0:
-                    self._turn(record)
-            case kind if kind in INCIDENTS:
-                self._turn(record)
-
-    def finish(self, names: Names) -> tuple[tuple[Scene, ...], int]:
-        """The scenes, and the number of scenes left out. `names` must know all servers."""
-        self._close()
-        kept = [*self._first, *self._last]
-        return tuple(_told(scene, names) for scene in kept), self._count - len(kept)
-
-    def _turn(self, record: Record) -> None:
-        """Begin a scene at an interesting event, or extend the present one."""
-        if self._scene is not None and record.time > self._scene.to_s + REST_S:
-            self._scene.rests += 1
-            if len(self._scene.messages) + self._scene.rests * REST >= ENOUGH:
-                self._close()
-        if self._scene is None:
-            messages = list(self._recent)
-            self._scene = _Scene(messages, messages[0].record.time if messages else record.time, record.time)
-        self._scene.left = AFTER * len(self._servers)
-        self._scene.to_s = record.time
-
-    def _mark(self, record: Record, what: str, text: str) -> None:
-        assert self._scene is not None
-        self._scene.marks.append(Mark(record.time, record.node, what, text))
-        self._scene.to_s = record.time
-
-    def _role(self, record: Record) -> None:
-        role = record.fields["role"]
-        before, self._roles[record.node] = self._roles.get(record.node, "follower"), role
-        if role != before:
-            self._turn(record)
-            again = f"follows again in term {record.fields['term']}"
-            self._mark(record, role, again if role == "follower" else phrase("role", role, record.fields, Names({})))
-
-    def _send(self, record: Record) -> None:
-        fields = record.fields
-        beat = fields["type"] == "Append" and not fields["entries"]
-        answers_beat = fields["type"] == "AppendReply" and record.cause == self._beats.get(record.node)
-        if beat or answers_beat or fields["type"] not in _DRAWN:
-            if self._scene is not None:
-                self._scene.left_out += 1
-            return
-        message = _Message(record)
-        self._flying[record.seq] = message
-        if len(self._flying) > MAX_FLYING:
-            self._flying.popitem(last=False)
-        self._recent.append(message)
-        if self._scene is not None:
-            self._scene.messages.append(message)
-            self._scene.to_s = record.time
-            self._scene.left -= 1
-            if not self._scene.left or len(self._scene.messages) >= MAX_MESSAGES * len(self._servers):
-                self._close()
-
-    def _deliver(self, record: Record) -> None:
-        message = self._flying.get(record.cause or 0)
-        if message is not None:
-            message.arrived_s = record.time
-        elif record.fields["type"] == "Append" and not record.fields["entries"]:
-            self._beats[record.node] = record.seq
-
-    def _close(self) -> None:
-        if self._scene is None:
-            return
-        self._count += 1
-        if len(self._first) < MAX_FIRST:
-            self._first.append(self._scene)
-        else:
-            self._last.append(self._scene)
-        self._scene = None
-        self._recent.clear()  # a message belongs to one scene only
-
-
-def _told(scene: _Scene, names: Names) -> Scene:
-    messages = tuple(_message(message, names) for message in scene.messages)
-    arrivals = [message.arrived_s for message in messages if message.arrived_s is not None]
-    ends = [time for time in arrivals if time < scene.to_s + 0.05]
-    return Scene(scene.from_s, max([scene.to_s, *ends]), tuple(scene.marks), messages, scene.left_out)
-
-
-def _message(sent: _Message, names: Names) -> Message:
-    fields = sent.record.fields
-    kind, label = _label(fields)
-    ends = names(fields["src"]), names(fields["dst"])
-    answer = fields["type"].endswith("Reply")
-    return Message(kind, answer, label, *ends, sent.record.time, sent.arrived_s, sent.lost, message_text(fields, names))
-
-
-def _label(fields: Mapping[str, Any]) -> tuple[str, str]:
-    """The kind of a message, and a short label for it."""
-    match fields["type"]:
-        case "Vote":
-            return "vote", "pre-vote?" if fields["pre"] else "vote?"
-        case "VoteReply":
-            return "vote", "yes" if fields["granted"] else "no"
-        case "Append":
-            first, count = fields["prev_index"] + 1, len(fields["entries"])
-            return "append", f"entry {first}" if count == 1 else f"entries {first}-{first + count - 1}"
-        case "AppendReply":
-            return "append", f"has {fields['index']}" if fields["ok"] else f"not {fields['index']}"
-        case "Install":
-            return "snapshot", f"snapshot {fields['meta']['index']}"
-        case "InstallReply":
-            return "snapshot", "has it" if fields["done"] else "go on"
-    return "transfer", "stand now"
-
-
-# Draws the messages of a scene: a lane for each server, time from left to right. Long gaps are folded.
+from raftsim.report.formatting import clock, count, lasted, lasting
+from raftsim.report.html import Html, join, tag
+from raftsim.report.report_model import Mark, Scene, Span, Told, Trace
+from raftsim.report.widgets import legend, scroll, told
+from raftsim.trace.sentences import loss_text
 
 LEFT, RIGHT, TOP, LANE = 56, 72, 34, 58
 FOLD_S: Final = 0.02  # longer times without events are folded
@@ -333,8 +158,6 @@ def _marks(marks: Sequence[Mark], axis: _Axis, tops: Mapping[str, float]) -> Ite
         else:
             yield tag("path", title, d=f"M{x:.1f} {y - 8:.1f}l8 8l-8 8l-8-8z", class_="candidate sign")
 
-
-# The section on messages: each scene as a diagram and in words.
 
 KINDS: Final = (
     ("vote", "vote asked and given"),

@@ -2,8 +2,8 @@
 
 import pytest
 
-from raftsim.grader.judgement import UserRaft
-from raftsim.grader.user_run import Options, Run
+from raftsim.grader.run import Options, Run
+from raftsim.grader.sweep_subject import UserRaft
 from tests.grader.planted_bugs import BUGS, MY_RAFT, OPTIMISATIONS, planted
 
 SEEDS = 200

@@ -1,20 +1,17 @@
-"""Answers the requests of a page inside its Web Worker, where there are no threads, ports and processes."""
+"""The simulated cluster that a static site runs in a Web Worker, without threads, ports, or processes."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Callable
 from concurrent.futures import Future
-from contextlib import redirect_stderr, redirect_stdout
-from io import StringIO
-from tempfile import TemporaryDirectory
 from typing import Any, Final
 
 from raftsim.base.errors import Refused
 from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.scenario.language.read_cluster import MAX_NODES
 from raftsim.scenario.language.read_scenario import headed
-from raftsim.web.page_actions import RUN, page_actions, search_command
+from raftsim.web.page_actions import page_actions
 
 Send = Callable[[str], None]
 
@@ -51,48 +48,16 @@ class LiveCluster:
         if path == "recorded":
             send("".join(f"{line}\n" for lines in self._cluster.recorded() for line in lines))
         else:
-            _answer(lambda: self._actions[path](json.loads(body or "{}")), send)
+            send_result(lambda: self._actions[path](json.loads(body or "{}")), send)
 
 
-class Searches:
-    """Runs the commands that a server of the page runs in processes. To stop a command, the page ends the worker."""
-
-    def ask(self, _path: str, body: str, send: Send) -> None:
-        _answer(lambda: _search(json.loads(body)), send)
-
-
-class OwnRaft:
-    """Tests the Raft that the user writes on the page. `tell` gets a few words about the progress, often."""
-
-    def __init__(self, tell: Send) -> None:
-        from raftsim.grader.judgement import judge_text
-
-        self._judge = judge_text
-        self._tell = tell
-
-    def ask(self, _path: str, body: str, send: Send) -> None:
-        _answer(lambda: self._judge(**json.loads(body), progress=self._tell), send)
-
-
-def _answer(result: Callable[[], Any], send: Send) -> None:
+def send_result(result: Callable[[], Any], send: Send) -> None:
     """Send a result when it is there: a trace, or an object as JSON text."""
     try:
         found = result()
     except Refused as refused:
         found = {"error": str(refused)}
     if isinstance(found, Future):
-        found.add_done_callback(lambda done: _answer(done.result, send))
+        found.add_done_callback(lambda done: send_result(done.result, send))
     else:
         send(found if isinstance(found, str) else json.dumps(found))
-
-
-def _search(wish: dict[str, Any]) -> str:
-    """The output of the command for this wish, for `run` the trace. Raises Refused."""
-    from raftsim.cli.main import main
-
-    with TemporaryDirectory() as folder, redirect_stdout(StringIO()) as output, redirect_stderr(StringIO()) as errors:
-        command = search_command(wish, folder)
-        main(command.arguments)
-        if not output.getvalue():
-            raise command.refusal(errors.getvalue())
-        return command.trace.read_text(encoding="utf-8") if command.name == RUN else output.getvalue()

@@ -7,7 +7,7 @@ from types import CodeType
 
 import pytest
 
-from raftsim.cli.page.compile_modules import compiled_once
+from raftsim.web.static_site.compile_modules import compiled_once
 
 
 def test_a_text_runs_with_the_code_that_was_kept() -> None:

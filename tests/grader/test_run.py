@@ -7,8 +7,8 @@ import sys
 import pytest
 
 from raftsim.grader.implementation import implementation
+from raftsim.grader.run import Run
 from raftsim.grader.state_facts import FactReader
-from raftsim.grader.user_run import Run
 from tests.grader.boss import Boss
 from tests.grader.my_raft import Raft as MyRaft
 

@@ -53,7 +53,7 @@ def _compiled() -> Iterator[tuple[str, Any]]:
 #
 # Python compiles it at each start. That is a third of the time in which the worker imports raftsim.
 
-PATH: Final = "raftsim/cli/browser/generated_code.marshal"  # in the archive
+PATH: Final = "raftsim/web/static_site/generated_code.marshal"  # in the archive
 
 
 @contextmanager

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.base.errors import Failure
-from raftsim.cli.page.site_folder import add_live_cluster
+from raftsim.web.static_site.pyodide import add_live_cluster
 
 
 @pytest.mark.parametrize(

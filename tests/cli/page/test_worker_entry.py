@@ -10,11 +10,12 @@ from typing import Any
 
 import pytest
 
-from raftsim.cli.page.page_requests import LiveCluster, Searches
+from raftsim.cli.page.worker_entry import Searches
+from raftsim.web.static_site.live_cluster import LiveCluster
 
 TEST = """
 import json
-from raftsim.cli.page.page_requests import OwnRaft
+from raftsim.cli.page.worker_entry import OwnRaft
 OwnRaft(print).ask("test", json.dumps({"text": "class Raft: pass", "only": ""}), print)
 """
 SHORT = "name: well\nsteps:\n  - run: 1ms\n"
@@ -85,7 +86,7 @@ sys.modules["resource"] = None  # importing it fails, as in Pyodide
 platform, sys.platform = sys.platform, "emscripten"
 import raftsim.base.system
 sys.platform = platform
-from raftsim.cli.page.page_requests import Searches
+from raftsim.cli.page.worker_entry import Searches
 Searches().ask("search", {json.dumps(wish)!r}, print)
 """
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)

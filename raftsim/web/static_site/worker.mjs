@@ -15,7 +15,7 @@ const LOADED = 0.7; // the part of the progress that is the download; Pyodide's 
 /** @typedef {{number: number, path: string, body: string}} Request */
 /** Requests that came before Python has started. @type {Request[]} */
 const early = [];
-/** Answers the requests: an object of `page_requests.py`. @type {any} */
+/** Answers the requests: an object of `worker_entry.py`. @type {any} */
 let host = null;
 
 /** @param {Request} request */
@@ -58,8 +58,8 @@ function turn(cluster) {
 try {
   const python = await startPython();
   postMessage({ progress: 0.8 });
-  const { import_from_archive } = python.pyimport("raftsim.cli.page.compile_modules");
-  const requests = import_from_archive("raftsim.cli.page.page_requests");
+  const { import_from_archive } = python.pyimport("raftsim.web.static_site.compile_modules");
+  const requests = import_from_archive("raftsim.cli.page.worker_entry");
   const send = (/** @type {string} */ lines) => postMessage({ lines });
   if (wanted.has("search")) host = requests.Searches();
   else if (wanted.has("test")) host = requests.OwnRaft(send);

@@ -1,0 +1,53 @@
+"""Simulates the runs listed in `web/tour_runs.py`, injecting a mutant where a run calls for one."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import cache
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Any
+
+from raftsim.web.tour_runs import LECTURES, TOUR, run_names
+
+if TYPE_CHECKING:
+    from raftsim.scenario.model.scenario_model import Scenario
+    from raftsim.scenario.runner import Play
+    from raftsim.scenario.steps.run_report import Report
+
+
+@cache
+def play(name: str) -> bytes | None:
+    """The trace of a run, None if there is no such one. Raises OSError if the trace cannot be written."""
+    from raftsim.base.data_files import shipped
+    from raftsim.cli.runs.scenario_arguments import LECTURE_SEED
+    from raftsim.scenario.language.load import load
+    from raftsim.scenario.library import FOLDER
+    from raftsim.scenario.runner import play_simulated, play_traced
+
+    if name not in run_names():
+        return None
+    scenario, mutant = name.rsplit("/", 1) if "/" in name.removeprefix(f"{LECTURES}/") else (name, "")
+    file = f"{scenario}.yaml"
+    path = TOUR / file if (TOUR / file).exists() else shipped(FOLDER) / file
+    loaded = replace(load(str(path)), file=file)  # a site shows no path of this machine
+    player = _playing_on(mutant) if mutant else play_simulated
+    with TemporaryDirectory(prefix="raftsim-tour-") as directory:
+        trace = Path(directory) / "run.jsonl"
+        play_traced(loaded, LECTURE_SEED, lambda _: None, str(trace), player, mutant)
+        return trace.read_bytes()
+
+
+def _playing_on(mutant: str) -> Play:
+    """Plays a run with a planted bug beyond its violation, to show the consequences. The report has the violation."""
+    from raftsim.bughunt.mutants.run_with_mutant import Planted, player_in
+
+    copy = Planted(mutant)  # never closed, so no other run gets this copy
+
+    def play_twice(scenario: Scenario, seed: int, *others: Any, **named: Any) -> Report:
+        report = player_in(copy)(scenario, seed, lambda _: None)
+        copy.module("scenario.simulated.sim_target").SimTarget.stops_at_violation = False
+        player_in(copy)(scenario, seed, *others, **named)
+        return report
+
+    return play_twice

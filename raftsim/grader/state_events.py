@@ -1,0 +1,165 @@
+"""Reports the state of an implementation as the events of a trace, from which the checkers rebuild it.
+
+Within one call of an implementation its state changes before its output. A saved state is a WRITE that is durable at
+once. Only a leader may send entries while it writes them: then the WRITE stands before the message.
+
+The ROLE of a leader and COMMIT can depend on a saved state, and stand before the first message or applied entry,
+which can depend on them. A server that crashes earlier in the call never led, and never had that commit index. Any
+other ROLE stands before the WRITE: a leader that steps down may cut its log.
+
+A log that begins later than before has a snapshot before it. If the server did not have the same entries there, it
+was received: that is a WRITE with a chunk.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from raftsim.grader.cluster import Cluster
+from raftsim.grader.state_facts import COMMIT, LOG, TERM, Facts, term_and_command
+from raftsim.raft.log import Entry, HardState, Restored, SnapshotMeta
+from raftsim.raft.messages import FOLLOWER, LEADER, Chunk, Committed, ConfigChanged, RoleChanged, Write
+from raftsim.trace import events
+
+
+class UnreadableLog(Exception):
+    """The log has an element that is no pair of a term and a command."""
+
+
+class StateEvents:
+    """The state of server `id` as its events have told it."""
+
+    def __init__(self, id: str, cluster: Cluster, emit: Callable[[str, object], None]) -> None:
+        self.durable_seq = 0  # of the last write that is durable
+        self.role = FOLLOWER
+        self.term = 0
+        self._id = id
+        self._members = cluster.members  # the fixed configuration
+        self._user = cluster.user
+        self._commands = cluster.commands
+        self._emit = emit
+        self._commit = 0
+        self._seq = 0  # of the last write
+        self._hard = HardState()
+        self._applied = cluster.applied
+        self._items: list[Any] = []  # the elements of the saved log
+        self._entries: list[Entry] = []  # the whole log, from index 1 on
+        self._base = 0  # the index before the first of the `_items`: that of the snapshot
+        self._durable = self._hard, self._items, self._entries, self._base
+
+    def start(self) -> None:
+        """The server starts from its saved state, with the configuration that all servers have."""
+        self._hard, self._items, self._entries, self._base = self._durable
+        base = self._base
+        self._seq, self.durable_seq, self._commit = 0, 0, base
+        self.role, self.term = FOLLOWER, self._hard.term
+        snapshot = self._snapshot(base) if base else None
+        held = Restored(self._hard, self._entries[base:], base, snapshot.term if snapshot else 0, snapshot)
+        self._emit(events.START, held)
+        self._emit(events.CONFIG, ConfigChanged(0, self._members))
+
+    def changed(self, facts: Facts) -> None:
+        """The role or the term after a call."""
+        term, role = facts.term, facts.role
+        if term is None or role is None or (term == self.term and role == self.role):
+            return
+        self.term, self.role = term, role
+        self._emit(events.ROLE, RoleChanged(role, term, self._id if role == LEADER else None))
+
+    def committed(self, facts: Facts) -> None:
+        """The commit index after a call."""
+        if facts.commit is not None:
+            self._commit_up_to(facts.commit + self._user.numbering.commit)
+
+    def _commit_up_to(self, index: int) -> None:
+        if index > self._commit and {COMMIT, LOG, TERM} <= self._user.facts:
+            self._commit = index
+            self._emit(events.COMMIT, Committed(index, self.role, self.term))
+
+    def saved(self, facts: Facts) -> None:
+        """These facts are durable."""
+        self.written(facts)
+        self._sync()
+
+    def written(self, facts: Facts) -> None:
+        """These facts are on their way to the disk."""
+        hard = self._hard if facts.term is None else HardState(facts.term, facts.vote)
+        first, entries = self._log_change(facts)
+        if hard == self._hard and not first:
+            return
+        self._seq += 1
+        self._emit(events.WRITE, Write(self._seq, None if hard == self._hard else hard, first, entries))
+        self._hard = hard
+
+    def _sync(self) -> None:
+        if self.durable_seq < self._seq:
+            self.durable_seq = self._seq
+            self._emit(events.SYNCED, self._seq)
+        self._durable = self._hard, self._items, self._entries, self._base
+
+    def entry(self, index: int, command: Any) -> Entry:
+        """The entry that is applied: that of the log if the command is the same."""
+        entry = self._commands.entry(0, command)
+        if 0 < index <= len(self._entries):
+            logged = self._entries[index - 1]
+            if logged.data == entry.data and logged.kind == entry.kind:
+                return logged
+        return entry
+
+    def received(self, index: int) -> None:
+        """The server has the snapshot at `index`, even if its saved state does not show that."""
+        if index > self._base:
+            self._move_base(index)
+
+    def restored(self, index: int, digest: str) -> None:
+        """The state machine was replaced by the snapshot at `index`."""
+        self.received(index)
+        self._commit_up_to(index)  # Figure 13 does not raise the commit index
+        self._emit(events.RESTORE, self._snapshot(index))
+        self.has_snapshot(index, digest)
+
+    def has_snapshot(self, index: int, digest: str) -> None:
+        """The server has a snapshot with this digest."""
+        self._emit(events.SNAPSHOT, (self._snapshot(index), digest))
+
+    def _log_change(self, facts: Facts) -> tuple[int, list[Entry]]:
+        """The first index that differs from the log before, and the entries from there on; 0 if none differs."""
+        if facts.log is None or LOG not in self._user.facts:
+            return 0, []
+        unused = self._user.unused
+        items = facts.log[unused:] if unused else facts.log
+        base = 0 if facts.first_index is None else facts.first_index - self._user.first_index
+        if base != self._base:
+            self._move_base(base)
+        before = self._items
+        if items == before:
+            return 0, []
+        same = len(before)
+        if items[:same] != before:
+            pairs = enumerate(zip(items, before, strict=False))
+            same = next((place for place, (new, old) in pairs if new != old), len(items))
+        try:
+            entries = [self._commands.entry(*term_and_command(item)) for item in items[same:]]
+        except ValueError as error:
+            raise UnreadableLog(str(error)) from None
+        self._items = items
+        self._entries = [*self._entries[: base + same], *entries]
+        return base + same + 1, entries
+
+    def _move_base(self, base: int) -> None:
+        """The log begins after `base` now, where a snapshot ends."""
+        known = min(base, len(self._applied))
+        if base > len(self._entries) or self._entries[base - 1 : base] != [*self._applied[base - 1 : base]]:
+            self._entries = [*self._applied[:known]]
+            self._items = []
+            self._seq += 1
+            self._emit(events.WRITE, Write(self._seq, None, chunk=Chunk(self._snapshot(base), 0, b"", last=True)))
+        else:
+            self._items = self._items[max(0, base - self._base) :] if base > self._base else []
+        self._base = base
+        self._sync()
+
+    def _snapshot(self, index: int) -> SnapshotMeta:
+        term = self._entries[index - 1].term if 0 < index <= len(self._entries) else 0
+        return SnapshotMeta(index, term, self._members, 0)

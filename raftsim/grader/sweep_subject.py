@@ -1,0 +1,74 @@
+"""An implementation as the subject of a sweep, which runs its seeds in several processes."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, ClassVar
+
+from raftsim.bughunt.sweep.seed_result import FAILED, PASS, VACUOUS, Result
+from raftsim.grader.contract import SNAPSHOT
+from raftsim.grader.implementation import BadImplementation, Implementation
+from raftsim.grader.rules import ENABLED_BY, ENABLED_BY_LABS, ENABLED_BY_PROGRAMS
+from raftsim.grader.run import ELECTIONS, MIXED, SNAPSHOTS, Options, Run
+from raftsim.grader.state_facts import ROLE, TERM
+from raftsim.grader.trial_runs import load_and_probe
+from raftsim.scenario.library import shell_word
+from raftsim.scenario.runner import EXEC
+
+
+@dataclass(frozen=True, slots=True)
+class UserRaft:
+    """The implementation in `source`, a file or the command line of a program. The facts of its results are the rules
+    that were checked. With `lab`, the command from `lab.build`, `source` is the folder of a solution of the MIT lab.
+    """
+
+    source: str
+    options: Options
+    is_program: bool = False
+    lab: tuple[str, ...] = ()
+    facts: ClassVar[Sequence[str]] = ()
+
+    @property
+    def name(self) -> str:
+        return self.source
+
+    def identity(self) -> dict[str, Any]:
+        return {"subject": self.source, "servers": self.options.servers}
+
+    @property
+    def enabled_by(self) -> Mapping[str, str]:
+        """For each fact, how the implementation can show it."""
+        return ENABLED_BY_LABS if self.lab else ENABLED_BY_PROGRAMS if self.is_program else ENABLED_BY
+
+    def load(self) -> Implementation:
+        """Raises BadImplementation."""
+        return load_and_probe(self.source, self.is_program, self.lab)
+
+    def run(self, seed: int) -> Result:
+        ending = Run(self.load(), seed, self.options).play()
+        rules, broken = dict.fromkeys(sorted(ending.judged), 1), ending.violation
+        verdict = FAILED if broken else VACUOUS if ending.undecided else PASS
+        judge, text = (broken.invariant, broken.sentence) if broken else ("", ending.undecided)
+        return Result(seed, verdict, judge, text, rules, {}, ending.events, ending.virtual_s)
+
+    def check(self) -> None:
+        """Raises BadImplementation if the source cannot be used."""
+        facts = self.load().facts
+        if self.options.only == ELECTIONS and not {TERM, ROLE} <= facts:
+            needs = " and ".join(self.enabled_by[fact] for fact in (TERM, ROLE))
+            raise BadImplementation(f"{self.source}: to judge elections alone, raftsim needs {needs}")
+        if self.options.only == SNAPSHOTS and SNAPSHOT not in facts:
+            raise BadImplementation(f"{self.source}: to judge snapshots, raftsim needs {self.enabled_by[SNAPSHOT]}")
+
+    def replay(self, seed: int) -> str:
+        """The command that repeats the run of a seed."""
+        usual = MIXED if self.lab else Options().servers
+        servers = "" if self.options.servers == usual else f" -servers={self.options.servers}"
+        source = ("-lab=" if self.lab else EXEC if self.is_program else "") + shell_word(self.source)
+        only = f" -only={self.options.only}" if self.options.only else ""
+        return f"raftsim test {source}{servers}{only} -seed={seed}"
+
+    def shrink(self, seed: int) -> str:  # noqa: ARG002
+        """Empty: the command that repeats a run shrinks it."""
+        return ""

@@ -1,0 +1,114 @@
+"""Probes an implementation with fault-free runs: is it deterministic, how does it count, and what does it expose?"""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from datetime import datetime
+from functools import lru_cache
+from pathlib import Path
+from types import FrameType
+from typing import Any, Final
+
+from raftsim.check.messages import NoException
+from raftsim.grader.contract import SNAPSHOT, unpacked
+from raftsim.grader.faults import Plan
+from raftsim.grader.implementation import BadImplementation, Implementation, implementation, load, load_program
+from raftsim.grader.lab import LabServer
+from raftsim.grader.program import Programs
+from raftsim.grader.rules import MESSAGES, SERVICE
+from raftsim.grader.run import REPLICATION, SNAPSHOTS, Options, Run
+from raftsim.grader.state_events import UnreadableLog
+from raftsim.grader.state_facts import LOG, VOTE, Numbering
+from raftsim.trace.events import SEND, Event
+
+_CLOCKS: Final = {time.time, time.monotonic, time.perf_counter, time.sleep, datetime.now}
+_NUMBERINGS: Final = (Numbering(), *(Numbering(1, commit, apply) for apply in (0, 1) for commit in (1, 0)))
+UNREPEATABLE: Final = {  # by `is_lab`
+    False: "its runs cannot be repeated. It must use node.now and node.random in place of any other clock and random"
+    " numbers, no threads, and no variables outside its objects",
+    True: "its runs cannot be repeated. It must use math/rand in place of crypto/rand, and must not read files",
+}
+
+
+@lru_cache(maxsize=4)
+def load_and_probe(source: str, is_program: bool, lab: tuple[str, ...]) -> Implementation:
+    """The implementation, once in each process, with the facts that only a run shows: the forms of log and messages.
+
+    If a run without faults breaks a rule, and breaks none with indexes that are counted in another way, that way holds.
+
+    Raises BadImplementation, also if the same run is another one the second time.
+    """
+    if lab:
+        file = str(Path(source, "raft.go").resolve())
+        user = replace(implementation(Programs(lab, LabServer).start, file=file, limit_s=0), is_lab=True)
+    else:
+        user = load_program(source) if is_program else load(source)
+    trial = replace(user, facts=user.facts | {MESSAGES})
+    with _no_real_clock(user):
+        first = _Trial(trial)
+    if first.events != _Trial(trial).events:
+        raise BadImplementation(f"{source}: {UNREPEATABLE[user.is_lab]}")
+    while trial.facts & first.unreadable:
+        first = _Trial(trial := replace(trial, facts=trial.facts - first.unreadable))
+    for numbering in (*_NUMBERINGS, Numbering(nothing=-1)) if first.breaks_rule else ():
+        if not (other := _Trial(replace(trial, numbering=numbering))).breaks_rule:
+            first, trial = other, replace(trial, numbering=numbering)
+            break
+    facts = trial.facts - {MESSAGES}
+    if SNAPSHOT in facts and trial.hides_first_index and not first.breaks_rule and _Trial(trial, SNAPSHOTS).breaks_rule:
+        facts -= {LOG}  # its log becomes shorter, and nothing tells where it begins
+    if lab and SNAPSHOT in facts and not (short := _Trial(trial, SNAPSHOTS)).violation:
+        firsts = {host.saved and unpacked(host.saved).get("first_index") for host in short.hosts}
+        facts -= {SNAPSHOT} if firsts == {1} else set()  # the lab's empty method
+    sent = {subject for _, _, kind, subject in first.events if kind == SEND}
+    if "Vote" in sent and ("VoteReply" in sent or "CustomMessage" not in sent):
+        facts |= {MESSAGES}
+    return replace(trial, facts=facts)
+
+
+class _Trial:
+    """A run without faults: its events, each with the class of its subject, and the facts that cannot be read."""
+
+    def __init__(self, user: Implementation, only: str = "") -> None:
+        seen: list[Event] = []
+        only = only or (REPLICATION if user.is_lab else "")  # until 3C a solution saves nothing
+        run = Run(user, 0, Options(only=only), Plan(()), [seen.append])
+        try:
+            violation, self.unreadable = run.play().violation, set[str]()
+        except UnreadableLog:
+            violation, self.unreadable = None, {LOG}
+        self.events = [(event.time, event.node, event.kind, type(event.subject).__name__) for event in seen]
+        self.violation, self.hosts = violation, run.world.hosts.values()
+        if any(user.reader.votes_by_number(host.node) for host in self.hosts):
+            self.unreadable.add(VOTE)
+        self.breaks_rule = violation is not None and violation.invariant not in (SERVICE, NoException.name)
+
+
+class _RealClock(BaseException):
+    """Ends a run in which the user's code calls a real clock: the call may wait for long."""
+
+
+@contextmanager
+def _no_real_clock(user: Implementation) -> Iterator[None]:
+    """Raises BadImplementation at the end of the block if the user's code has called a real clock in it."""
+    calls: list[str] = []
+
+    def watch(frame: FrameType, event: str, function: Any) -> None:
+        """Called for each call in the run, also of functions that the user's code has imported by their names."""
+        if event == "c_call" and not calls and function in _CLOCKS and user.has_code_in(frame.f_code.co_filename):
+            calls.append(f"{Path(frame.f_code.co_filename).name}:{frame.f_lineno} calls {function.__qualname__}()")
+            raise _RealClock
+
+    former = sys.getprofile()
+    sys.setprofile(watch)
+    try:
+        yield
+    finally:
+        sys.setprofile(former)
+        if calls:
+            hint = "Its runs are in virtual time: use node.now and node.set_timer"
+            raise BadImplementation(f"{calls[0]}. {hint}") from None

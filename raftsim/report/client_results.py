@@ -1,0 +1,63 @@
+"""Builds the client part of a report from the histories that the clients recorded themselves."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Final
+
+from raftsim.check import Judgement, Map, Operation, linearizable
+from raftsim.check.client_history.linearizable import fewest
+from raftsim.report import report_model
+from raftsim.report.client_waits import OK, UNKNOWN, Asked, latencies, longest_waits, standstill
+from raftsim.report.formatting import count
+from raftsim.report.report_model import Clients
+
+MAX_ILLEGAL: Final = 30  # operations; the last ones are shown
+
+
+def clients(histories: Mapping[str, Iterable[Operation]], judgement: Judgement | None, end_s: float) -> Clients | None:
+    """`histories`: the operations of each group of clients. None if there was no client.
+
+    `judgement`: the verdict on linearizability, or None if the run ended before the check.
+    """
+    calls = calls_of(histories)
+    if not calls:
+        return None
+    if judgement is None:
+        judgement = linearizable([operation for history in histories.values() for operation in history], Map())
+    return Clients(*judged(judgement, None), longest_waits(calls, end_s), latencies(calls), standstill(calls, end_s))
+
+
+def calls_of(histories: Mapping[str, Iterable[Operation]]) -> dict[str, list[Asked]]:
+    """The calls of each client."""
+    calls: dict[str, list[Asked]] = {}
+    for history in histories.values():
+        for operation in history:
+            ended = UNKNOWN if operation.returned is None else OK
+            asked = Asked(operation.function, operation.called, operation.returned, ended)
+            calls.setdefault(operation.process, []).append(asked)
+    return calls
+
+
+def judged(
+    judgement: Judgement, times: Mapping[float, float] | None
+) -> tuple[str, str, tuple[report_model.Operation, ...]]:
+    """Verdict, reason, and the smallest illegal part of the history. `times`: maps its clock to seconds."""
+    if judgement.counterexample is None:
+        return judgement.verdict, count(judgement.operations, "operation"), ()
+    illegal = fewest(judgement.counterexample, Map())
+    shown = tuple(_shown(operation, times) for operation in illegal[-MAX_ILLEGAL:])
+    return judgement.verdict, count(len(illegal), "operation"), shown
+
+
+def _shown(operation: Operation, times: Mapping[float, float] | None) -> report_model.Operation:
+    value = operation.output if operation.argument is None else operation.argument
+    called, returned = operation.called, operation.returned
+    if times is not None:
+        called, returned = times[called], None if returned is None else times[returned]
+    said = " \N{RIGHTWARDS ARROW} ".join(map(_value_text, value)) if operation.function == "cas" else _value_text(value)
+    return report_model.Operation(operation.process, operation.function, operation.key, said, called, returned)
+
+
+def _value_text(value: object) -> str:
+    return "nothing" if value is None else str(value)

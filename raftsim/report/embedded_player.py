@@ -1,0 +1,50 @@
+"""Embeds the web UI in a report, along with the traces of the report's runs."""
+
+from __future__ import annotations
+
+import json
+from base64 import b64encode
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict
+from importlib.resources import files
+from typing import Final
+
+from raftsim.report.html import Html, join, tag
+from raftsim.report.linearizability_section import plain_verdict
+from raftsim.report.plan_section import PlanRun
+from raftsim.report.report_model import Recording, Run
+from raftsim.web.bundle import bundle
+
+LONG: Final = "It is a long run: away from elections, faults and changes its messages are left out."
+TOO_LONG: Final = "This run is too long to be played here. With -trace=FILE it is kept, and raftsim ui plays it."
+
+
+def link(number: int, recording: Recording | None) -> Html:
+    """A link that plays a run. The script makes it visible."""
+    if recording is None:
+        return tag("p", TOO_LONG, class_="aside")
+    words = tag("a", "Play this run, event by event", href=f"#play={number}")
+    return tag("p", words, None if recording.whole else tag("small", LONG), class_="play", hidden="")
+
+
+def player(runs: Mapping[int, Run], plan: Sequence[PlanRun] = ()) -> tuple[Html, list[str], list[str]]:
+    """The elements for the end of the body, and the texts of all styles and scripts in them. Each run must have a
+    recording.
+    """
+    page, play = bundle(), (files("raftsim.report") / "play.js").read_text(encoding="utf-8")
+    parts = (tag("style", Html(page.style)), Html(page.markup), tag("script", Html(page.script), type="module"))
+    traces = (
+        tag(
+            "script",
+            b64encode(run.recording.packed).decode(),
+            type="application/gzip",
+            id=f"trace-{number}",
+            data_seen=json.dumps(plain_verdict(run.clients)),
+            data_lecture=run.recording.lecture or None,
+            data_plan=json.dumps([asdict(run) for run in plan]) if plan else None,
+        )
+        for number, run in runs.items()
+        if run.recording is not None
+    )
+    whole = join(tag("template", *parts, id="page"), *traces, tag("script", Html(play), type="module"))
+    return whole, [page.style], [page.script, play]

@@ -1,0 +1,58 @@
+"""The HTML document around every report: the head, the style, and a policy that blocks all external content."""
+
+from __future__ import annotations
+
+from base64 import b64encode
+from collections.abc import Sequence
+from hashlib import sha256
+from importlib.resources import files
+from typing import Final
+from urllib.parse import quote
+
+from raftsim.report.html import Child, Html, tag
+
+SIGNS: Final = {"pass": "\N{CHECK MARK}", "violated": "\N{MULTIPLICATION X}"}  # any other verdict has a question mark
+KINDS: Final = {"pass": "good", "violated": "bad"}
+COLOURS: Final = {"good": "#2f6b4f", "bad": "#b3261e", "open": "#8a5a00"}
+
+
+def sign(verdict: str) -> str:
+    return SIGNS.get(verdict, "?")
+
+
+def kind(verdict: str) -> str:
+    """The CSS class of a verdict."""
+    return KINDS.get(verdict, "open")
+
+
+def frame(title: str, verdict: str, *body: Child, styles: Sequence[str] = (), scripts: Sequence[str] = ()) -> str:
+    """A whole document. `styles` and `scripts`: the texts of all these elements in `body`, for the policy."""
+    style = (files("raftsim.report") / "style.css").read_text(encoding="utf-8")
+    policy = (
+        f"default-src 'none'; style-src {_named(style, *styles)}; script-src {_named(*scripts)}; img-src data:; "
+        "base-uri 'none'; form-action 'none'"
+    )
+    head = tag(
+        "head",
+        tag("meta", charset="utf-8"),
+        tag("meta", http_equiv="Content-Security-Policy", content=policy),
+        tag("meta", name="viewport", content="width=device-width, initial-scale=1"),
+        tag("meta", name="color-scheme", content="light dark"),
+        tag("title", f"{title} \N{MIDDLE DOT} raftsim"),
+        tag("link", rel="icon", href=_icon(verdict)),
+        tag("style", Html(style)),
+    )
+    return "<!doctype html>\n" + tag("html", head, tag("body", *body), lang="en") + "\n"
+
+
+def _named(*texts: str) -> str:
+    """The digests by which the policy allows inline styles and scripts."""
+    digests = (b64encode(sha256(text.encode()).digest()).decode() for text in texts)
+    return " ".join(f"'sha256-{digest}'" for digest in digests) or "'none'"
+
+
+def _icon(verdict: str) -> str:
+    letter = tag("text", sign(verdict), x=8, y=13, font_size=13, text_anchor="middle", fill="#fff")
+    circle = tag("circle", cx=8, cy=8, r=8, fill=COLOURS[kind(verdict)])
+    icon = tag("svg", circle, letter, xmlns="http://www.w3.org/2000/svg", viewBox="0 0 16 16")
+    return f"data:image/svg+xml,{quote(icon)}"

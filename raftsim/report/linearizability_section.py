@@ -1,0 +1,79 @@
+"""Describes the result of the linearizability check for reports, the web UI, and the terminal."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+from raftsim.report.formatting import clock
+from raftsim.report.history_diagram import history_diagram
+from raftsim.report.html import Html, join, tag
+from raftsim.report.report_model import Clients, Operation
+from raftsim.report.widgets import scroll, table
+
+NOBODY: Final = "nobody"  # the verdict without clients
+_SEEN = {"ok": "\N{CHECK MARK}", "violated": "\N{MULTIPLICATION X}", "unknown": "?", NOBODY: "\N{EN DASH}"}
+_DEEDS: Final = {
+    "get": "{0.client} reads {0.key}: {0.value}",
+    "put": "{0.client} writes {0.key}: {0.value}",
+    "cas": "{0.client} changes {0.key}: {0.value}",
+    "delete": "{0.client} deletes {0.key}",
+}
+_OTHER: Final = "{0.client} asks for {0.function} {0.key}: {0.value}"
+
+
+def seen(clients: Clients | None) -> Html:
+    """The verdict on linearizability, and the smallest part of the history that is illegal."""
+    sign = _SEEN[_verdict(clients)]
+    return join(tag("p", f"{sign} {_says(clients)}"), *_illegal(clients.illegal if clients else ()))
+
+
+def _illegal(operations: Sequence[Operation]) -> tuple[Html, ...]:
+    if not operations:
+        return ()
+    rows = (
+        (
+            f"{operation.function} {operation.key}",
+            operation.value,
+            operation.client,
+            clock(operation.called_s),
+            "no answer" if operation.returned_s is None else clock(operation.returned_s),
+        )
+        for operation in operations
+    )
+    heads = ("Operation", "Value", "Client", "Asked", "Answered")
+    return scroll(history_diagram(operations), "The history as a picture"), table("The last one cannot be", heads, rows)
+
+
+def _verdict(clients: Clients | None) -> str:
+    """ok, violated, unknown or NOBODY. Unknown also stands for a history that was not checked."""
+    if clients is None:
+        return NOBODY
+    return clients.verdict if clients.verdict in ("ok", "violated") else "unknown"
+
+
+def _says(clients: Clients | None) -> str:
+    """The verdict in a sentence."""
+    if clients is None:
+        return "No client asked for anything."
+    alone = len(clients.illegal) == 1
+    what = "Nobody did what would explain this:" if alone else f"No order explains these {clients.reason}:"
+    return {
+        "ok": f"Linearizable: clients could not tell the cluster from one machine ({clients.reason}).",
+        "violated": f"Not linearizable. {what}",
+        "unknown": "Undecided: too much was under way at once.",
+    }.get(clients.verdict, f"{clients.reason[:1].upper()}{clients.reason[1:]}.")
+
+
+def _deed(one: Operation) -> str:
+    """An operation in a sentence."""
+    return _DEEDS.get(one.function, _OTHER).format(one) + (", and has no answer yet" if one.returned_s is None else "")
+
+
+def plain_verdict(clients: Clients | None) -> dict[str, Any]:
+    """The verdict and its operations in sentences, as plain data."""
+    operations = [
+        {"says": _deed(one), "called_s": one.called_s, "returned_s": one.returned_s}
+        for one in (clients.illegal if clients else ())
+    ]
+    return {"verdict": _verdict(clients), "says": _says(clients), "operations": operations}

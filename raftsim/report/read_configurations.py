@@ -1,0 +1,41 @@
+"""Reads the cluster's configurations over time from a trace."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from raftsim.report.report_model import Configuration
+from raftsim.trace.events import COMMIT, CONFIG, compact
+from raftsim.trace.file import Record
+from raftsim.trace.sentences import Names
+
+Key = tuple[int, str]  # two leaders may give different configurations the same index
+
+
+class Configurations:
+    def __init__(self) -> None:
+        self._found: dict[Key, Configuration] = {}
+        self._in_force: dict[str, Key] = {}
+
+    def note(self, record: Record) -> None:
+        if record.kind == CONFIG:
+            index, config = record.fields["index"], record.fields["config"]
+            key = self._in_force[record.node] = index, compact(config)
+            members = (tuple(config[kind]) for kind in ("voters", "outgoing", "learners"))
+            self._found.setdefault(key, Configuration(index, record.time, None, *members))
+        elif record.kind == COMMIT and record.fields["role"] == "leader" and record.node in self._in_force:
+            key = self._in_force[record.node]
+            if key[0] <= record.fields["index"] and self._found[key].committed_s is None:
+                self._found[key] = replace(self._found[key], committed_s=record.time)
+
+    def result(self, names: Names) -> tuple[Configuration, ...]:
+        """`names` must know all servers."""
+        return tuple(
+            replace(
+                config,
+                voters=tuple(map(names, config.voters)),
+                outgoing=tuple(map(names, config.outgoing)),
+                learners=tuple(map(names, config.learners)),
+            )
+            for config in self._found.values()
+        )

@@ -1,0 +1,131 @@
+"""Reads the server, link, disk, and clock faults in a trace, with their durations."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from math import isfinite
+
+from raftsim.report.report_model import Span
+from raftsim.trace import events
+from raftsim.trace.file import Record
+from raftsim.trace.sentences import disk_text
+from raftsim.trace.state_so_far import MOMENTS
+
+DOWN, FROZEN, CUT, LINK, DISK, CLOCK, SLOW = "down", "frozen", "cut off", "link", "disk", "clock", "slow"
+RIGHT = 1e-9  # smaller errors of a clock's rate are ignored
+
+
+class Faults:
+    """`spans`: the faults. One that ends when it begins is a single event."""
+
+    def __init__(self) -> None:
+        self.spans: list[Span] = []
+        self._open: dict[tuple[str, str, str], float] = {}  # (server, what, detail) -> begin
+        self._cuts: dict[tuple[str, str], float] = {}
+        self._bad: dict[tuple[str, str], float] = {}  # links with changed settings -> begin
+        self._links: defaultdict[tuple[str, str, float, float | None], list[str]] = defaultdict(list)
+        self._servers: dict[str, None] = {}
+
+    def note(self, record: Record) -> None:
+        now, node = record.time, record.node
+        if node:
+            self._servers.setdefault(node)
+        match record.kind:
+            case events.START:
+                self._end(node, DOWN, now)
+            case events.HALT:
+                self._begin(node, DOWN, f"({record.fields})", now)
+            case events.CRASH:
+                self._end(node, FROZEN, now)
+                if not any(key[:2] == (node, DOWN) for key in self._open):  # a halted server is down already
+                    self._begin(node, DOWN, "", now)
+            case events.PAUSE:
+                self._begin(node, FROZEN, "", now)
+            case events.RESUME:
+                self._end(node, FROZEN, now)
+            case events.WIPE:
+                self._moment(node, DISK, "is empty: all is lost", now)
+            case events.FAULT:
+                self._fault(record.fields, now)
+
+    def finish(self) -> None:
+        self._heal(None)
+        for src, dst in list(self._bad):
+            self._mend(src, dst, None)
+        for server, what in {key[:2]: None for key in self._open}:
+            self._end(server, what, None)
+        for (src, how, from_s, to_s), others in self._links.items():
+            self.spans.append(Span(src, LINK, f"to {', '.join(sorted(others))} {how}", from_s, to_s))
+        self.spans.sort(key=lambda span: (span.from_s, span.server))
+
+    def _fault(self, words: Sequence[str], now: float) -> None:
+        """Note a `fault` event. Crashes, restarts and the like are events of the server itself."""
+        match words:
+            case "cut", src, dst:
+                self._cuts.setdefault((src, dst), now)
+            case "heal", *_:
+                self._heal(now)
+            case "link", src, dst, model:
+                self._mend(src, dst, now)
+                if model != "None":
+                    self._bad[src, dst] = now
+            case "clog", src, dst, for_s:
+                self._links[src, "lets nothing through", now, now + float(for_s)].append(dst)
+            case "clock", server, rate, jump:
+                self._end(server, CLOCK, now)
+                if float(jump):
+                    self._moment(server, CLOCK, f"jumps {float(jump):g} s ahead", now)
+                if abs(float(rate) - 1) > RIGHT:
+                    self._begin(server, CLOCK, f"runs {float(rate):g} times as fast", now)
+            case "slow apply", server, apply_s:
+                self._end(server, SLOW, now)
+                if float(apply_s):
+                    self._begin(server, SLOW, f"to apply, {float(apply_s):g} s an entry", now)
+            case "disk", server, "mend":
+                self._end(server, DISK, now)
+            case "disk", server, "stall", for_s if isfinite(float(for_s)):
+                self.spans.append(Span(server, DISK, "hangs", now, now + float(for_s)))
+            case "disk", server, what, *_:
+                begin = self._moment if what in MOMENTS else self._begin
+                begin(server, DISK, disk_text(words), now)
+
+    def _begin(self, server: str, what: str, detail: str, now: float) -> None:
+        self._open.setdefault((server, what, detail), now)
+
+    def _end(self, server: str, what: str, now: float | None) -> None:
+        """End all faults of this kind on a server."""
+        for key in [key for key in self._open if key[:2] == (server, what)]:
+            self.spans.append(Span(*key, self._open.pop(key), now))
+
+    def _mend(self, src: str, dst: str, now: float | None) -> None:
+        """End a fault of a link. Faults of several links of one server that begin and end together become one span."""
+        since = self._bad.pop((src, dst), None)
+        if since is not None:
+            self._links[src, "is bad", since, now].append(dst)
+
+    def _moment(self, server: str, what: str, detail: str, now: float) -> None:
+        self.spans.append(Span(server, what, detail, now, now))
+
+    def _heal(self, now: float | None) -> None:
+        """End all cuts. If a server was cut off from most others, only that server gets a span."""
+        begun: defaultdict[float, list[tuple[str, str]]] = defaultdict(list)
+        for pair, since in self._cuts.items():
+            begun[since].append(pair)
+        for since, pairs in begun.items():
+            most = [name for name in self._servers if 2 * len(_peers(name, pairs)) > len(self._servers) - 1]
+            cut_off = most or sorted({src for src, _ in pairs})
+            for name in cut_off:
+                self.spans.append(Span(name, CUT, _cut(name, pairs), since, now))
+        self._cuts.clear()
+
+
+def _peers(name: str, pairs: Iterable[tuple[str, str]]) -> set[str]:
+    return {other for pair in pairs if name in pair for other in pair if other != name}
+
+
+def _cut(name: str, pairs: Iterable[tuple[str, str]]) -> str:
+    to = {dst for src, dst in pairs if src == name}
+    by = {src for src, dst in pairs if dst == name}
+    parts = (("from", to & by), ("cannot reach", to - by), ("cannot hear", by - to))
+    return "; ".join(f"{word} {', '.join(sorted(peers))}" for word, peers in parts if peers)

@@ -1,0 +1,62 @@
+"""Counts how often a trace exercised each invariant, and finds the causes of a violation."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Container
+from typing import Any
+
+from raftsim.check.all_checkers import INVARIANTS, MESSAGES, Judges
+from raftsim.check.violation import Violation as Found
+from raftsim.report.report_model import Cause, Invariant, Violation
+from raftsim.trace.events import SEND
+from raftsim.trace.file import Record
+from raftsim.trace.highlights import Chain, pick
+from raftsim.trace.sentences import Names, sentence
+
+MAX_CAUSES = 40
+
+
+class Evidence:
+    """`violation`: the first one of the run, if any."""
+
+    def __init__(self, violation: Found | None) -> None:
+        self._first = violation
+        self._looks: Counter[str] = Counter()  # by method of the checkers
+        self._chain = Chain()
+        self._shown = 0
+        self._event = 0
+
+    def note(self, record: Record) -> None:
+        self._chain.note(record)
+        if record.kind == SEND:
+            self._looks[f"on_send_{MESSAGES.get(record.fields['type'], '')}"] += 1
+        self._looks[f"on_{record.kind}"] += 1
+        if record.kind in Judges.kinds:
+            self._shown += 1
+            if self._first is not None and self._shown == self._first.shown:
+                self._event = record.seq
+
+    def result(self, path: str, names: Names, judged: Container[str]) -> tuple[Invariant, ...]:
+        """`path`: the trace, read again for the causes. `judged`: the invariants that had something to check."""
+        first, violation = self._first, None
+        if first is not None:
+            causes = self._causes(path, names) if self._event else ()
+            violation = Violation(first.time, self._event, first.sentence, causes)
+        return tuple(
+            Invariant(
+                invariant.name,
+                invariant.says,
+                self._looked(invariant) if invariant.name in judged else 0,
+                violation if first is not None and first.invariant == invariant.name else None,
+            )
+            for invariant in INVARIANTS
+        )
+
+    def _looked(self, invariant: type[Any]) -> int:
+        return sum(count for method, count in self._looks.items() if hasattr(invariant, method))
+
+    def _causes(self, path: str, names: Names) -> tuple[Cause, ...]:
+        back = self._chain.back_from(self._event)[:MAX_CAUSES]
+        records = pick(path, set(back))
+        return tuple(Cause(records[seq].time, seq, sentence(records[seq], names)) for seq in back)

@@ -1,0 +1,80 @@
+"""Reads each server's roles over time, and the elections, from a trace."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass, field, replace
+
+from raftsim.report.report_model import Election, Span
+from raftsim.trace import events
+from raftsim.trace.file import Record
+from raftsim.trace.sentences import Names
+
+FOLLOWER = "follower"
+LEADER = "leader"
+
+
+@dataclass(slots=True)
+class _Server:
+    role: str = ""
+    term: int = 0
+    since: float = 0.0
+    stood: float = 0.0  # begin of its present campaign
+    votes: list[str] = field(default_factory=list)  # ids of its voters in this term
+
+
+class Roles:
+    """`spans` leaves out the times at which a server was down."""
+
+    def __init__(self) -> None:
+        self.spans: list[Span] = []
+        self._servers: defaultdict[str, _Server] = defaultdict(_Server)
+        self._won: list[tuple[Election, list[str]]] = []
+        self._stood: dict[str, None] = {}  # candidates since the last election
+
+    def note(self, record: Record) -> None:
+        name, now, fields = record.node, record.time, record.fields
+        match record.kind:
+            case events.START:
+                self._change(name, FOLLOWER, fields["hard"]["term"], now)
+            case events.ROLE:
+                self._change(name, fields["role"], fields["term"], now)
+            case events.CRASH | events.HALT | events.ERROR:
+                self._end(name, now)
+                self._servers[name].role = ""
+            case events.DELIVER if fields["type"] == "VoteReply" and fields["granted"] and not fields["pre"]:
+                server = self._servers[name]
+                if fields["term"] == server.term and fields["src"] not in server.votes:
+                    server.votes.append(fields["src"])
+
+    def finish(self) -> None:
+        for name in self._servers:
+            self._end(name, None)
+        self.spans.sort(key=lambda span: span.from_s)
+
+    def elections(self, names: Names) -> tuple[Election, ...]:
+        """`names` must know all servers."""
+        return tuple(replace(won, votes=(won.leader, *map(names, votes))) for won, votes in self._won)
+
+    def _change(self, name: str, role: str, term: int, now: float) -> None:
+        server = self._servers[name]
+        if term != server.term:
+            server.votes = []
+        if role == LEADER:
+            rivals = tuple(sorted(other for other in self._stood if other != name))
+            self._won.append((Election(now, term, name, server.stood, (), rivals), server.votes))
+            self._stood.clear()
+        elif role != FOLLOWER:
+            self._stood.setdefault(name)
+            if server.role in (FOLLOWER, LEADER):
+                server.stood = now
+        if role != server.role or (role == LEADER and term != server.term):
+            self._end(name, now)
+            server.since = now
+        server.role, server.term = role, term
+
+    def _end(self, name: str, now: float | None) -> None:
+        server = self._servers[name]
+        if server.role and now != server.since:
+            detail = "" if server.role == FOLLOWER else f"term {server.term}"
+            self.spans.append(Span(name, server.role, detail, server.since, now))

@@ -1,0 +1,34 @@
+"""Compresses a trace so that a report can embed it."""
+
+from __future__ import annotations
+
+import gzip
+from collections.abc import Iterable
+from io import BytesIO
+from typing import Final
+
+from raftsim.report.report_model import Recording
+from raftsim.trace.highlights import excerpt
+
+MOST_BYTES: Final = 1_000_000  # keeps the page below 2 MB
+
+
+def recording(path: str) -> Recording | None:
+    """The whole trace `path`, or an excerpt. None if the excerpt is too large as well. Raises BadTrace and OSError."""
+    with gzip.open(path) if path.endswith(".gz") else open(path, "rb") as file:
+        whole = _packed(file)
+    if whole is not None:
+        return Recording(whole, whole=True)
+    part = _packed(f"{line}\n".encode(errors="backslashreplace") for line in excerpt(path))
+    return None if part is None else Recording(part, whole=False)
+
+
+def _packed(lines: Iterable[bytes]) -> bytes | None:
+    """None if the result is too large."""
+    packed = BytesIO()
+    with gzip.GzipFile("", "wb", 9, packed, mtime=0) as file:
+        for line in lines:
+            file.write(line)
+            if packed.tell() > MOST_BYTES:
+                break
+    return packed.getvalue() if packed.tell() <= MOST_BYTES else None

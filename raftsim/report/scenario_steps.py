@@ -1,0 +1,51 @@
+"""Pairs each step's text in a scenario file with its time and its output."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from raftsim.report.report_model import Step, Told
+
+
+def scenario_steps(
+    text: str, lines: Iterable[int], taken: Mapping[int, float], account: Iterable[tuple[int, Told]]
+) -> list[Step]:
+    """`lines`: the first line of each step in `text`. `taken`: the time of each step, by line.
+
+    `account`: the output, with the line that it belongs to. Output of a line outside of all steps, such as a final
+    expectation, gets a step of its own.
+    """
+    source = text.splitlines()
+    output_by_line: dict[int, list[Told]] = {line: [] for line in lines}
+    step_of = {within: line for line in output_by_line for within in range(line, _end(source, line) + 1)}
+    for line, output in account:
+        if line:
+            output_by_line.setdefault(step_of.get(line, line), []).append(output)
+    return [
+        Step(line, *_source(source, line), taken.get(line, output[0].time_s if output else None), tuple(output))
+        for line, output in output_by_line.items()
+    ]
+
+
+def _end(source: Sequence[str], line: int) -> int:
+    """The last line of the block that begins at `line`: all following lines with a deeper indentation."""
+    indent = _indent(source[line - 1])
+    end = line
+    while end < len(source) and (not source[end].strip() or _indent(source[end]) > indent):
+        end += 1
+    return end
+
+
+def _source(source: Sequence[str], line: int) -> tuple[str, str]:
+    """The comment above a block, and its text."""
+    indent = _indent(source[line - 1])
+    above = line - 1
+    while above > 0 and source[above - 1].strip().startswith("#") and _indent(source[above - 1]) == indent:
+        above -= 1
+    note = " ".join(each.strip().lstrip("# ") for each in source[above : line - 1])
+    indent += 2 * source[line - 1].startswith("- ", indent)  # without the dash of a list item
+    return note, "\n".join(each[indent:] for each in source[line - 1 : _end(source, line)]).rstrip()
+
+
+def _indent(line: str) -> int:
+    return len(line) - len(line.lstrip())

@@ -1,0 +1,80 @@
+"""The HTML report of a sweep: its distinct failures, and the rare events that never occurred."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+from urllib.parse import quote
+
+from raftsim.report import widgets
+from raftsim.report.formatting import count
+from raftsim.report.html import Html, tag
+from raftsim.report.html_document import frame, kind, sign
+
+VERDICTS: Final = {"failed": ("violated", "FAIL"), "vacuous": ("vacuous", "VACUOUS")}  # as for a run, and their text
+
+
+def index(sweep: Mapping[str, Any], reports: Mapping[int, str]) -> str:
+    """`found` is the output of `raftsim sweep -json`. `reports` has the files of reports, by seed."""
+    failures = sweep["failures"]  # the worst first
+    whole = ("stopped", "STOPPED") if _rest(sweep) else ("pass", "PASS")
+    verdict, word = VERDICTS[failures[0]["verdict"]] if failures else whole
+    head = tag(
+        "header",
+        tag(
+            "h1",
+            tag("span", sign(verdict), class_="sign", aria_hidden="true"),
+            tag("span", word, class_="word"),
+            f" {sweep['subject']}",
+        ),
+        tag("p", _counts(sweep)),
+        class_=f"verdict {kind(verdict)}",
+    )
+    rows = [_failure(failure, reports.get(failure["first_seed"])) for failure in failures]
+    what = tag("section", tag("h2", "What did not pass"), tag("ol", *rows, class_="failures")) if rows else None
+    return frame(f"{word} {sweep['subject']}", verdict, tag("main", head, what, _seen(sweep)))
+
+
+def _counts(sweep: Mapping[str, Any]) -> str:
+    rest = _rest(sweep)
+    counts = [
+        f"{sweep['passed']:,} of {count(sweep['done'], 'seed')} passed",
+        f"{sweep['failed']:,} failed",
+        f"{sweep['vacuous']:,} prove nothing",
+    ]
+    if sweep.get("blocked"):
+        counts.append(f"{sweep['blocked']:,} unavoidably blocked")
+    if rest:
+        counts.append(f"{rest:,} not done")
+    return ", ".join(counts) + "."
+
+
+def _rest(sweep: Mapping[str, Any]) -> int:
+    """The number of seeds that were not run."""
+    first, last = sweep["seeds"]
+    return int(last - first + 1 - sweep["done"])
+
+
+def _failure(failure: Mapping[str, Any], report: str | None) -> Html:
+    verdict, word = VERDICTS[failure["verdict"]]
+    seed = failure["first_seed"]
+    return tag(
+        "li",
+        tag("h3", tag("span", f"{sign(verdict)} {word}", class_=kind(verdict)), f" {failure['judge']}"),
+        tag("p", failure["text"], class_="reason"),
+        tag("p", f"{count(failure['count'], 'seed')}, the smallest is {seed}:", class_="aside"),
+        tag("code", failure["replay"], class_="replay"),
+        None if report is None else tag("p", tag("a", f"What happened with seed {seed}", href=quote(report))),
+    )
+
+
+def _seen(sweep: Mapping[str, Any]) -> Html:
+    seen = ((fact, f"{of['seeds']:,}", str(of["first_seed"])) for fact, of in sweep["seen"].items())
+    never = [tag("li", fact) for fact in sweep["never_seen"]]
+    return tag(
+        "section",
+        tag("h2", "What came about"),
+        widgets.table("Rare things, and in how many seeds", ("Seen", "Seeds", "The smallest"), seen, fold=False),
+        tag("h3", "Never seen, so not tested") if never else None,
+        tag("ul", *never) if never else None,
+    )

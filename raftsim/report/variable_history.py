@@ -1,0 +1,180 @@
+"""Converts the requests of a trace into a history of variables for the linearizability check.
+
+A trace may begin in the middle of a cluster's life, and the trace of a busy server may lack requests. A write without
+a request is still known if it was applied or a client read it. It becomes an operation without a return, which may
+take effect at any time. So missing requests can hide a violation, but never cause one. A complete trace has every
+apply: there a version that no entry wrote is a phantom.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Final, NamedTuple
+
+from raftsim.check import Operation
+from raftsim.report.client_waits import OK, REFUSED, UNKNOWN
+from raftsim.trace.events import OUTCOME, compact
+from raftsim.trace.export.histories import SESSION, Decode, items_in
+from raftsim.trace.file import Record
+from raftsim.trace.sentences import inner
+
+UNSEEN: Final = "somebody unseen"
+BEFORE: Final = 0  # before the first event, where unseen operations may have begun
+
+_COMMAND, _RESTORE = 1, 3  # kinds of log entries
+
+Version = tuple[str, int]  # a variable, and the index of the entry that wrote it
+
+
+class NotJudged(ValueError):
+    """The history contains operations that the check does not support. The message names them."""
+
+
+@dataclass(slots=True)
+class Call:
+    """A request of a client. `answer`: its outcome, or the crash of the server."""
+
+    client: str
+    asked: Record
+    answer: Record | None = None
+
+    @property
+    def command(self) -> str:
+        """In hexadecimal; empty for a query."""
+        return str(self.asked.fields[1].get("data", ""))
+
+    @property
+    def ended(self) -> str:
+        if self.answer is None or self.answer.kind != OUTCOME:
+            return UNKNOWN
+        return str(self.answer.fields[1]["kind"])
+
+    @property
+    def told(self) -> tuple[int, Mapping[str, Any]] | None:
+        """The event of the answer, and the result. None if the result is unknown, for example after the session
+        expired.
+        """
+        if self.answer is None or self.ended != OK:
+            return None
+        value = self.answer.fields[1]["value"]
+        if isinstance(value, dict) and "outcome" in value:
+            value = value.get("value")
+        return (self.answer.seq, value) if isinstance(value, dict) else None
+
+
+class _Change(NamedTuple):
+    """`expected`: the entry that must have written the present value, 0 if the variable must not exist, None for any
+    value.
+    """
+
+    key: str
+    value: str | None
+    expected: int | None
+
+
+def variable_history(calls: Sequence[Call], applied: Iterable[Record], decode: Decode, whole: bool) -> list[Operation]:
+    """Operations for a `Map`, with event numbers as times. `decode` splits a command into its parts.
+
+    `applied`: the first apply of each entry; `whole`: of all entries since the cluster began. Raises NotJudged.
+    """
+    changes = {call.command: _change(call.asked, call.command, decode) for call in calls if call.command}
+    written: dict[Version, str | None] = {}
+    unseen = []
+    for record in applied:
+        index, entry = record.fields
+        if entry["kind"] == _RESTORE:
+            raise NotJudged(f"the whole state was replaced, at event {record.seq}")
+        data = str(entry["data"]) if entry["kind"] == _COMMAND else ""
+        change = changes[data] if data in changes else _change(record, data, decode)
+        if change is not None:
+            written[change.key, index] = change.value
+            unseen += [] if data in changes else [(change.key, change.value)]
+    for version, value in _known(calls, changes.values()):
+        if version not in written:
+            written[version] = value
+            unseen += [] if whole else [(version[0], value)]
+    operations = [_operation(UNSEEN, _Change(key, value, None), BEFORE) for key, value in unseen]
+    for tries in _deeds(calls):
+        change = changes.get(tries[0].command)
+        operations += _read(tries[0]) if change is None else _changed(tries, change, written)
+    return operations
+
+
+def _change(record: Record, data: str, decode: Decode) -> _Change | None:
+    """None for a command that does not concern variables."""
+    try:
+        command = inner(bytes.fromhex(data))
+        parts = decode(command) if command else None
+    except ValueError as error:
+        raise NotJudged(f"event {record.seq} is a command that the judge does not know: {error}") from None
+    match parts:
+        case None:
+            return None
+        case ("put", str(space), str(path), dict(items), (int() | None) as expected, _):
+            return _Change(f"{space}/{path}", _text(items), expected)
+        case ("delete", str(space), str(path), (int() | None) as expected):
+            return _Change(f"{space}/{path}", None, expected)
+    raise NotJudged(f"event {record.seq} is about a lock, of which the judge knows nothing")
+
+
+def _known(calls: Iterable[Call], changes: Iterable[_Change | None]) -> Iterator[tuple[Version, str]]:
+    """The values that clients read, and the versions on which their changes depended."""
+    for call in calls:
+        match call.told:
+            case _, {"variable": {"Namespace": space, "Path": path, "ModifyIndex": int(index), "Items": dict(items)}}:
+                yield (f"{space}/{path}", index), _text(items)
+    for change in changes:
+        if change is not None and change.expected:
+            yield (change.key, change.expected), f"what entry {change.expected} wrote"
+
+
+def _deeds(calls: Iterable[Call]) -> Iterable[list[Call]]:
+    """Group the calls by operation. Repeated commands of a session are one operation, since they are applied once."""
+    deeds: dict[str | int, list[Call]] = {}
+    for number, call in enumerate(calls):
+        deeds.setdefault(call.command if call.command.startswith(SESSION) else number, []).append(call)
+    return deeds.values()
+
+
+def _read(call: Call) -> list[Operation]:
+    """A read of one variable. Empty for other queries, for stale reads, and without an answer."""
+    match call.asked.fields[1], call.told:
+        case {"query": ["get", str(space), str(path)], "stale": False}, (answered, answer):
+            return [_saw(call, f"{space}/{path}", answered, answer)]
+    return []
+
+
+def _changed(tries: Sequence[Call], change: _Change, written: Mapping[Version, str | None]) -> list[Operation]:
+    """A write as an operation. Empty if it had no effect and its answer says nothing about the value."""
+    if all(call.ended == REFUSED for call in tries):
+        return []
+    asked = tries[0]
+    operation = _operation(asked.client, change, asked.asked.seq)
+    if change.expected is not None:
+        expected = written[change.key, change.expected] if change.expected else None
+        operation.function, operation.argument = "cas", (expected, change.value)
+    answers = [call.told for call in tries if call.told is not None]
+    if answers:
+        answered, answer = answers[-1]  # the client had given up on the earlier answers
+        if answer.get("result") == "conflict":
+            return [_saw(asked, change.key, answered, answer)]
+        if answer.get("result") == "locked":
+            return []
+        operation.returned, operation.output = answered, operation.function == "cas" or None
+    return [operation]
+
+
+def _operation(client: str, change: _Change, asked: int) -> Operation:
+    """An unconditional change without a return."""
+    return Operation(client, "delete" if change.value is None else "put", change.key, change.value, None, asked)
+
+
+def _saw(call: Call, key: str, answered: int, answer: Mapping[str, Any]) -> Operation:
+    items = items_in(answer)
+    return Operation(call.client, "get", key, None, None if items is None else _text(items), call.asked.seq, answered)
+
+
+def _text(items: Mapping[str, Any]) -> str:
+    """The value of a variable with a single item, or else all items."""
+    return str(*items.values()) if len(items) == 1 else compact(items)

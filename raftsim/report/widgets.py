@@ -1,0 +1,45 @@
+"""The building blocks that report sections share: tables, scrolling frames, legends, and timed lines."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from raftsim.report.formatting import clock
+from raftsim.report.html import Child, Html, tag
+from raftsim.report.report_model import Told
+
+MAX_ROWS: Final = 500  # longer tables are truncated
+MAX_OPEN: Final = 15  # longer tables are folded
+
+
+def table(caption: str, heads: Iterable[str], rows: Iterable[Iterable[Child]], *, fold: bool = True) -> Html:
+    """The first cell of a row is its header. Wide tables scroll by themselves."""
+    cells = [tuple(row) for row in rows]
+    if len(cells) > MAX_ROWS:
+        caption += f" (the first {MAX_ROWS} of {len(cells):,})"
+    shown = cells[:MAX_ROWS]
+    body = [tag("tr", tag("th", row[0], scope="row"), *(tag("td", cell) for cell in row[1:])) for row in shown]
+    head = tag("thead", tag("tr", *(tag("th", head, scope="col") for head in heads)))
+    whole = tag("table", tag("caption", caption), head, tag("tbody", *body))
+    framed = scroll(whole, caption)
+    if fold and len(shown) > MAX_OPEN:
+        return tag("details", tag("summary", f"{len(cells):,} of them: {caption}"), framed)
+    return framed
+
+
+def scroll(wide: Html, label: str) -> Html:
+    """A frame that scrolls horizontally, also by keyboard, so that the page does not have to."""
+    return tag("div", wide, class_="scroll", tabindex="0", role="group", aria_label=label)
+
+
+def legend(kinds: Iterable[tuple[str, str]]) -> Html:
+    """The meaning of colours."""
+    return tag("ul", *(tag("li", word, class_=f"key {kind}") for kind, word in kinds), class_="legend")
+
+
+def told(line: Told) -> Html:
+    """One line of a step's output."""
+    if line.wrong:
+        return tag("li", f"\N{MULTIPLICATION X} {line.text}", class_="wrong")
+    return tag("li", tag("span", clock(line.time_s), class_="when"), " ", line.text)

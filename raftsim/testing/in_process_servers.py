@@ -1,0 +1,128 @@
+"""Runs a cluster's servers inside the test process, on one event loop in a background thread.
+
+These are the usual servers, with real sockets and files, but they start much faster. Unlike separate processes, they
+can't be paused or lose power.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import signal
+import threading
+import time
+from collections.abc import Coroutine
+from concurrent.futures import Future
+from pathlib import Path
+from typing import Any, Final, TypeVar
+
+from raftsim.agent import ConfigError
+from raftsim.agent.agent import Agent
+from raftsim.agent.config import load, with_room_for_files
+from raftsim.agent.logs import Logs
+from raftsim.agent.process import DEAD, RUNNING, ProcessId
+from raftsim.base import system
+from raftsim.local_cluster.cluster_spec import NodePlan
+from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.local_cluster.server_starters import Start, execute
+from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.server.storage.files import StorageError
+
+T = TypeVar("T")
+
+STOP_S: Final = 30.0  # no server takes longer, even on a busy machine
+_LOGGER: Final = logging.getLogger("raftsim")
+
+
+class ServerLoop:
+    """The event loop and the log of these servers. Call `close` after they have stopped."""
+
+    def __init__(self, directory: Path) -> None:
+        self._log = (directory / "agents.log").open("a")
+        self._propagated = _LOGGER.propagate
+        self.logs = Logs("INFO", as_json=False, stream=self._log)
+        self.logs.release()
+        self._loop = asyncio.new_event_loop()
+        self._thread = threading.Thread(target=self._loop.run_forever, name="raftsim servers", daemon=True)
+        self._thread.start()
+
+    def submit(self, work: Coroutine[Any, Any, T]) -> Future[T]:
+        return asyncio.run_coroutine_threadsafe(work, self._loop)
+
+    def close(self) -> None:
+        self._loop.call_soon_threadsafe(self._loop.stop)
+        self._thread.join()
+        self._loop.run_until_complete(self._loop.shutdown_default_executor())
+        self._loop.close()
+        self.logs.close()
+        self._log.close()
+        _LOGGER.propagate = self._propagated
+
+
+class _ThisProcess(ProcessId):
+    """The process of the test, in which the server runs."""
+
+    __slots__ = ()
+
+    def state(self) -> str:
+        return RUNNING
+
+
+class LoopNode(ClusterNode):
+    """A node whose server is an agent in `loop`."""
+
+    def __init__(self, plan: NodePlan, directory: Path, loop: ServerLoop) -> None:
+        super().__init__(plan, directory, tied=True)
+        self._loop = loop
+        self._agent: Agent | None = None
+        self._starting: Future[Agent] | None = None
+
+    def process(self) -> ProcessId | None:
+        return None if self._agent is None else _ThisProcess(os.getpid(), 0)
+
+    def state(self) -> str:
+        return DEAD if self._agent is None else RUNNING
+
+    def launch(self, start: Start = execute) -> None:  # noqa: ARG002 - starts no process
+        self._starting = self._loop.submit(self._start())
+
+    def await_ready(self, deadline: float) -> None:
+        assert self._starting is not None
+        try:
+            self._agent = self._starting.result(max(0.0, deadline - time.monotonic()))
+        except TimeoutError:
+            raise ClusterError(f"{self.plan.name} does not get ready") from None
+        except (OSError, ConfigError, StorageError) as error:
+            raise ClusterError(f"{self.plan.name} did not start: {error}") from None
+
+    def abandon(self) -> None:
+        if self._starting is not None:
+            self._starting.cancel()
+        self.kill()
+
+    def kill(self) -> bool:
+        """Stop the server. Work in progress ends first, within a second."""
+        agent, self._agent = self._agent, None
+        if agent is not None:
+            self._loop.submit(agent.stop()).result(STOP_S)
+        return agent is not None
+
+    def signal(self, number: signal.Signals) -> bool:
+        """Any signal that ends a process stops the server. SIGSTOP would stop the test, so it raises ClusterError."""
+        if number == system.SIGSTOP:
+            raise ClusterError(f"{self.plan.name} runs in this process, which cannot be paused")
+        return self.state() == RUNNING if number == system.SIGCONT else self.kill()
+
+    def wait(self, timeout_s: float) -> bool:  # noqa: ARG002 - `kill` has waited
+        return self._agent is None
+
+    async def _start(self) -> Agent:
+        config = load([self.directory / "agent.json"], {}, dev=False)
+        most_files = system.resource.getrlimit(system.resource.RLIMIT_NOFILE)[0]
+        agent = Agent(with_room_for_files(config, most_files), self._loop.logs, self._failed)
+        await agent.start()
+        return agent
+
+    def _failed(self, why: str) -> None:
+        _LOGGER.error("%s has failed: %s", self.plan.name, why)

@@ -1,0 +1,55 @@
+"""Keeps a program inside the simulation. An audit hook rejects any call that would reach the real world."""
+
+from __future__ import annotations
+
+import sys
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any, Final
+
+_PROCESS: Final = "another process lives in real time: start it before simulate(), or replace it in the test"
+_SOCKET: Final = (
+    "this socket would reach the real network: use asyncio's streams and servers, or blocking TCP clients in"
+    " asyncio.to_thread"
+)
+_REASONS: Final = {
+    "subprocess.Popen": _PROCESS,
+    **{f"os.{call}": _PROCESS for call in ("exec", "fork", "forkpty", "posix_spawn", "spawn", "system")},
+    **{f"socket.{call}": _SOCKET for call in ("bind", "connect", "sendmsg", "sendto")},
+    **{f"socket.{call}": _SOCKET for call in ("getaddrinfo", "gethostbyaddr", "gethostbyname", "getnameinfo")},
+}
+
+_this_thread = threading.local()  # `simulated`: whether the thread belongs to a simulation
+_hooked = threading.Event()
+
+
+class OutsideSimulation(RuntimeError):
+    """A program in virtual time tried to reach the real world. The message names the call and the alternative."""
+
+
+def is_simulated() -> bool:
+    """Whether the current thread belongs to a simulation."""
+    return getattr(_this_thread, "simulated", False)
+
+
+@contextmanager
+def simulated(*, yes: bool = True) -> Iterator[None]:
+    """Let the current thread belong to a simulation, or not, for this block."""
+    if not _hooked.is_set():
+        _hooked.set()
+        sys.addaudithook(_refuse)  # for ever: Python cannot remove it
+    before, _this_thread.simulated = is_simulated(), yes
+    try:
+        yield
+    finally:
+        _this_thread.simulated = before
+
+
+def _refuse(event: str, _: tuple[Any, ...]) -> None:
+    if event in _REASONS and is_simulated():
+        raise refusal(event, _REASONS[event])
+
+
+def refusal(call: str, reason: str) -> OutsideSimulation:
+    return OutsideSimulation(f"{call} is refused in virtual time: {reason}")

@@ -1,0 +1,136 @@
+"""Serves the HTTP and RPC ports of simulated servers, using the same code as real servers."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Mapping
+from typing import Final
+
+from raftsim.http.http_server import HttpServer
+from raftsim.network.discovery import Answer, DiscoveryRequest
+from raftsim.network.inbound_connection import Listener
+from raftsim.network.links import RpcPort
+from raftsim.network.peer_streams import ConnectionWarnings
+from raftsim.network.remote_log import LogTap, LogWanted
+from raftsim.network.settings import RpcLimits
+from raftsim.network.wire.handshake import NO_KEY, Hello
+from raftsim.raft.errors import ProtocolViolation
+from raftsim.scenario.interactive.http_ports import Life, VirtualAgent
+from raftsim.server.change_events import Events
+from raftsim.server.ports import PeerInfo
+from raftsim.sim.server_config import Observer
+from raftsim.sim.virtual_time import EPOCH_NS
+from raftsim.sim.world import World
+from raftsim.testing.virtual.event_loop import VirtualLoop
+from raftsim.trace.events import CRASH, FAULT, START, Event
+from raftsim.trace.server_event_buffer import ServerEventBuffer
+
+HTTP_PORT: Final = 24646
+RPC_PORT: Final = 24647
+_NO_PEERS: Final = "simulated servers have no peers outside the simulation"
+_LOGGER: Final = logging.getLogger("raftsim.network")
+
+
+class _Agent(VirtualAgent):
+    """Serves the RPC port, too."""
+
+    observe_all: Callable[[], None]
+
+    @property
+    def tape(self) -> ServerEventBuffer:
+        self.observe_all()
+        return super().tape
+
+    def leader_address(self) -> str:
+        return self.node.leader_address
+
+    def knocked(self, knock: DiscoveryRequest, answer: Callable[[Answer], None]) -> None:  # noqa: ARG002
+        raise ProtocolViolation(_NO_PEERS)
+
+    def log_wanted(self, wanted: LogWanted) -> LogTap:
+        return self.follow_log(wanted.level, as_json=wanted.as_json, location=wanted.location)
+
+
+class ServerPorts:
+    """Opens the ports of every server that starts, at its address in `ips` (by name), and breaks them when it ends."""
+
+    def __init__(self, ips: Mapping[str, str]) -> None:
+        self._ips = ips
+        self._lives: dict[str, Life] = {}
+        self._open: dict[str, tuple[HttpServer, Listener]] = {}
+        self._now_s = 0.0
+        self._unobserved: list[list[Observer]] = []  # the observers of the other kinds of events
+        self._world: World
+        self._loop: VirtualLoop
+
+    def serve(self, world: World, loop: VirtualLoop) -> None:
+        """Serve this world, whose `observers` and `listener` are methods of this object."""
+        self._world, self._loop = world, loop
+        for kind, observers in world.listeners.items():
+            if kind not in {START, CRASH}.union(*(life.logged for life in self._lives.values())):
+                observers.remove(self.observe)  # most events, which cost time
+                self._unobserved.append(observers)
+        for name in world.alive:
+            loop.call_soon(self._start, name)
+
+    def begin_life(self, name: str) -> Events:
+        """A server starts."""
+        life = self._lives[name] = Life(name, lambda: EPOCH_NS / 1e9 + self._now_s)
+        return life.events
+
+    def observe(self, event: Event) -> None:
+        self._now_s = event.time
+        if event.kind == FAULT or event.node not in self._lives:
+            return
+        self._lives[event.node].observe(event.kind, event.subject)
+        if event.kind == CRASH:
+            self._loop.call_soon(self._end, event.node)
+        elif event.kind == START and event.time > 0:
+            self._loop.call_soon(self._start, event.node)
+
+    def observe_all(self) -> None:
+        """Observe all kinds of events from now on."""
+        for observers in self._unobserved:
+            observers.append(self.observe)
+        self._unobserved.clear()
+
+    def _start(self, name: str) -> None:
+        self._loop.create_task(self._listen(name))
+
+    async def _listen(self, name: str) -> None:
+        host = self._world.hosts[name]
+        if host.node is None:
+            return
+        ip = self._ips[name]
+        agent = _Agent(self._world, name, self._lives, self._world, HTTP_PORT, acl=False)
+        agent.observe_all = self.observe_all
+        http = HttpServer(agent, ip, HTTP_PORT, bursts=False)
+        port = RpcPort(
+            Hello(agent.cluster_id, host.node.info),
+            RpcLimits(),
+            ConnectionWarnings(_LOGGER, self._loop.time),
+            f"http://{ip}:{HTTP_PORT}",
+            tls=None,
+            key=NO_KEY,
+            check_identity=lambda _, __, done: done(_NO_PEERS),
+            greeted=lambda _: None,
+            deliver=_refuse,
+        )
+        port.service = agent
+        rpc = Listener(port)
+        self._open[name] = http, rpc
+        await http.start()
+        await rpc.start(ip, RPC_PORT)
+
+    def close(self) -> None:
+        """Close all ports and connections."""
+        for name in list(self._open):
+            self._end(name)
+
+    def _end(self, name: str) -> None:
+        for port in self._open.pop(name, ()):
+            port.abort()
+
+
+def _refuse(_: PeerInfo, __: bytes) -> None:
+    raise ProtocolViolation(_NO_PEERS)

@@ -1,0 +1,114 @@
+"""Reports which simulated sockets are ready, for event loops and for `select`, `poll`, and `selectors`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from selectors import EVENT_READ, EVENT_WRITE, SelectorKey, SelectSelector
+from typing import Any
+from weakref import WeakValueDictionary
+
+from raftsim.base.system import POLLERR, POLLIN, POLLOUT
+from raftsim.testing.virtual.isolation import is_simulated, refusal
+from raftsim.testing.virtual.sockets import TcpSocket
+from raftsim.testing.virtual.threads import wait
+
+Ready = list[tuple[SelectorKey, int]]
+
+
+class Selector(SelectSelector):
+    """`sockets`: those of the simulation, by the number of their file."""
+
+    def __init__(self, sockets: WeakValueDictionary[int, TcpSocket]) -> None:
+        super().__init__()
+        self._sockets = sockets
+        self._changed: dict[int, None] = {}  # files that may be ready, in this order
+
+    def register(self, fileobj: Any, events: int, data: Any = None) -> SelectorKey:
+        key = super().register(fileobj, events, data)
+        sock = self._sockets.get(key.fd)
+        if sock is not None:
+            sock.watchers.append(self.notice)
+            self.notice(key.fd)
+        elif is_simulated():
+            self.unregister(fileobj)
+            raise refusal(f"waiting for the file {fileobj}", "only TCP sockets are simulated, no pipes or socket pairs")
+        return key
+
+    def unregister(self, fileobj: Any) -> SelectorKey:
+        key = super().unregister(fileobj)
+        if (sock := self._sockets.get(key.fd)) is not None:
+            sock.watchers.remove(self.notice)
+        return key
+
+    def notice(self, file: int) -> None:
+        """This socket may be ready."""
+        self._changed[file] = None
+
+    def ready(self) -> Ready:
+        """The sockets that are ready now, and for which events."""
+        found: Ready = []
+        if not self._changed:
+            return found
+        for file in list(self._changed):
+            key, sock = self.get_map().get(file), self._sockets.get(file)
+            events = key.events & _events(sock) if key is not None and sock is not None else 0
+            if key is not None and events:
+                found.append((key, events))
+            else:
+                del self._changed[file]
+        return found
+
+    def select(self, timeout: float | None = None) -> Ready:
+        wait(lambda: bool(self.ready()), timeout)
+        return self.ready()
+
+
+def _events(sock: TcpSocket) -> int:
+    return EVENT_READ * sock.is_readable | EVENT_WRITE * sock.is_writable
+
+
+class Poll:
+    """`select.poll()`."""
+
+    def __init__(self, sockets: WeakValueDictionary[int, TcpSocket]) -> None:
+        self._sockets = sockets
+        self._selector = Selector(sockets)
+        self.unregister = self._selector.unregister
+
+    def register(self, file: Any, mask: int = POLLIN | POLLOUT) -> None:
+        events = EVENT_READ * bool(mask & POLLIN) | EVENT_WRITE * bool(mask & POLLOUT)
+        if file in self._selector.get_map():
+            self.unregister(file)
+        self._selector.register(file, events)
+
+    modify = register
+
+    def poll(self, milliseconds: float | None = None) -> list[tuple[int, int]]:
+        timeout = None if milliseconds is None or milliseconds < 0 else milliseconds / 1000
+        return [(key.fd, self._mask(key.fd, events)) for key, events in self._selector.select(timeout)]
+
+    def _mask(self, file: int, events: int) -> int:
+        failed = POLLERR * self._sockets[file].has_error
+        return POLLIN * bool(events & EVENT_READ) | POLLOUT * bool(events & EVENT_WRITE) | failed
+
+
+def select_among(sockets: WeakValueDictionary[int, TcpSocket]) -> Callable[..., tuple[list[Any], list[Any], list[Any]]]:
+    """`select.select` for these sockets."""
+
+    def function(
+        readers: Iterable[Any], writers: Iterable[Any], _: Iterable[Any], timeout: float | None = None
+    ) -> tuple[list[Any], list[Any], list[Any]]:
+        with Selector(sockets) as selector:
+            wanted: dict[Any, int] = dict.fromkeys(readers, EVENT_READ)
+            for file in writers:
+                wanted[file] = wanted.get(file, 0) | EVENT_WRITE
+            for file, events in wanted.items():
+                selector.register(file, events)
+            ready = selector.select(timeout)
+            return (
+                [key.fileobj for key, events in ready if events & EVENT_READ],
+                [key.fileobj for key, events in ready if events & EVENT_WRITE],
+                [],
+            )
+
+    return function

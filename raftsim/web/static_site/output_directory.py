@@ -1,0 +1,62 @@
+"""Replaces the files of a static site in its directory, and protects files that raftsim didn't write."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from hashlib import sha256
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Final
+
+from raftsim.base.errors import BAD_INPUT, Failure
+
+LIST: Final = "SHA256SUMS"  # the files of a site with their digests, as sha256sum reads them
+
+
+@contextmanager
+def new_site(folder: Path) -> Iterator[Path]:
+    """Yield an empty folder. If the block succeeds, its files replace those of the site in `folder`.
+
+    Raises Failure if `folder` has other files, except hidden ones such as those of git.
+    """
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        former = list(_former_files(folder))
+        with TemporaryDirectory(dir=folder, prefix=".raftsim-site-") as directory:
+            new = Path(directory)
+            yield new
+            files = sorted(path.relative_to(new) for path in new.rglob("*") if path.is_file())
+            digests = "".join(f"{_digest(new / name)}  {name.as_posix()}\n" for name in files)
+            for path in former:
+                path.unlink()
+            (folder / LIST).write_text(digests, encoding="utf-8")
+            for name in files:
+                (folder / name).parent.mkdir(parents=True, exist_ok=True)
+                (new / name).replace(folder / name)
+    except OSError as error:
+        raise Failure(f"{error.filename or folder} cannot be written: {error.strerror}", code=BAD_INPUT) from None
+
+
+def _former_files(folder: Path) -> Iterator[Path]:
+    """The files of the site that the folder has. Raises Failure if there are others."""
+    listed = _listed(folder / LIST)
+    for root, folders, names in os.walk(folder):
+        folders[:] = [name for name in folders if not name.startswith(".")]
+        for path in (Path(root, name) for name in names if not name.startswith(".")):
+            name = path.relative_to(folder).as_posix()
+            if name != LIST and (name not in listed or listed[name] != _digest(path)):
+                reason = "was changed since" if name in listed else "is not of a site that raftsim has written"
+                raise Failure(f"{path} {reason}. Move it away, or name another folder", code=BAD_INPUT)
+            yield path
+
+
+def _listed(path: Path) -> dict[str, str]:
+    """The digests by name."""
+    lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
+    return {name: digest for digest, _, name in (line.partition("  ") for line in lines)}
+
+
+def _digest(path: Path) -> str:
+    return sha256(path.read_bytes()).hexdigest()

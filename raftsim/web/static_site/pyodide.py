@@ -1,0 +1,70 @@
+"""Adds a live cluster to a static site: Pyodide, the Web Worker's script, the compiled modules, and their licenses."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from collections.abc import Callable, Iterator
+from importlib.metadata import files
+from pathlib import Path
+from typing import Final
+
+from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.web.static_site.python_archive import write_modules
+
+VERSION: Final = "314"  # of Pyodide, with CPython 3.14
+FOLDER: Final = "pyodide"  # in the site
+_COPIED: Final = ("pyodide.mjs", "pyodide.asm.mjs", "pyodide.asm.wasm", "pyodide-lock.json")
+_DISTRIBUTIONS: Final = ("raftsim", "click", "msgpack", "ruamel.yaml")
+_HERE: Final = Path(__file__).parent
+_NOTICE: Final = """\
+This folder has Pyodide {version}, unchanged, under the Mozilla Public License 2.0. Its source code is at
+https://github.com/pyodide/pyodide/tree/{version}
+
+Pyodide contains Python, whose source code is at https://github.com/python/cpython
+
+python.zip has compiled modules of Python, of raftsim, and of the packages that raftsim needs. The licenses follow.
+"""
+
+
+def add_live_cluster(site: Path, package: Path, tell: Callable[[str], None]) -> None:
+    """Add the files from the npm package `pyodide`, and tell the progress. Raises Failure, OSError."""
+    version = _version(package)
+    folder = site / FOLDER
+    folder.mkdir(exist_ok=True)
+    for name in _COPIED:
+        shutil.copyfile(package / name, folder / name)
+    shutil.copyfile(_HERE / "worker.mjs", site / "worker.mjs")
+    (folder / "LICENSES.txt").write_text("\n\n".join(_licenses(version)), encoding="utf-8")
+    write_modules(package, folder, tell)
+
+
+def _version(package: Path) -> str:
+    """The version of the npm package in this folder. Raises Failure if it is another package or version."""
+    install = f"npm install pyodide@{VERSION}"
+    try:
+        about = json.loads((package / "package.json").read_text(encoding="utf-8"))
+    except (OSError, ValueError):
+        about = None
+    if not isinstance(about, dict) or about.get("name") != "pyodide":
+        raise Failure(f"-pyodide: {package} is not the npm package pyodide. Get it with: {install}", code=BAD_INPUT)
+    version = str(about.get("version"))
+    if not version.startswith(f"{VERSION}."):
+        reason = f"{package} has version {version}, and raftsim needs {VERSION}"
+        raise Failure(f"-pyodide: {reason}. Get it with: {install}", code=BAD_INPUT)
+    if missing := [name for name in _COPIED if not (package / name).is_file()]:
+        raise Failure(f"-pyodide: {package} has no {missing[0]}. Install it again: {install}", code=BAD_INPUT)
+    if shutil.which("node") is None:
+        raise Failure("-pyodide: this needs the command node, which comes with npm", code=BAD_INPUT)
+    return version
+
+
+def _licenses(version: str) -> Iterator[str]:
+    """The notices and licenses of all software in the folder."""
+    yield _NOTICE.format(version=version)
+    for name in ("pyodide", "python"):
+        yield f"{name}\n\n{(_HERE / 'licenses' / name).with_suffix('.txt').read_text(encoding='utf-8')}"
+    for name in _DISTRIBUTIONS:
+        for file in files(name) or ():
+            if ".dist-info" in str(file) and file.name.startswith(("LICENSE", "COPYING")):
+                yield f"{name}\n\n{file.read_text(encoding='utf-8')}"

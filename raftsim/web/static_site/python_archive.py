@@ -1,0 +1,98 @@
+"""Builds python.zip: the modules that the Web Worker may import, compiled by the Pyodide that will load them."""
+
+from __future__ import annotations
+
+import ast
+import json
+import subprocess
+from collections.abc import Callable, Iterator
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Final
+
+import raftsim
+from raftsim.base.errors import Failure
+from raftsim.web.search_commands import COMMANDS, JUDGE
+
+ARCHIVE: Final = "python.zip"
+_PACKAGES: Final = ("raftsim", "click", "msgpack", "ruamel")
+_NEEDED: Final = "raftsim.cli.page.worker_entry"  # the worker cannot start without it
+_ENTRIES: Final = (
+    _NEEDED,
+    *(f"raftsim.cli.commands.{command}" for command in (*COMMANDS, JUDGE)),
+    *(f"encodings.{codec}" for codec in ("utf_8_sig", "utf_16", "utf_16_le", "utf_16_be")),  # see `decode_text`
+)
+_LEFT_OUT: Final = (  # they start processes, or write output that the page does not ask for
+    "ctypes",
+    "raftsim.local_cluster.cluster",
+    "raftsim.cli.printing.go_template",
+    "raftsim.cli.printing.go_template_functions",
+    "raftsim.bughunt.sweep.sweep_output",
+    "raftsim.bughunt.sweep.process_pool",
+    "raftsim.scenario.live.live_faults",
+    "raftsim.scenario.live.live_target",
+    "raftsim.report.recording",
+    "raftsim.report.report_page",
+    "raftsim.report.sweep_page",
+)
+_COMPILE: Final = """
+const [url, target, archive, packages, needed, names] = process.argv.slice(1);
+const { loadPyodide } = await import(url);
+const python = await loadPyodide({ env: { PYTHONPYCACHEPREFIX: "/cache" } });
+for (const [name, path] of Object.entries(JSON.parse(packages))) python.mountNodeFS(`/modules/${name}`, path);
+python.mountNodeFS("/target", target);
+python.runPython("import sys; sys.path.insert(0, '/modules')");
+const { write_archive } = python.pyimport("raftsim.web.static_site.compile_modules");
+write_archive(needed, JSON.parse(names), `/target/${archive}`, (text) => console.log(text));
+"""
+
+
+def write_modules(package: Path, folder: Path, tell: Callable[[str], None]) -> None:
+    """Have the Pyodide of this npm package write python.zip into `folder`, and tell the progress. Raises Failure."""
+    names = sorted(_imported_modules())
+    packages = {name: _folder_of(name) for name in _PACKAGES}
+    url = (package / "pyodide.mjs").resolve().as_uri()
+    data = (str(folder.resolve()), ARCHIVE, json.dumps(packages), _NEEDED, json.dumps(names))
+    command = ("node", "--input-type=module", "--eval", _COMPILE, url, *data)
+    with subprocess.Popen(command, stdout=subprocess.PIPE, encoding="utf-8") as compiler:
+        for line in compiler.stdout or ():
+            tell(line.strip())
+    if compiler.returncode:
+        raise Failure("-pyodide: Pyodide has failed to compile the modules")
+    (folder / ARCHIVE).chmod(0o644)  # Pyodide lets everybody write it
+
+
+def _imported_modules() -> set[str]:
+    """The modules that the worker may import, also later. The modules of other packages import theirs by themselves."""
+    found, waiting = set[str](), [*_ENTRIES]
+    while waiting:
+        if (name := waiting.pop()) not in found and name not in _LEFT_OUT:
+            found.add(name)
+            waiting += _imports(name)
+    return found
+
+
+def _imports(name: str) -> Iterator[str]:
+    """The modules that a module of raftsim imports, also inside functions."""
+    source = _source(name)
+    for node in ast.walk(ast.parse(source.read_text(encoding="utf-8"))) if source else ():
+        if isinstance(node, ast.Import):
+            yield from (alias.name for alias in node.names)
+        elif isinstance(node, ast.ImportFrom) and node.module:
+            yield node.module
+            yield from (inner for alias in node.names if _source(inner := f"{node.module}.{alias.name}"))
+
+
+def _source(name: str) -> Path | None:
+    """The file of a module of raftsim."""
+    package, *rest = name.split(".")
+    path = Path(raftsim.__file__).parent.joinpath(*rest)
+    files = (path.with_suffix(".py"), path / "__init__.py") if package == "raftsim" else ()
+    return next((file for file in files if file.is_file()), None)
+
+
+def _folder_of(package: str) -> str:
+    spec = find_spec(package)
+    assert spec is not None
+    assert spec.submodule_search_locations
+    return next(iter(spec.submodule_search_locations))

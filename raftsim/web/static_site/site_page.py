@@ -1,0 +1,21 @@
+"""The web UI as static files, for a directory that any web host can serve under any path."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from raftsim.web.assets import POLICY
+from raftsim.web.bundle import served_files
+
+_HEAD: Final = '<html lang="en">\n<head>\n<meta charset="utf-8">\n'
+_FILES: Final = ("page.js", "page.css", "icon.svg")
+_WORKER: Final = POLICY.replace("script-src 'self'", "script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'")
+
+
+def site_page(*, live: bool) -> dict[str, bytes]:
+    """The files by name. `live`: the folder also has `worker.mjs`, which simulates a cluster with WebAssembly."""
+    files = served_files()
+    head = f'<meta http-equiv="Content-Security-Policy" content="{_WORKER if live else POLICY}">\n'
+    site = _HEAD.replace(">", f' data-site="{"live" if live else "recorded"}">', 1)
+    index = files[""].body.decode().replace(_HEAD, site + head)
+    return {"index.html": index.encode(), **{name: files[name].body for name in _FILES}}

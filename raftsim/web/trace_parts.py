@@ -1,0 +1,65 @@
+"""Reads a long trace one part at a time. Each part is a complete trace that starts with the state so far."""
+
+from __future__ import annotations
+
+import gzip
+import json
+import zlib
+from bisect import bisect_left
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Final, Self
+
+from raftsim.trace.events import compact
+from raftsim.trace.file import GZIP, Ending, TraceReader
+from raftsim.trace.state_so_far import SCHEMA, Part, parts_file, tail
+
+AT_ONCE: Final = 2  # parts
+ROOM: Final = 1 << 28  # bytes of them after decompression; the rest is cut off
+
+
+class TraceParts:
+    """The parts that were written beside `trace`. Raises OSError, EOFError, zlib.error, ValueError and KeyError."""
+
+    def __init__(self, trace: Path) -> None:
+        head, *lines = gzip.decompress(parts_file(trace).read_bytes()).splitlines()
+        self._run: dict[str, Any] = json.loads(head)
+        if self._run["schema"] != SCHEMA or self._run["tail"] != tail(trace):
+            raise ValueError("these are the parts of another trace")
+        self._trace = trace
+        self._parts = [Part(*json.loads(line)) for line in lines]
+        self._places = [part.before for part in self._parts]
+        with TraceReader(str(trace)) as reader:
+            self._header = reader.header.plain()
+
+    @classmethod
+    def find(cls, trace: Path) -> Self | None:
+        """The parts of a trace, if it has any."""
+        with suppress(OSError, EOFError, zlib.error, ValueError, KeyError, TypeError):
+            return cls(trace)
+        return None
+
+    @property
+    def overview(self) -> dict[str, Any]:
+        """The number of events, the events that matter, and the first event and the time of each part."""
+        keys = ("events", "end_s", "verdict", "marks")
+        return {key: self._run[key] for key in keys} | {"parts": [[part.before, part.time] for part in self._parts]}
+
+    def read(self, event: int) -> bytes:
+        """The part with this event and the next one, as a trace. Raises OSError and zlib.error."""
+        place = max(0, bisect_left(self._places, event) - 1)
+        part, following = self._parts[place], self._parts[place + AT_ONCE : place + AT_ONCE + 1]
+        with self._trace.open("rb") as file:
+            packed = file.peek(len(GZIP)).startswith(GZIP)
+            file.seek(part.offset)
+            content = file.read(following[0].offset - part.offset if following else -1)
+        lines = zlib.decompressobj(-zlib.MAX_WBITS).decompress(content, ROOM) if packed else content
+        so_far = {"before": part.before, "time": part.time, "events": part.so_far}
+        header = compact({**self._header, "so_far": so_far})
+        end = self._end(following[0].before) if following else ""
+        return f"{header}\n".encode(errors="backslashreplace") + lines + end.encode(errors="backslashreplace")
+
+    def _end(self, events: int) -> str:
+        """The last line for a trace that ends earlier than the run."""
+        reason = self._run["reason"] and f"later in this run: {self._run['reason']}"
+        return Ending(events, "", self._run["verdict"], reason, {}).line()
