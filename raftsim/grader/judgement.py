@@ -17,7 +17,7 @@ from raftsim.grader.run import Run
 from raftsim.grader.shortest_run import Recorded, Search, record
 from raftsim.grader.sweep_subject import UserRaft
 from raftsim.grader.trial_runs import UNREPEATABLE
-from raftsim.scenario.runner import EXEC
+from raftsim.scenario.record_replay import EXEC
 
 SCHEMA: Final = "raftsim.test/1"
 

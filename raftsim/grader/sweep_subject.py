@@ -14,7 +14,7 @@ from raftsim.grader.run import ELECTIONS, MIXED, SNAPSHOTS, Options, Run
 from raftsim.grader.state_facts import ROLE, TERM
 from raftsim.grader.trial_runs import load_and_probe
 from raftsim.scenario.library import shell_word
-from raftsim.scenario.runner import EXEC
+from raftsim.scenario.record_replay import EXEC
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from raftsim.scenario.language.yaml_fields import BadScenario
+    from raftsim.scenario.language.problems import BadScenario
     from raftsim.scenario.model.target import InvariantBroken
     from raftsim.scenario.python_api import Cluster
     from raftsim.scenario.steps.run_context import Ended
@@ -20,7 +20,7 @@ def __getattr__(name: str) -> Any:
     """Loads the exported classes when one of them is first used: the command line seldom needs them."""
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from raftsim.scenario.language.yaml_fields import BadScenario
+    from raftsim.scenario.language.problems import BadScenario
     from raftsim.scenario.model.target import InvariantBroken
     from raftsim.scenario.python_api import Cluster
     from raftsim.scenario.steps.run_context import Ended

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 from raftsim.base.data_files import shipped
-from raftsim.scenario.language.yaml_fields import BadScenario, Problem
+from raftsim.scenario.language.problems import BadScenario, Problem
 
 FOLDER: Final = "scenarios"
 _END: Final = ".yaml"

@@ -1,4 +1,4 @@
-"""Runs a whole scenario on simulated or real servers, with a trace if one is wanted, and reports how it ended."""
+"""Runs a whole scenario on simulated or real servers, and reports how it ended."""
 
 from __future__ import annotations
 
@@ -7,26 +7,23 @@ from math import inf
 from time import perf_counter
 from typing import TYPE_CHECKING, Final, Protocol
 
-from raftsim import __version__
-from raftsim.agent.import_state_machine import NamedMachine, absolute
 from raftsim.check import UNKNOWN, Judgement
-from raftsim.scenario.language.load import PROGRAM, drawn, error_text, line_in, parse
+from raftsim.scenario.language.load import drawn
+from raftsim.scenario.language.python_scenario import error_text, line_in
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import InvariantBroken, Target, TargetError
 from raftsim.scenario.python_api import Cluster
 from raftsim.scenario.steps import run_phases
-from raftsim.scenario.steps.run_context import Ended, Line, Look, RunContext, run_until_complete
+from raftsim.scenario.steps.coroutines import run_until_complete
+from raftsim.scenario.steps.run_context import Ended, Line, Look, RunContext
 from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, LIVENESS, UNREACHABLE, VACUOUS, VIOLATED, Report
-from raftsim.sim.server_config import Members, Observer
-from raftsim.trace.file import BadTrace, Comparison, Difference, Header, TraceReader, TraceWriter
-from raftsim.trace.sentences import printable
+from raftsim.sim.server_config import Observer
 
 if TYPE_CHECKING:
     from raftsim.scenario.live.live_target import LiveTarget
 
-# Runs a whole scenario on a target, and reports how it ended.
-
 _SIGNALLED: Final = 128  # a higher exit code stands for a signal, which must end the whole process
+Tell = Callable[[Line], None]
 
 
 def run(
@@ -119,11 +116,6 @@ def _play(context: RunContext, scenario: Scenario, program: Callable[[Cluster], 
         raise Ended(INVALID, error_text(error)) from None
 
 
-# Plays a scenario on a simulated cluster or on real servers.
-
-Tell = Callable[[Line], None]
-
-
 class Play(Protocol):
     """The signature of `play_simulated`, also for a copy of the package with a planted bug."""
 
@@ -193,62 +185,3 @@ def play_live(
     except TargetError as error:
         return Report(scenario.name, scenario.file, seed, UNREACHABLE, str(error))
     return report
-
-
-# Plays a scenario in virtual time and writes its trace, or replays a trace and compares the events.
-
-EXEC: Final = "-exec="  # before the command line of a program that `raftsim test` judged
-
-
-def play_traced(
-    scenario: Scenario,
-    seed: int,
-    tell: Tell,
-    path: str,
-    play: Play = play_simulated,
-    mutant: str = "",
-    look: Look | None = None,
-    until_s: float = inf,
-) -> Report:
-    """Play the scenario and write every event to the file `path`. Raises OSError if that fails.
-
-    `play`: a function that plays it with the planted bug `mutant`. The trace does not record `until_s`, so `replay`
-    continues to the end.
-    """
-    with TraceWriter(path, header_of(scenario, seed, mutant)) as trace:
-        report = play(scenario, seed, tell, [trace], look, until_s, digested=False)
-        report.digest = trace.digest.hexdigest()
-        trace.end(report.verdict, report.reason, report.judged)
-    return report
-
-
-def replay(path: str, play: Play = play_simulated, machine: str = "") -> tuple[Header, Report, Difference | None]:
-    """Run the scenario of a trace again with the same seed, and return the first event that differs.
-
-    `machine`: the name of the own state machine that the trace may import; its code is executed.
-    Raises BadTrace, and BadScenario if this version cannot read the scenario.
-    """
-    with TraceReader(path) as trace:
-        header = trace.header
-        comparison = Comparison(trace)
-        if header.file.endswith(PROGRAM) or header.file.startswith(EXEC):
-            # a trace may come from an untrusted source, and a program would be executed
-            raise BadTrace(f"{path}:1: error: this run was that of a program; run {header.file} again instead")
-        scenario = parse(header.scenario, header.file)
-        if isinstance(scenario.machine, NamedMachine) and absolute(machine) != absolute(scenario.machine.name):
-            own = printable(scenario.machine.name)
-            raise BadTrace(f"{path}:1: error: this run had an own state machine; -machine={own} allows its code to run")
-        if header_of(scenario, header.seed, header.mutant).servers != header.servers:
-            raise BadTrace(f"{path}:1: error: these are not the servers of its scenario")
-        report = play(scenario, header.seed, lambda _: None, [comparison])
-        comparison.finish()
-    return header, report, comparison.difference
-
-
-def header_of(scenario: Scenario, seed: int, mutant: str = "") -> Header:
-    """The header for the trace of this run."""
-    members = Members(seed, scenario.cluster.raft_protocol, identities=scenario.cluster.identities)
-    servers = {name: members.add(name).id for name in scenario.cluster.names}
-    settings = drawn(scenario, seed).cluster.settings
-    lease_s = settings.lease_s if settings.lease_reads else 0.0
-    return Header(scenario.file, scenario.text, seed, servers, __version__, mutant, lease_s)

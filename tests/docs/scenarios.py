@@ -7,7 +7,8 @@ from pathlib import Path
 from textwrap import fill
 
 from raftsim.cli.printing import run_output
-from raftsim.scenario.language.load import load, only_simulated
+from raftsim.scenario.language.load import load
+from raftsim.scenario.language.simulated_only import only_simulated
 from tests.docs.pages import DOCS
 from tests.scenario.planted import TRAPS
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from raftsim.scenario.language.read_scenario import VERBS
+from raftsim.scenario.language.read_steps import VERBS
 from tests.docs.tables import REFERENCE
 
 PAGE = REFERENCE / "scenario-language.md"

@@ -10,21 +10,26 @@ from raftsim.cli.printing.run_output import EXIT_CODES, WORDS, WORST_FIRST
 from raftsim.scenario.language import (
     bound_names,
     load,
+    read_background,
     read_basic_steps,
     read_clients,
     read_cluster,
     read_conditions,
-    read_faults,
+    read_disks,
+    read_fault_steps,
+    read_final_checks,
+    read_network,
     read_scenario,
-    yaml_fields,
+    read_steps,
+    yaml_parser,
 )
 from raftsim.scenario.language import yaml_fields as reading
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.read_cluster import SETTINGS
+from raftsim.scenario.language.problems import BadScenario
+from raftsim.scenario.language.read_settings import SETTINGS
 from raftsim.scenario.language.step_table import DEFAULT_WITHIN_S
-from raftsim.scenario.language.yaml_fields import BadScenario
 from raftsim.scenario.model import selectors
-from raftsim.scenario.model.fault_table import SHAPES
+from raftsim.scenario.model.partition_shapes import SHAPES
 from raftsim.scenario.model.scenario_model import Cluster
 from raftsim.scenario.steps.run_report import Report
 from raftsim.server.faults.fault_json import MUTATING, OPERATORS
@@ -41,8 +46,8 @@ def test_the_keys_of_a_file() -> None:
     cluster, nodes = tables(PAGE, "cluster")
     assert set(cluster.column("Value")) == set(read_cluster.KEYS)
     assert set(nodes.column("Value")) == set(read_cluster.NODE_KEYS)
-    assert tuple(tables(PAGE, "network")[0].column("Value")) == tuple(read_cluster.NETWORK_KEYS)
-    assert tuple(table(PAGE, "disks").column("Value")) == tuple(read_cluster.DISK_KEYS)
+    assert tuple(tables(PAGE, "network")[0].column("Value")) == tuple(read_network.NETWORK_KEYS)
+    assert tuple(table(PAGE, "disks").column("Value")) == tuple(read_disks.DISK_KEYS)
 
 
 def test_the_table_of_steps() -> None:
@@ -54,9 +59,9 @@ def test_the_faults() -> None:
     assert set(table(PAGE, "Messages").column("Value")) == {"kind", "from", "to", "term", "index", "limit"}
     assert sorted(marked(table(PAGE, "Messages").column("Value")["kind"])) == sorted(KINDS)
     disks = table(PAGE, "Disks")
-    assert tuple(disks.column("Value")) == tuple(read_faults.DISK)
+    assert tuple(disks.column("Value")) == tuple(read_fault_steps.DISK)
     assert sorted(marked(disks.column("Value")["fail"])) == sorted(MUTATING)
-    others = [key for key in read_faults.DISK if key not in read_faults.IN_BYTES]
+    others = [key for key in read_fault_steps.DISK if key not in read_fault_steps.IN_BYTES]
     assert f"With any of these but {', '.join(f'`{key}`' for key in others[:-1])} and `{others[-1]}`" in TEXT
 
 
@@ -69,8 +74,8 @@ def test_the_clients() -> None:
 
 def test_the_background() -> None:
     keys, faults = tables(PAGE, "background")
-    assert (*keys.column("Value"), *read_clients.MENU) == tuple(read_clients.BACKGROUND_KEYS)
-    needed = {fault: [] if needs is None else [needs[0]] for fault, needs in read_clients.MENU.items()}
+    assert (*keys.column("Value"), *read_background.MENU) == tuple(read_background.BACKGROUND_KEYS)
+    needed = {fault: [] if needs is None else [needs[0]] for fault, needs in read_background.MENU.items()}
     assert {fault: marked(cell)[:1] for fault, cell in faults.column("Beside `for` and `node`").items()} == needed
 
 
@@ -97,7 +102,7 @@ def test_the_conditions() -> None:
     rows = tables(PAGE, "Conditions")[0].rows
     assert {row[0].strip("`") for row in rows} == set(read_conditions.KEYS)
     trials = tables(PAGE, "Conditions")[1].column("Value")
-    assert set(trials) == {*read_conditions.FINAL_CHECK_KEYS, "acked"} - {"status", "body"}
+    assert set(trials) == {*read_final_checks.FINAL_CHECK_KEYS, "acked"} - {"status", "body"}
     (roles,) = [marked(row[1])[:-1] for row in rows if row[0] == "`role`"]
     assert sorted(roles) == sorted(read_conditions.ROLES)
 
@@ -135,13 +140,13 @@ def test_the_defaults() -> None:
     assert cells["delay"] == "`[0.5ms, 2ms]`"
     assert (network.loss, network.duplicate) == (0, 0)
     assert f"by default `{DEFAULT_WITHIN_S:g}s`" in TEXT
-    assert [field.name for field in fields(NetworkModel)] == [name for name, *_ in read_cluster.LINK.values()]
+    assert [field.name for field in fields(NetworkModel)] == [name for name, *_ in read_network.LINK.values()]
 
 
 def test_the_limits() -> None:
     assert f"at most {load.MAX_BYTES >> 10} KiB" in TEXT
-    assert f"nested more than {yaml_fields.MAX_DEPTH} deep" in TEXT
-    assert f"1 to {read_scenario.MAX_STEPS} steps" in TEXT
+    assert f"nested more than {yaml_parser.MAX_DEPTH} deep" in TEXT
+    assert f"1 to {read_steps.MAX_STEPS} steps" in TEXT
     assert f"1 to {read_cluster.MAX_NODES}; they" in TEXT
     assert f"`count` (1 to {read_basic_steps.MAX_WRITES})" in TEXT
     assert f"at most {read_basic_steps.MAX_CLIENTS} clients" in TEXT

@@ -14,7 +14,7 @@ from raftsim.measure.fidelity import CLIENTS, NETWORK, Comparison, Figures, NotC
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.model.conditions import OneLeader
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.steps.actions import Run, Until
+from raftsim.scenario.steps.basic_actions import Run, Until
 from raftsim.scenario.steps.run_report import VIOLATED, Report
 
 TEXT = (

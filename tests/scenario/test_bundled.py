@@ -16,7 +16,8 @@ from typing import Any
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.scenario.language.load import load, only_simulated
+from raftsim.scenario.language.load import load
+from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.library import find, groups
 from raftsim.scenario.runner import play_live, play_simulated
 from raftsim.scenario.steps.run_context import Line

@@ -12,7 +12,7 @@ from hypothesis.strategies import sampled_from
 from raftsim.cli.main import main
 from raftsim.scenario import BadScenario, Cluster, Ended
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.read_scenario import VERBS
+from raftsim.scenario.language.read_steps import VERBS
 from raftsim.scenario.model.target import TargetError
 from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.steps.run_report import INVALID, PASS, VACUOUS, VIOLATED

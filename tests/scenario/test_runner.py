@@ -7,8 +7,10 @@ import pytest
 
 from raftsim.check.violation import Violation
 from raftsim.scenario import runner
-from raftsim.scenario.language.load import only_simulated, parse
-from raftsim.scenario.model.target import Ask, InvariantBroken, ReadVariable, Status, TargetError, Ticket
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.simulated_only import only_simulated
+from raftsim.scenario.model.target import InvariantBroken, Status, TargetError, Ticket
+from raftsim.scenario.model.variable_requests import Ask, ReadVariable
 from raftsim.scenario.runner import play_live, play_simulated
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.run_context import Line

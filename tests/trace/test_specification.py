@@ -13,7 +13,7 @@ from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.bughunt.mutants.run_with_mutant import player, trap_file
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.runner import play_traced
+from raftsim.scenario.record_replay import play_traced
 from tests.docs.pages import DOCS, blocks
 from tests.trace.tlc import difference, environment, lay_out, needs_tlc
 

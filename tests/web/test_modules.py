@@ -14,7 +14,7 @@ from raftsim.bughunt.mutants.run_with_mutant import player
 from raftsim.cli.page.generated_scripts import modules
 from raftsim.raft.messages import RoleChanged, Vote, VoteReply
 from raftsim.scenario.language.load import load
-from raftsim.scenario.runner import play_traced
+from raftsim.scenario.record_replay import play_traced
 from raftsim.server.faults.link_model import LossReason
 from raftsim.server.requests import Command
 from raftsim.trace.events import DELIVER, DROP, FAULT, REQUEST, ROLE, Event, compact

@@ -15,7 +15,7 @@ import pytest
 from raftsim.cli.page import background_commands
 from raftsim.cli.page.background_commands import BackgroundCommands
 from raftsim.scenario.language.load import load
-from raftsim.scenario.runner import play_traced
+from raftsim.scenario.record_replay import play_traced
 from raftsim.trace import state_so_far
 from raftsim.trace.file import TraceReader
 from raftsim.web.page_server import PageServer

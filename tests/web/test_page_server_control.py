@@ -16,7 +16,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from raftsim.base.errors import Refused
-from raftsim.scenario.interactive.paced_target import Pace
+from raftsim.scenario.interactive.pace import Pace
 from raftsim.trace.kept_events import AT_ONCE
 from raftsim.web.page_server import MAX_STEP_BYTES, MAX_VIEWERS, PageServer
 from tests.web.asking import TIMEOUT_S, Answer, ask

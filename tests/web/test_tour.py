@@ -12,7 +12,7 @@ import pytest
 
 from raftsim.cli.page.play_tour import play
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.runner import play_traced
+from raftsim.scenario.record_replay import play_traced
 from tests.web.node import node
 
 SOLUTIONS = {  # the servers to touch

@@ -15,7 +15,8 @@ from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import InvariantBroken
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps import run_phases
-from raftsim.scenario.steps.run_context import Ended, RunContext, run_until_complete
+from raftsim.scenario.steps.coroutines import run_until_complete
+from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import PASS, VACUOUS, VIOLATED, Report
 from raftsim.trace.events import Event
 

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from raftsim.bughunt.sweep.seed_result import signature
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.yaml_fields import BadScenario
+from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.model.conditions import NUMBERS
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.runner import play_simulated

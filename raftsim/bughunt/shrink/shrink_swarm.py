@@ -26,9 +26,9 @@ from raftsim.bughunt.sweep.seed_result import signature
 from raftsim.check.client_history.client_guarantees import DURABILITY as LOST
 from raftsim.check.client_history.client_guarantees import HISTORY_RULES
 from raftsim.check.ddmin import ddmin
-from raftsim.scenario.language.read_scenario import MAX_STEPS
+from raftsim.scenario.language.read_steps import MAX_STEPS
 from raftsim.scenario.language.yaml_output import Document, Step, duration, write
-from raftsim.scenario.model.target import CHANGES
+from raftsim.scenario.model.operator_calls import CHANGES
 from raftsim.scenario.steps.run_report import DURABILITY, LIVENESS
 
 # Turns the recorded acts of a swarm run into the steps of a scenario.

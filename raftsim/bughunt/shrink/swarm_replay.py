@@ -16,9 +16,9 @@ from raftsim.check.violation import InvariantViolated
 from raftsim.machine.variables import put_command
 from raftsim.raft.messages import LEADER
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.read_cluster import SETTINGS
+from raftsim.scenario.language.read_settings import SETTINGS
 from raftsim.scenario.language.yaml_output import Document, duration, write
-from raftsim.scenario.model.target import ITEM, NAMESPACE
+from raftsim.scenario.model.variable_requests import ITEM, NAMESPACE
 from raftsim.scenario.simulated.sim_target import world_of
 from raftsim.scenario.steps.run_report import DURABILITY, LIVENESS
 from raftsim.server.faults.link_model import Delay, Exponential, NetworkModel, Normal, Uniform

@@ -12,7 +12,7 @@ from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.printing.tables import Progress, columnize, show_json
-from raftsim.measure.latencies import (
+from raftsim.measure.advice_inputs import (
     ENOUGH,
     Measured,
     NoAdvice,
@@ -22,8 +22,8 @@ from raftsim.measure.latencies import (
     parse_pause,
     parse_span,
 )
-from raftsim.measure.timeout_table import Advice, Row
-from raftsim.measure.timeout_table import advise as simulate
+from raftsim.measure.timeout_advice import Advice, Row
+from raftsim.measure.timeout_advice import advise as simulate
 
 PAUSE: Final = "100ms"
 PATIENCE_S: Final = 15.0

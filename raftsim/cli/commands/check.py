@@ -17,8 +17,8 @@ def check(*, file: tuple[str, ...]) -> None:
 
     The exit code is 0 when all files are scenarios, 2 when one is not.
     """
-    from raftsim.scenario.language.load import only_simulated
-    from raftsim.scenario.language.yaml_fields import BadScenario
+    from raftsim.scenario.language.problems import BadScenario
+    from raftsim.scenario.language.simulated_only import only_simulated
 
     problems = []
     for name in file:

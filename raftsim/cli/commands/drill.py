@@ -83,7 +83,7 @@ def drill(
 
 def _chosen(scenario: str, on: str) -> Scenario:
     """The scenario of this name or file. Raises Failure, with all names of drills if there is no such scenario."""
-    from raftsim.scenario.language.yaml_fields import BadScenario
+    from raftsim.scenario.language.problems import BadScenario
     from raftsim.scenario.library import find
 
     try:

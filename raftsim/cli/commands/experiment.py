@@ -11,7 +11,8 @@ from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.printing.tables import Progress, columnize, show_json
-from raftsim.measure.published.experiment_result import Figure, Report, svg, text
+from raftsim.measure.published.charts import svg, text
+from raftsim.measure.published.experiment_result import Figure, Report
 from raftsim.measure.published.run_experiment import run
 
 WITHIN, OUTSIDE = 0, 1

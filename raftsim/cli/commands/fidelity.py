@@ -17,7 +17,8 @@ from raftsim.cli.printing.tables import Progress, columnize, show_json
 from raftsim.cli.runs.scenario_arguments import load_all, program_of
 
 if TYPE_CHECKING:
-    from raftsim.measure.fidelity import Comparison, Course
+    from raftsim.measure.fidelity import Comparison
+    from raftsim.measure.product_fidelity import Course
 
 ALIKE: Final = 1.5  # ratio of medians
 INCONCLUSIVE: Final = 3
@@ -88,7 +89,7 @@ def _plain(comparison: Comparison) -> dict[str, Any]:
 
 def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: float, *, as_json: bool) -> int:
     """A scenario that a product cannot play has a row that says so."""
-    from raftsim.measure.fidelity import courses
+    from raftsim.measure.product_fidelity import courses
     from raftsim.scenario.live.on_product import impossible, on_product, refusal
 
     programs = [program_of(one) for one in on]

@@ -86,7 +86,7 @@ def _told(scenario: Scenario, seed: int, mutant: str, last: Moment, without: Mom
     """The events between the two moments, and the way out at the first one."""
     from raftsim.bughunt.mutants.run_with_mutant import player
     from raftsim.bughunt.shrink.inevitable import NOTHING_MORE
-    from raftsim.scenario.runner import play_traced
+    from raftsim.scenario.record_replay import play_traced
     from raftsim.trace.highlights import pick
     from raftsim.trace.sentences import Names, event_line
 

@@ -68,8 +68,8 @@ def checksum(path: Path) -> str:
 
 def described(name: str) -> dict[str, Any]:
     """Read a scenario. Returns its title, its section of the paper, and whether it runs on real servers."""
-    from raftsim.scenario.language.load import only_simulated
-    from raftsim.scenario.language.yaml_fields import BadScenario
+    from raftsim.scenario.language.problems import BadScenario
+    from raftsim.scenario.language.simulated_only import only_simulated
 
     try:
         scenario = load_one(name)

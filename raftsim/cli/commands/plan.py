@@ -125,7 +125,7 @@ def _plan(file: str, do: str) -> Plan:
     """The plan of these arguments. Raises Failure with all mistakes."""
     from raftsim.ops.plan.plan import plan_of
     from raftsim.scenario.language.load import PROGRAM, parse, text_of
-    from raftsim.scenario.language.yaml_fields import BadScenario
+    from raftsim.scenario.language.problems import BadScenario
     from raftsim.scenario.library import find
 
     try:
@@ -148,7 +148,7 @@ def _typed_plan(text: str, name: str, do: str) -> Plan:
     from raftsim.cli.runs.inline_steps import scenario_of
     from raftsim.ops.plan.plan import Plan, head_of, plan_of
     from raftsim.scenario.language.load import parse
-    from raftsim.scenario.language.yaml_fields import BadScenario, Mistake
+    from raftsim.scenario.language.problems import BadScenario, Mistake
     from raftsim.scenario.language.yaml_output import read
 
     try:

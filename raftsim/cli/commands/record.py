@@ -73,7 +73,7 @@ def record(*, name: str | None, file: str) -> None:
 
 
 def _text(story: ScenarioFromLog, plan: Plan, name: str) -> str:
-    from raftsim.scenario.interactive.user_steps import cluster_of
+    from raftsim.scenario.interactive.recorded_steps import cluster_of
     from raftsim.scenario.language.yaml_output import write
 
     comment = ["The actions on a cluster of real servers."]

@@ -24,8 +24,8 @@ def replay(*, file: str, machine: str) -> int:
     from raftsim.bughunt.mutants.catalogue import CATALOGUE
     from raftsim.bughunt.mutants.run_with_mutant import player
     from raftsim.cli.arguments.file_arguments import bad_traces
-    from raftsim.scenario.language.yaml_fields import BadScenario
-    from raftsim.scenario.runner import replay
+    from raftsim.scenario.language.problems import BadScenario
+    from raftsim.scenario.record_replay import replay
     from raftsim.trace.file import TraceReader
     from raftsim.trace.sentences import Names, event_line, printable
 

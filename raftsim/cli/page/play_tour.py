@@ -23,7 +23,8 @@ def play(name: str) -> bytes | None:
     from raftsim.cli.runs.scenario_arguments import LECTURE_SEED
     from raftsim.scenario.language.load import load
     from raftsim.scenario.library import FOLDER
-    from raftsim.scenario.runner import play_simulated, play_traced
+    from raftsim.scenario.record_replay import play_traced
+    from raftsim.scenario.runner import play_simulated
 
     if name not in run_names():
         return None

@@ -18,9 +18,11 @@ from typing import Any, Final
 
 from raftsim.cli.printing.run_output import PREFIX
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.read_scenario import VERBS
-from raftsim.scenario.language.yaml_fields import BadScenario, Field, Mistake, Notes, Problem, compose
+from raftsim.scenario.language.problems import BadScenario, Mistake, Problem
+from raftsim.scenario.language.read_steps import VERBS
+from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.language.yaml_output import flow
+from raftsim.scenario.language.yaml_parser import compose
 from raftsim.scenario.model.scenario_model import Scenario
 
 _WAIT: Final = "  - until: {leader: one}\n"

@@ -31,7 +31,8 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.model.observed_state import View
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import Status
-from raftsim.scenario.runner import Play, Tell, play_live, play_simulated, play_traced
+from raftsim.scenario.record_replay import play_traced
+from raftsim.scenario.runner import Play, Tell, play_live, play_simulated
 from raftsim.scenario.steps.run_context import Line, Look
 from raftsim.scenario.steps.run_report import Report
 from raftsim.sim.server_config import Observer

@@ -117,8 +117,8 @@ def load_all(
 
     `settings` such as `cluster.nodes=5` replace values of the files. `machine`, `on`: the values of these options.
     """
-    from raftsim.scenario.language.load import only_simulated
-    from raftsim.scenario.language.yaml_fields import BadScenario
+    from raftsim.scenario.language.problems import BadScenario
+    from raftsim.scenario.language.simulated_only import only_simulated
 
     scenarios, problems = [], []
     for file in files:
@@ -147,7 +147,7 @@ def load_one(file: str, settings: Sequence[str] = (), machine: str = "") -> Scen
     """The scenario of one argument. Raises BadScenario, and Failure for an invalid setting."""
     from raftsim.cli.runs.inline_steps import scenario_of
     from raftsim.scenario.language.load import load, parse, with_machine
-    from raftsim.scenario.language.yaml_fields import BadScenario
+    from raftsim.scenario.language.problems import BadScenario
     from raftsim.scenario.library import find
 
     if file.startswith(PREFIX):
@@ -201,7 +201,7 @@ _CLASHES: Final = (  # (option, option that excludes it, message)
 
 
 def is_lecture(scenario: Scenario) -> bool:
-    from raftsim.scenario.steps.actions import Caption
+    from raftsim.scenario.steps.basic_actions import Caption
 
     return any(isinstance(step.action, Caption) for step in scenario.steps)
 
@@ -312,7 +312,7 @@ def override(text: str, settings: Sequence[str]) -> str:
 
     The values themselves are checked when the new text is parsed.
     """
-    from raftsim.scenario.language.yaml_fields import Mistake
+    from raftsim.scenario.language.problems import Mistake
     from raftsim.scenario.language.yaml_output import read
 
     for setting in settings:
@@ -327,8 +327,8 @@ def override(text: str, settings: Sequence[str]) -> str:
 
 
 def _set(text: str, keys: Sequence[str], value: Any) -> str:
-    from raftsim.scenario.language.yaml_fields import compose
     from raftsim.scenario.language.yaml_output import flow, read
+    from raftsim.scenario.language.yaml_parser import compose
 
     root = node = compose(text)
     for depth, key in enumerate(keys):

@@ -1,10 +1,11 @@
 """Published measurements of Raft, repeated with simulated servers and compared with the published results.
 
-- `run_experiment.py`: the table of experiments, and their trials
-- `elections.py`: Figure 16, AvailSim and split votes, with a simulated trial and the closed form
-- `new_servers.py`: membership changes, and new servers that get a long log
-- `throughput.py`: latency and throughput of a leader
-- `experiment_result.py`: the results, as numbers and lines
+- `run_experiment.py`: the table of experiments, and the code that runs their trials
+- `figure16.py`, `availsim.py`, `split_votes.py`: election experiments, built on `election_trial.py` and
+  `election_formula.py`
+- `catch_up.py`, `membership_changes.py`: experiments with new servers, built on `long_log_cluster.py`
+- `throughput.py`: the latency and throughput of a leader
+- `experiment_result.py`, `published_data.py`, `charts.py`: the results, the published numbers, and their charts
 
-Costs are never settings of the servers: they belong to links, disks and `sim/host.py`.
+Costs are never server settings. They belong to links, disks and `sim/host.py`.
 """

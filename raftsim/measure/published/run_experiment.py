@@ -8,9 +8,11 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final
 
-from raftsim.measure.published import experiment_result, new_servers, throughput
-from raftsim.measure.published.elections import AVAILSIM, FIGURE_16, SPLIT_VOTES, leaderless_ms, majority_ms
+from raftsim.measure.published import catch_up, experiment_result, published_data, throughput
+from raftsim.measure.published.availsim import AVAILSIM, majority_ms
 from raftsim.measure.published.experiment_result import Chart, Curve, Figure, Measured, Part, Report
+from raftsim.measure.published.figure16 import FIGURE_16, leaderless_ms
+from raftsim.measure.published.split_votes import SPLIT_VOTES
 
 BATCH: Final = 100  # trials a worker does at a time
 SEEDS: Final = 1_000_000  # distance between the seeds of two series, so that they share none
@@ -76,7 +78,7 @@ def _judge_availsim(report: Report, series: str, outcomes: list[float]) -> None:
 
 
 def _curves(report: Report, series: str, outcomes: list[float]) -> tuple[Curve, Curve]:
-    ours, theirs = experiment_result.curve(outcomes), experiment_result.published(report.experiment)
+    ours, theirs = experiment_result.curve(outcomes), published_data.published(report.experiment)
     report.published = theirs
     report.simulated[series] = ours
     return ours, theirs[series]
@@ -100,7 +102,7 @@ EXPERIMENTS: Final = {
     # How often an election splits, against the closed form (dissertation 9.1)
     "split-votes": _of_parts(SPLIT_VOTES, 2000, experiment_result.DISTRIBUTION),
     # A new server catches up in rounds (dissertation chapter 4)
-    "catch-up": _of_parts(new_servers.SERIES, new_servers.TRIALS, new_servers.CHART),
+    "catch-up": _of_parts(catch_up.SERIES, catch_up.TRIALS, catch_up.CHART),
     # Latency and throughput of a leader (LogCabin, dissertation chapter 10)
     "throughput": _of_parts(throughput.SERIES, throughput.TRIALS, throughput.CHART),
 }

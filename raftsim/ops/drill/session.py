@@ -19,14 +19,15 @@ from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.products import ProductNode
 from raftsim.report.story import HARMLESS
 from raftsim.scenario import runner
-from raftsim.scenario.language.load import load, only_simulated
-from raftsim.scenario.language.yaml_fields import BadScenario
+from raftsim.scenario.language.load import load
+from raftsim.scenario.language.problems import BadScenario
+from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.library import names
 from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.live.live_target import LiveTarget, removed_after_kill, spec_of
 from raftsim.scenario.live.on_product import on_product, refusal
 from raftsim.scenario.model.scenario_model import Scenario, Step
-from raftsim.scenario.steps.actions import Run
+from raftsim.scenario.steps.basic_actions import Run
 from raftsim.scenario.steps.run_report import PASS, VACUOUS
 
 DRILLS: Final = ("lost-quorum", "remove-dead-peer", "leader-isolated")

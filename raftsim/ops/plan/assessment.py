@@ -25,7 +25,7 @@ from raftsim.ops.plan.plan import (
 from raftsim.ops.plan.rehearsal import ZONE, Failure, Members, Moment, rehearse
 from raftsim.products.facts import RAFTSIM
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.yaml_fields import BadScenario
+from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.yaml_output import Step, scalars, verb_of
 from raftsim.scenario.model.scenario_model import Cluster
 from raftsim.scenario.runner import play_simulated

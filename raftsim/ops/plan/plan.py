@@ -11,9 +11,9 @@ from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.read_cluster import UNKNOWN
 from raftsim.scenario.language.yaml_output import Document, Step, flow, verb_of, write
+from raftsim.scenario.model.operator_calls import CHANGES
 from raftsim.scenario.model.scenario_model import Cluster, Scenario
-from raftsim.scenario.model.target import CHANGES
-from raftsim.scenario.steps.actions import Run
+from raftsim.scenario.steps.basic_actions import Run
 
 HEAD: Final = ("name", "vary", "cluster", "settings", "network", "disks", "clock")
 WAITING: Final = frozenset({"until", "run", "check", "pick", "put", "get"})  # verbs that change nothing

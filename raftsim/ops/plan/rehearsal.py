@@ -25,11 +25,13 @@ from raftsim.scenario.model import scenario_model
 from raftsim.scenario.model.conditions import OneLeader
 from raftsim.scenario.model.observed_state import View
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.model.target import InvariantBroken, WriteVariable
+from raftsim.scenario.model.target import InvariantBroken
+from raftsim.scenario.model.variable_requests import WriteVariable
 from raftsim.scenario.python_api import Cluster
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps import run_phases
-from raftsim.scenario.steps.run_context import Ended, RunContext, run_until_complete
+from raftsim.scenario.steps.coroutines import run_until_complete
+from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import Report
 from raftsim.server.requests import OK
 

@@ -1,16 +1,14 @@
-"""A simulated cluster for users who watch it: with a controllable clock, a way back to its past, and HTTP ports.
+"""Clusters that users control by hand from the web UI.
 
-It has no thread, no event loop and no sleep of its own. Its caller lets it go on: a server, or a script in a browser.
+The simulated cluster has a controllable clock, time travel, and HTTP ports. It has no thread or event loop, and never
+sleeps. Its caller, either a server or a script in a browser, drives it.
 
-- `time_travel.py`: the cluster. Each `turn` moves the simulation a little, and takes requests between two events. It
-  goes back to a moment of its past, too: a new cluster replays the recorded inputs
-- `paced_target.py`: the scenario target whose time passes at a given speed. It records all inputs from outside, each
-  with its place in the run
-- `simulated_steps.py`: steps that a user takes on the page, and catching a single message
+- `virtual_cluster.py`: the cluster. Each `turn` advances the simulation a little and accepts input between events.
+- `pace.py`, `paced_target.py`: the speed of virtual time, and the scenario target that follows it
+- `time_travel.py`, `input_log.py`, `replay.py`: going back in time by replaying the recorded input on a new cluster
+- `http_ports.py`, `virtual_agent.py`: a real HTTP port for every simulated server, using the handlers in `http/`
+- `user_steps.py`, `simulated_steps.py`, `live_steps.py`: a user's steps, on a simulated cluster or on real servers
+- `recorded_steps.py`: the scenario that repeats a user's steps
 
-A server passes in the rest:
-
-- `http_ports.py`: a port for every server, with the same code as real ones (`http/`), and the rest of an agent
-
-A run does not depend on its speed: without inputs from outside it is the run that `raftsim run` has with the same seed.
+A run doesn't depend on its speed. Without external input, it's identical to `raftsim run` with the same seed.
 """

@@ -14,7 +14,8 @@ from raftsim.local_cluster import local_node
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_faults import CUT, LinkFaults, link_faults
 from raftsim.local_cluster.state_folder import ClusterError
-from raftsim.scenario.interactive.user_steps import NAME, InteractiveSteps, cluster_of
+from raftsim.scenario.interactive.recorded_steps import cluster_of
+from raftsim.scenario.interactive.user_steps import NAME, InteractiveSteps
 from raftsim.scenario.language.read_scenario import headed
 from raftsim.scenario.language.yaml_output import Step
 from raftsim.scenario.live.live_faults import LiveFaults

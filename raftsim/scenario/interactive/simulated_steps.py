@@ -12,8 +12,11 @@ from typing import Any, Final
 
 from raftsim.base.errors import Refused
 from raftsim.raft.messages import Message
-from raftsim.scenario.interactive.paced_target import MAX_STEP_S, InputLog, PacedTarget
-from raftsim.scenario.interactive.user_steps import InteractiveSteps, cluster_section
+from raftsim.scenario.interactive.input_log import InputLog
+from raftsim.scenario.interactive.pace import MAX_STEP_S
+from raftsim.scenario.interactive.paced_target import PacedTarget
+from raftsim.scenario.interactive.recorded_steps import cluster_section
+from raftsim.scenario.interactive.user_steps import InteractiveSteps
 from raftsim.scenario.language.yaml_output import Document, Step
 from raftsim.scenario.model.scenario_model import Cluster, Scenario
 from raftsim.scenario.model.target import InvariantBroken
@@ -21,6 +24,9 @@ from raftsim.scenario.steps.run_context import RunContext
 from raftsim.server.faults.link_model import kind_of
 from raftsim.trace.events import recorded_name
 
+MAX_WAITING: Final = 16  # steps that may wait, while another takes time or time stands still
+AGAIN_S: Final = 0.3  # a step that was not possible is tried again after this time
+GONE: Final = "the cluster was taken back to its past"
 # The step that catches a single message on its way: the one that a user clicked on.
 CATCH: Final = "catch"  # {"catch": {"type": "Vote", "src": ..., ...}, "fate": "drop"}; for "delay" with "by_ms": 300
 FATES: Final[dict[str, tuple[str, tuple[str, ...]]]] = {  # the result in words, and the steps that follow a `hold`
@@ -30,28 +36,6 @@ FATES: Final[dict[str, tuple[str, tuple[str, ...]]]] = {  # the result in words,
     "duplicate": ("arrives twice", ("duplicate", "deliver")),
     "delay": ("is late, as {}", ()),
 }
-
-
-def _says(message: Message, wanted: dict[str, Any]) -> bool:
-    values = {field.name: getattr(message, field.name) for field in fields(message)}
-    values["type"] = recorded_name(type(message))
-    return all(name in values and values[name] == value for name, value in wanted.items())
-
-
-MAX_WAITING: Final = 16  # steps that may wait, while another takes time or time stands still
-AGAIN_S: Final = 0.3  # a step that was not possible is tried again after this time
-GONE: Final = "the cluster was taken back to its past"
-
-
-def _cluster(scenario: Scenario) -> Document:
-    """The `cluster` section of a scenario with these servers."""
-    names, zones = scenario.cluster.names, scenario.cluster.zone_of
-    settings = scenario.cluster.settings
-    election_s = settings.election_timeout_min_s, settings.election_timeout_max_s
-    cluster = cluster_section(len(names), settings.heartbeat_interval_s, election_s, scenario.cluster.raft_protocol)
-    if zones or names != Cluster.numbered(len(names)):
-        cluster["nodes"] = [{"id": name, **({"zone": zones[name]} if name in zones else {})} for name in names]
-    return cluster
 
 
 class SimulatedSteps:
@@ -179,3 +163,20 @@ class SimulatedSteps:
         elif name in self.holds:
             with suppress(Refused, InvariantBroken):
                 self._stage.say(self._desk.do({"deliver": name}))
+
+
+def _says(message: Message, wanted: dict[str, Any]) -> bool:
+    values = {field.name: getattr(message, field.name) for field in fields(message)}
+    values["type"] = recorded_name(type(message))
+    return all(name in values and values[name] == value for name, value in wanted.items())
+
+
+def _cluster(scenario: Scenario) -> Document:
+    """The `cluster` section of a scenario with these servers."""
+    names, zones = scenario.cluster.names, scenario.cluster.zone_of
+    settings = scenario.cluster.settings
+    election_s = settings.election_timeout_min_s, settings.election_timeout_max_s
+    cluster = cluster_section(len(names), settings.heartbeat_interval_s, election_s, scenario.cluster.raft_protocol)
+    if zones or names != Cluster.numbered(len(names)):
+        cluster["nodes"] = [{"id": name, **({"zone": zones[name]} if name in zones else {})} for name in names]
+    return cluster

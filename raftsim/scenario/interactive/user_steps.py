@@ -4,96 +4,25 @@ from __future__ import annotations
 
 import json
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from dataclasses import replace
-from math import ceil
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from raftsim.base.errors import Refused
-from raftsim.scenario.language.read_scenario import MAX_STEPS, headed
-from raftsim.scenario.language.yaml_fields import BadScenario
-from raftsim.scenario.language.yaml_output import Document, Step, duration, write
+from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, hand_to
+from raftsim.scenario.language.problems import BadScenario
+from raftsim.scenario.language.read_scenario import headed
+from raftsim.scenario.language.yaml_output import Document, Step, write
 from raftsim.scenario.model.fault_table import FaultTable
-from raftsim.scenario.model.target import Reply, Target, TargetError
+from raftsim.scenario.model.operator_calls import Reply
+from raftsim.scenario.model.target import Target, TargetError
 from raftsim.scenario.python_api import Cluster
-from raftsim.scenario.steps import operator_actions, run_phases
+from raftsim.scenario.steps import response_matching, run_phases
+from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.scenario.steps.fault_actions import Disk, Release
 from raftsim.scenario.steps.operator_actions import Operator, ask
-from raftsim.scenario.steps.run_context import Ended, Line, RunContext, run_until_complete
+from raftsim.scenario.steps.run_context import Ended, Line, RunContext
 from raftsim.scenario.steps.run_report import Report
-
-if TYPE_CHECKING:
-    from raftsim.local_cluster.cluster_spec import ClusterSpec  # it needs sockets, which a browser does not have
-
-# Records steps that a user took by hand as the steps of a scenario, with the pauses between them.
-#
-# A new run may elect another leader. So after each change of the leader, the scenario transfers leadership to the
-# server that led.
-
-MAX_PAUSE_S: Final = 10.0  # between two steps; an idle cluster does nothing new after this time
-MAX_DEEDS: Final = 60
-LONGEST: Final = 12  # scenario steps that one recorded step and the end may need
-ONE_LEADER: Final[Step] = {"until": {"leader": "one"}}
-
-
-class RecordedSteps:
-    def __init__(self, beginning: Iterable[Step]) -> None:
-        self.steps: list[Step] = list(beginning)
-        self.deeds = 0
-        self._last_s: float | None = None  # the end of the last recorded step
-        self._leadership = 0  # the number of the last leader that the scenario has followed
-        self._handed_to = ""  # the server that leadership was transferred to since
-
-    @property
-    def is_full(self) -> bool:
-        """Whether there is no room for another step: the length of a scenario is limited."""
-        return self.deeds >= MAX_DEEDS or len(self.steps) > MAX_STEPS - LONGEST
-
-    def add(
-        self, deed: Iterable[Step], time_s: float, leader: str | None, leadership: int, done_s: float | None = None
-    ) -> None:
-        """Record a step that began at `time_s`, while `leader` led, and ended at `done_s` or at once.
-
-        `leadership`: a number that changes with every new leader.
-        """
-        steps = list(deed)
-        if not steps or self.is_full:
-            return
-        self.pass_time(time_s)
-        if "transfer" in steps[0]:
-            self._handed_to = steps[0]["transfer"]
-        elif leader is not None and leadership != self._leadership:
-            self._leadership = leadership
-            if leader != self._handed_to:
-                self.steps += [ONE_LEADER] * (self.steps[-1] != ONE_LEADER) + hand_to(leader)
-            self._handed_to = ""
-        self.steps += steps
-        self.deeds += 1
-        self._last_s = time_s if done_s is None else done_s
-
-    def pass_time(self, now_s: float) -> None:
-        """Add a pause as long as the time since the last step, in tenths of a second. It is never shorter: a step may
-        depend on the effect of the last one, such as the promotion of a server that has just joined.
-        """
-        if self._last_s is not None and (passed_ms := round(1000 * min(now_s - self._last_s, MAX_PAUSE_S))) > 0:
-            self.steps.append({"run": duration(ceil(passed_ms / 100) / 10)})
-
-
-def hand_to(name: str) -> list[Step]:
-    return [{"transfer": name}, {"until": {"leader": name}}]
-
-
-def cluster_of(spec: ClusterSpec) -> Document:
-    """The `cluster` of a scenario for a local cluster."""
-    election_s = spec.election_timeout_min_s, spec.election_timeout_max_s
-    return cluster_section(spec.nodes, spec.heartbeat_interval_s, election_s, spec.raft_protocol)
-
-
-def cluster_section(nodes: int, heartbeat_s: float, election_s: Iterable[float], raft_protocol: int) -> Document:
-    """The `cluster` of a scenario."""
-    cluster = {"nodes": nodes, "heartbeat": duration(heartbeat_s), "election": [duration(time) for time in election_s]}
-    return cluster | ({"raft_protocol": raft_protocol} if raft_protocol != 2 else {})
-
 
 NAME: Final = "by-hand"
 STEPS: Final = {  # the reply for the page; {} are the selected servers, "" stands for the last line of the account
@@ -274,4 +203,4 @@ def _answer(name: str, action: Operator, reply: Reply, *, secret: bool) -> str:
         written = "" if action.method == "GET" else " is written, and a majority has it"
         return f"{name} answers: {', '.join(f'{key}={value}' for key, value in items.items())}{written}"
     except (ValueError, TypeError, KeyError, AttributeError):
-        return f"{name} answers {operator_actions.shown_reply(reply)}"
+        return f"{name} answers {response_matching.shown_reply(reply)}"

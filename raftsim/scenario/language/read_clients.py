@@ -1,28 +1,20 @@
-"""Reads the sections `clients`, `background` and `clock`."""
+"""Reads the `clients` section, and the conditions on the results of clients."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
 from math import inf
-from typing import Any, Final
+from typing import Final
 
 from raftsim.scenario.language import schema as are
 from raftsim.scenario.language.bound_names import Names
-from raftsim.scenario.language.read_cluster import delay
-from raftsim.scenario.language.schema import Schema, an_object, one_of, some, words
-from raftsim.scenario.language.step_table import comparison
+from raftsim.scenario.language.read_comparisons import comparison
+from raftsim.scenario.language.schema import an_object, one_of, words
 from raftsim.scenario.language.yaml_fields import Block, Field
+from raftsim.scenario.model.client_group import MAX_CLIENTS, PREFIX, ClientGroup
 from raftsim.scenario.model.conditions import Acked, Clause, Elections, Latency, Unavailable
-from raftsim.scenario.model.fault_table import SHAPES
-from raftsim.scenario.model.scenario_model import Background, Chance, ClockDrift
-from raftsim.scenario.model.selectors import ANY
-from raftsim.scenario.model.target import MAX_CLIENTS, PREFIX, ClientGroup
 from raftsim.server.faults.fault_json import Comparison
-from raftsim.server.faults.link_model import Exponential
 from raftsim.sim.clients import Mix
-
-# Reads `clients` from YAML, and the conditions on their results.
 
 MAX_GROUPS: Final = 16
 MAX_KEYS: Final = 1000
@@ -138,90 +130,3 @@ def _limits(field: Field) -> tuple[float, float]:
         return 0.0, field.duration_s()
     block = field.block("a duration", _LIMITS)
     return block.get("min", Field.duration_s, 0.0), block.get("max", Field.duration_s, inf)
-
-
-# Reads `background` and `clock` from YAML: random faults and clocks that run wrong.
-
-CLOCK_KEYS: Final = {"drift": are.AMOUNT, "max_error": are.DURATION}
-DRIFT: Final = re.compile(r"([+-]?\d{1,6}(?:\.\d{1,6})?)(ppm|%|)")
-PARTS: Final = {"ppm": 1e-6, "%": 1e-2, "": 1.0}
-MAX_DRIFT: Final = 0.9
-USUALLY: Final = Exponential(1.0)
-
-
-def background(field: Field, names: Names) -> Background:
-    block = field.block("'background'", BACKGROUND_KEYS)
-    on_menu = tuple(kind for kind in MENU if kind in block)
-    if not on_menu:
-        raise field.problem(f"'background' needs a fault at least: {', '.join(MENU)}")
-    picked = block.get("pick", lambda value: tuple(item.choice(on_menu) for item in value.one_or_more()), on_menu)
-    menu = [block.get(kind, lambda value, kind=kind: _chance(kind, value, names), None) for kind in picked]  # type: ignore[misc]
-    return Background(
-        every=block.need("every", delay, USUALLY),
-        menu=tuple(chance for chance in menu if chance is not None),
-        all_of_them="pick" in block,
-        keep_quorum=block.get("keep_quorum", Field.boolean, default=True),
-        keep_copies=block.get("keep_copies", Field.boolean, default=True),
-        min_up_s=block.get("min_up", Field.duration_s, 0.0),
-        min_down_s=block.get("min_down", Field.duration_s, 0.0),
-    )
-
-
-def _chance(kind: str, field: Field, names: Names) -> Chance:
-    block = field.block(f"{kind!r}", BACKGROUND_KEYS[kind]["properties"])
-    block.get("unit", lambda value: value.choice(("election",)), "")  # the unit of `2x`; elections are the only one
-    server, for_s, extra = block.get("node", names.selector, ANY), block.need("for", delay, USUALLY), MENU[kind]
-    return Chance(kind, server, for_s, block.need(extra[0], extra[1], None) if extra else None)
-
-
-def _chance_schema(kind: str) -> Schema:
-    own = {extra[0]: extra[2]} if (extra := MENU[kind]) else {}
-    return an_object({"node": are.SELECTOR, "for": are.DELAY, "unit": words(("election",)), **own}, ("for", *own))
-
-
-def _shapes(field: Field) -> tuple[str, ...]:
-    """One shape, or `{choose: [halves, ring]}`."""
-    if field.is_mapping:
-        field = field.block("'split'", ("choose",)).entries["choose"][1]
-    return tuple(item.choice(SHAPES) for item in field.one_or_more())
-
-
-_SHAPES: Final = some(words(SHAPES))
-# fault -> the key of its argument with its reader and its schema, None without an argument
-MENU: Final[dict[str, tuple[str, Callable[[Field], Any], Schema] | None]] = {
-    "crash": None,
-    "pause": None,
-    "isolate": None,
-    "partition": ("split", _shapes, one_of(_SHAPES, an_object({"choose": _SHAPES}))),
-    "slow_disk": ("fsync", delay, are.DELAY),
-    "duplicate": ("rate", Field.share, are.SHARE),
-    "loss": ("rate", Field.share, are.SHARE),
-    "wipe": None,
-}
-BACKGROUND_KEYS: Final = {
-    "every": are.DELAY,
-    "pick": some(words(MENU)),
-    **dict.fromkeys(("keep_quorum", "keep_copies"), are.BOOLEAN),
-    **dict.fromkeys(("min_up", "min_down"), are.DURATION),
-    **{kind: _chance_schema(kind) for kind in MENU},
-}
-
-
-def clocks(field: Field, names: Names) -> tuple[ClockDrift, ...]:
-    """`{n3: {drift: 100ppm, max_error: 50ms}}`."""
-    drifts = []
-    for server, value in field.pairs("'clock'", "{n3: {drift: 100ppm}}"):
-        names.known(server, server.word)
-        block = value.block("a clock", CLOCK_KEYS)
-        drift = block.need("drift", _drift, 0.0)
-        drifts.append(ClockDrift(server.word, drift, block.get("max_error", Field.duration_s, None)))
-    return tuple(drifts)
-
-
-def _drift(field: Field) -> float:
-    """`100ppm`, `-1%` or a fraction: the error of a clock's rate."""
-    match = DRIFT.fullmatch(field.word)
-    drift = float(match[1]) * PARTS[match[2]] if match else 1.0
-    if abs(drift) > MAX_DRIFT:
-        raise field.problem(f"expected a drift such as 100ppm or -1%, at most {MAX_DRIFT:.0%}, got {field.show()}")
-    return drift

@@ -1,12 +1,11 @@
-"""Reads the sections `cluster`, `settings`, `network` and `disks`."""
+"""Reads the `cluster` section: the servers, their zones, their timeouts, and the product they model."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import dataclass, field, fields, replace
-from difflib import get_close_matches
-from typing import Any, Final
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Final
 
 from raftsim.machine.acl_commands import is_uuid
 from raftsim.network.wire.frames import endpoint
@@ -14,74 +13,12 @@ from raftsim.products.facts import PRODUCTS, RAFTSIM
 from raftsim.raft.settings import Settings
 from raftsim.scenario.language import bound_names
 from raftsim.scenario.language import schema as are
-from raftsim.scenario.language.schema import DISTRIBUTIONS, Schema, an_object, one_of, words
-from raftsim.scenario.language.yaml_fields import Block, Field, did_you_mean
+from raftsim.scenario.language.schema import Schema, an_object, one_of, words
+from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Field
 from raftsim.scenario.model import selectors
-from raftsim.scenario.model.scenario_model import Cluster, Disks, Network
-from raftsim.server.faults.link_model import Delay, Exponential, LongTail, NetworkModel, Normal, Uniform
+from raftsim.scenario.model.scenario_model import Cluster
 from raftsim.server.ports import OLDEST_PROTOCOL, PEER_PROTOCOL, NodeSettings
-from raftsim.sim.disk import BYTES, FORMS, RECORDS, DiskModel, Form
 from raftsim.sim.server_config import Identity
-
-# Reads `settings` from YAML: the settings of all servers by their names in `Settings` and `NodeSettings`.
-#
-# The keys of durations lack the suffix `_s`, since a duration names its unit.
-
-ELSEWHERE: Final = (  # keys of `cluster`
-    "election_timeout_min_s",
-    "election_timeout_max_s",
-    "heartbeat_interval_s",
-    "first_autopilot",  # set by a step of an operator
-    "pre_vote",
-    "check_quorum",
-)
-MAX_NUMBER: Final = 1 << 40
-
-
-def settings(field: Field, cluster: Cluster) -> Cluster:
-    """The cluster with these settings. Raises Mistake, also if two settings contradict each other."""
-    block = field.block("'settings'", SETTINGS)
-    changes: dict[type, dict[str, Any]] = {Settings: {}, NodeSettings: {}}
-    for key, (of, name, read) in SETTINGS.items():
-        value = block.get(key, read, None)
-        if value is not None:
-            changes[of][name] = value
-    try:
-        return replace(
-            cluster,
-            settings=replace(cluster.settings, **changes[Settings]),
-            node_settings=replace(cluster.node_settings, **changes[NodeSettings]),
-            settings_given=(*cluster.settings_given, *block.entries),
-        )
-    except ValueError as error:
-        raise field.problem(str(error)) from None
-
-
-def _reader(name: str, default: object) -> Callable[[Field], Any]:
-    if isinstance(default, bool):
-        return Field.boolean
-    if name.endswith("_s"):
-        return Field.duration_s
-    if isinstance(default, float):
-        return Field.share
-    return lambda field: field.integer(0 if name.startswith("trailing") else 1, MAX_NUMBER)
-
-
-SETTINGS: Final = {
-    setting.name.removesuffix("_s"): (of, setting.name, _reader(setting.name, setting.default))
-    for of in (Settings, NodeSettings)
-    for setting in fields(of)
-    if setting.name not in ELSEWHERE
-}
-_SCHEMAS: Final[dict[Any, Schema]] = {
-    Field.boolean: are.BOOLEAN,
-    Field.duration_s: are.DURATION,
-    Field.share: are.SHARE,
-}
-SETTING_KEYS: Final = {key: _SCHEMAS.get(read, are.AMOUNT) for key, (_, _, read) in SETTINGS.items()}
-
-
-# Reads `cluster` and `disks` from YAML: the servers, their zones, election timeouts and disks.
 
 SNAPSHOT: Final = ("snapshot_threshold_entries", "trailing_entries")
 EARLY_ENTRIES: Final = 10  # between two snapshots of an own machine
@@ -119,7 +56,6 @@ KEYS: Final[dict[str, Schema]] = {
     "version": {"type": ["string", "number"]},
     "retry_join": are.BOOLEAN,
 }
-DISK_KEYS: Final = {"sync": are.DURATIONS, "save": are.DURATIONS, "form": words(FORMS)}
 
 
 @dataclass(frozen=True, slots=True)
@@ -275,87 +211,3 @@ def _zone(field: Field) -> str:
     if not ZONE.fullmatch(zone):
         raise field.problem(f"a zone's name is made of a-z and 0-9, got {field.show()}")
     return zone
-
-
-def disks(field: Field) -> Disks:
-    block = field.block("'disks'", DISK_KEYS)
-    usual = DiskModel()
-    sync = block.get("sync", Field.durations, (usual.sync_min_s, usual.sync_max_s))
-    save = block.get("save", Field.durations, (usual.save_min_s, usual.save_max_s))
-    form: Form = BYTES if block.get("form", lambda value: value.choice(FORMS), RECORDS) == BYTES else RECORDS
-    return Disks(DiskModel(*sync, *save, form), tuple(block.entries))
-
-
-# Reads `network` from YAML: the model of links, and models for links between zones.
-
-_TYPO: Final = 0.75  # similarity of a pair with an unknown zone to a pair of known zones that has no model
-_PAIR: Final = re.compile(f"{ZONE.pattern}-{ZONE.pattern}")
-
-
-def network(field: Field, zones: Collection[str]) -> Network:
-    """`zones`: the zones that have servers."""
-    block = field.block("'network'", NETWORK_KEYS)
-    model = replace(NetworkModel(), **changes(block))
-    matrix = block.get("zones", lambda value: _matrix(value, zones, model), {})
-    return Network(model, tuple(block.entries), matrix)
-
-
-def changes(block: Block) -> dict[str, Any]:
-    """The fields of a NetworkModel that the keys of LINK set."""
-    values = {name: block.get(key, read, None) for key, (name, read, _) in LINK.items()}
-    return {name: value for name, value in values.items() if value is not None}
-
-
-def _matrix(field: Field, zones: Collection[str], model: NetworkModel) -> dict[tuple[str, str], NetworkModel]:
-    """`{eu-us: {...}}` applies to both directions unless `us-eu` is given too."""
-    known = [f"{here}-{there}" for here in sorted(zones) for there in sorted(zones)]
-    if not known:
-        raise field.problem("no server is in a zone: 'cluster.nodes' can be a list such as [{id: n1, zone: eu}]")
-    if not field.is_mapping:
-        raise field.problem(f"'zones' must be a mapping such as {{{known[0]}: {{delay: 45ms}}}}, got {field.show()}")
-    entries = field.block("'zones'", {Field(key, field.noted).word for key, _ in field.node.value}).entries
-    planned = _planned(entries, set(zones))
-    unnamed = [f"{a}-{b}" for a in zones for b in zones if a != b and not {f"{a}-{b}", f"{b}-{a}"} & entries.keys()]
-    models = {}
-    for pair, (key, value) in entries.items():
-        here, _, there = pair.partition("-")
-        is_typo = not {here, there} <= set(zones) and get_close_matches(pair, unnamed, 1, _TYPO)
-        if planned.issuperset((here, there)) and not is_typo:
-            models[here, there] = replace(model, **changes(value.block(f"{pair!r}", LINK)))
-        else:
-            key.note(f"'zones' has no {pair!r}{did_you_mean(pair, known)}")
-    return models
-
-
-def _planned(pairs: Iterable[str], zones: set[str]) -> set[str]:
-    """`zones`, and the zones that `pairs` connects with them: a later step may add servers there."""
-    connected = (set(pair.split("-")) for pair in pairs if _PAIR.fullmatch(pair))
-    return zones.union(*(pair for pair in connected if pair & zones))
-
-
-def delay(field: Field) -> Delay:
-    """`5ms`, `[1ms, 5ms]`, or a distribution with its parameters."""
-    if not field.is_mapping:
-        return Uniform(*(field.durations() if field.is_sequence else (field.duration_s(), field.duration_s())))
-    block = field.block("'delay'", DISTRIBUTIONS)
-    if len(block.entries) != 1:
-        raise field.problem(f"'delay' has one distribution{did_you_mean('', DISTRIBUTIONS)}, got {field.show()}")
-    ((name, (_, value)),) = block.entries.items()
-    if name == "exp":
-        return Exponential(value.duration_s())
-    if name == "normal":
-        mean_s, stddev_s = value.durations(ordered=False)
-        return Normal(mean_s, stddev_s)
-    return Uniform(*value.durations()) if name == "uniform" else LongTail(*value.durations())
-
-
-LINK: Final[dict[str, tuple[str, Callable[[Field], Any], Schema]]] = {  # key -> field of NetworkModel, reader, schema
-    "delay": ("delay", delay, are.DELAY),
-    "loss": ("loss", Field.share, are.SHARE),
-    "duplicate": ("duplicate", Field.share, are.SHARE),
-    "reorder": ("fifo", lambda field: not field.boolean(), are.BOOLEAN),
-    "bandwidth": ("bytes_per_s", Field.bytes_per_s, are.reference("bandwidth")),
-    "queue_bytes": ("queue_bytes", lambda field: field.integer(1, MAX_NUMBER), are.AMOUNT),
-}
-LINK_KEYS: Final = {key: schema for key, (_, _, schema) in LINK.items()}  # of `network` and of the step `link`
-NETWORK_KEYS: Final = {**LINK_KEYS, "zones": {"type": "object", "additionalProperties": an_object(LINK_KEYS)}}

@@ -3,21 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Final
 
 from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.scenario.language import schema as are
 from raftsim.scenario.language.bound_names import Names
+from raftsim.scenario.language.problems import Mistake
 from raftsim.scenario.language.read_clients import CLAUSE_KEYS, client_clauses
-from raftsim.scenario.language.read_operator_steps import request
+from raftsim.scenario.language.read_comparisons import comparison, number
+from raftsim.scenario.language.read_final_checks import FINAL_CHECK_KEYS, final_checks_of
 from raftsim.scenario.language.schema import ALIASES, Schema, an_object, one_of, some, words
-from raftsim.scenario.language.step_table import comparison, number
-from raftsim.scenario.language.yaml_fields import Block, Field, Mistake
+from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model import conditions as model
 from raftsim.scenario.model.conditions import NUMBERS, Clause, Condition, Number, Unchanged
 from raftsim.scenario.model.selectors import Selector
-from raftsim.scenario.model.target import Action
-from raftsim.scenario.steps import final_checks as at_end
 from raftsim.server.faults.fault_json import Comparison
 
 ROLES = (FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER)
@@ -131,86 +129,6 @@ def _number(
     return read
 
 
-# Reads from YAML the final checks, which only `check` and `expect` may have.
-
-_WISHED: Final[Schema] = {"enum": [True, "ok"]}
-FINAL_CHECK_KEYS: Final = {
-    "linearizable": one_of(_WISHED, an_object({"since": are.NAME}, required=("since",))),
-    "exactly_once": _WISHED,
-    "committed_survives": one_of(_WISHED, an_object({"on": are.SELECTOR}, required=("on",))),
-    "fresh_write": _WISHED,
-    "fresh_read": _WISHED,
-    "disturbs": words(("none",)),
-    "config_overlap": _WISHED,
-    "peers_json": words(("consumed",)),
-    "operator": are.reference("request"),
-    "status": are.STATUS,
-    "body": are.BODY,
-}
-
-
 def condition_schema(*, final: bool) -> Schema:
     keys = {**KEYS, "acked": one_of(are.COMPARISON, {"const": "present"}), **FINAL_CHECK_KEYS} if final else KEYS
     return {**an_object(keys | {alias: keys[key] for alias, key in ALIASES.items()}), "minProperties": 1}
-
-
-def final_checks_of(block: Block, server: Selector | None, names: Names) -> list[Action]:
-    """The final checks in a condition."""
-    readers: dict[str, Callable[[Field], Action]] = {
-        "linearizable": lambda value: _linearizable(value, names),
-        "exactly_once": _wished(at_end.ExactlyOnce()),
-        "committed_survives": lambda value: _survives(value, names),
-        "fresh_write": _wished(at_end.FreshWrite()),
-        "fresh_read": _wished(at_end.FreshRead()),
-        "disturbs": lambda value: _disturbs(value, server),
-        "config_overlap": _wished(at_end.Watched("configuration safety")),
-        "peers_json": _consumed,
-        "operator": lambda value: model.Answered(request(block, value, names)),
-    }
-    if "client" not in block:  # with `client`, `acked` is a number of acknowledged operations
-        readers["acked"] = _present
-    for key in {"status", "body"} & set(block.entries):
-        if "operator" not in block:
-            block.entries[key][0].note(f"{key!r} belongs to 'operator': whose answer?")
-    checks = [block.get(key, read, None) for key, read in readers.items()]
-    return [final_check for final_check in checks if final_check is not None]
-
-
-def _present(field: Field) -> Action:
-    field.choice(("present",))
-    return at_end.Durable()
-
-
-def _consumed(field: Field) -> Action:
-    field.choice(("consumed",))
-    return at_end.Consumed()
-
-
-def _wished(final_check: Action) -> Callable[[Field], Action]:
-    """Reads `true` or `ok`, the only values that these keys have."""
-
-    def read(field: Field) -> Action:
-        if field.node.value != "ok" and not field.boolean():
-            raise field.problem("only 'true' can be asked for")
-        return final_check
-
-    return read
-
-
-def _linearizable(field: Field, names: Names) -> Action:
-    if not field.is_mapping:
-        return _wished(at_end.Linearizable())(field)
-    return at_end.Linearizable(field.block("'linearizable'", ("since",)).need("since", names.mark, None))
-
-
-def _survives(field: Field, names: Names) -> Action:
-    if not field.is_mapping:
-        return _wished(at_end.Durable())(field)
-    return at_end.Durable(field.block("'committed_survives'", ("on",)).need("on", names.steady, None))
-
-
-def _disturbs(field: Field, server: Selector | None) -> Action:
-    field.choice(("none",))
-    if server is None:
-        raise field.problem("'disturbs' needs 'node': who?")
-    return at_end.Undisturbed(server, field.noted.election_s * 3)

@@ -11,8 +11,8 @@ from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.schema import Schema, an_object, one_of, some, words
 from raftsim.scenario.language.step_table import StepMethods, step, waits, within
 from raftsim.scenario.language.yaml_fields import Block, Field
+from raftsim.scenario.model.operator_calls import CHANGES, REFERENCE
 from raftsim.scenario.model.selectors import ALL, LEADER, Selector
-from raftsim.scenario.model.target import CHANGES, REFERENCE
 from raftsim.scenario.steps import operator_actions
 from raftsim.scenario.steps.fault_actions import PeersJson
 

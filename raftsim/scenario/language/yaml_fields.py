@@ -9,87 +9,11 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
-from difflib import get_close_matches
 from math import isfinite
-from typing import Any, Final, TypeVar
+from typing import Any, TypeVar
 
-from raftsim.agent.file_formats import Unreadable, compose_yaml, yaml_scalar
-
-
-@dataclass(frozen=True, slots=True)
-class Problem:
-    """One mistake in a file. Lines and columns count from 1."""
-
-    line: int
-    column: int
-    text: str
-
-
-class Mistake(Exception):
-    """Raised for a field that cannot be read. The reader notes the problem and continues with the next field."""
-
-    def __init__(self, problem: Problem) -> None:
-        super().__init__(problem.text)
-        self.problem = problem
-
-
-class BadScenario(ValueError):
-    """A scenario has mistakes. `problems` holds all of them, in the order of the file."""
-
-    def __init__(self, file: str, problems: Collection[Problem]) -> None:
-        self.file = file
-        self.problems = sorted(problems, key=lambda problem: (problem.line, problem.column))
-        super().__init__("\n".join(self.lines()))
-
-    def lines(self) -> list[str]:
-        """One line for each problem: `file:line:column: error: text`."""
-        return [f"{self.file}:{p.line}:{p.column}: error: {p.text}" for p in self.problems]
-
-    def told(self) -> str:
-        """All problems without their places, for callers that name the place themselves."""
-        return "; ".join(problem.text for problem in self.problems)
-
-
-def did_you_mean(word: str, known: Collection[str]) -> str:
-    """` (did you mean 'crash'?)`, or all known words if none is similar."""
-    near = get_close_matches(word, sorted(known), n=1, cutoff=0.5)
-    if near:
-        return f" (did you mean {near[0]!r}?)"
-    return f" (known: {', '.join(sorted(known))})" if known else " (there is none)"
-
-
-# Parses YAML text into nodes, which keep their lines and columns.
-
-MAX_DEPTH: Final = 16
-_PAIR: Final = re.compile("[\ud800-\udbff][\udc00-\udfff]")
-
-
-def compose(text: str) -> Any:
-    """The root node of the one YAML document in `text`, None for empty text. Raises Mistake."""
-    try:
-        root = compose_yaml(text, "a scenario", MAX_DEPTH)
-    except Unreadable as error:
-        raise Mistake(Problem(error.line or 1, error.column, str(error))) from None
-    if root is not None:
-        _mend(root)
-    return root
-
-
-def _mend(node: Any) -> None:
-    """Mend two results of the parser in this node and all below it."""
-    if node.id == "scalar":
-        # Decode `\ud83d\ude00` to one character, as in JSON. YAML reads it as two.
-        node.value = _PAIR.sub(lambda pair: pair[0].encode("utf-16", "surrogatepass").decode("utf-16"), node.value)
-    elif node.id == "sequence":
-        for item in node.value:
-            _mend(item)
-    else:
-        for key, value in node.value:
-            if value.id == "scalar" and not value.value and value.style is None:
-                value.start_mark = key.end_mark  # the parser places it at the next token, often in another line
-            _mend(key)
-            _mend(value)
-
+from raftsim.agent.file_formats import yaml_scalar
+from raftsim.scenario.language.problems import Mistake, Problem, did_you_mean
 
 T = TypeVar("T")
 D = TypeVar("D")
@@ -100,6 +24,7 @@ SECONDS = {"us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0}
 MAX_DURATION_S = 3600.0
 NUMBER = re.compile(r"[+-]?\d+")
 BITS = {"kbit": 1e3, "mbit": 1e6, "gbit": 1e9}
+MAX_NUMBER = 1 << 40  # the limit for counts and sizes
 MAX_SHOWN = 40  # characters of a wrong value in its message
 
 

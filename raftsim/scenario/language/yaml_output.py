@@ -11,8 +11,10 @@ from collections.abc import Iterable, Iterator
 from decimal import Decimal
 from typing import Any, Final
 
-from raftsim.scenario.language.read_scenario import KEYS, VERBS
-from raftsim.scenario.language.yaml_fields import SECONDS, Field, Notes, compose
+from raftsim.scenario.language.read_scenario import KEYS
+from raftsim.scenario.language.read_steps import VERBS
+from raftsim.scenario.language.yaml_fields import SECONDS, Field, Notes
+from raftsim.scenario.language.yaml_parser import compose
 from raftsim.trace.sentences import printable
 
 Document = dict[str, Any]

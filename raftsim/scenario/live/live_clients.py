@@ -1,122 +1,24 @@
-"""Sends requests to real servers: over HTTP, and those of the simulator's clients from a thread of their own."""
+"""Runs the simulator's clients against real servers, in an asyncio loop on a dedicated thread."""
 
 from __future__ import annotations
 
 import asyncio
-import json
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from functools import partial
-from http.client import HTTPException
 from threading import Thread
 from typing import Final, TypeVar
-from urllib.parse import parse_qsl
 
 from raftsim.check import Operation
 from raftsim.client.server_connection import ClientSettings, Link, LinkLost
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.credentials import Credentials
-from raftsim.local_cluster.local_node import ClusterNode
-from raftsim.local_cluster.product_node import FAILURES, Answer, ProductNode
-from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.local_cluster.product_node import FAILURES, ProductNode
 from raftsim.machine.variables import decode_command
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.scenario.model.target import ITEM, OUTCOME, Call, ClientGroup, Reply, ServerDirectory, Status, outcome_of
+from raftsim.scenario.model.client_group import ClientGroup, ServerDirectory
+from raftsim.scenario.model.variable_requests import ITEM
 from raftsim.server.requests import INVALID, LINK_LOST, OK, REFUSED, UNKNOWN, UNREACHABLE, Command, Outcome, Query
 from raftsim.sim.clients import Clients
 from raftsim.sim.reference_machine import Samples
-
-# Sends HTTP requests to real servers: for their status, and to the operator API.
-
-STATUS_TIMEOUT_S = 10.0  # on a busy machine a server may not respond for some seconds
-REQUEST_TIMEOUT_S = 40.0  # longer than the server's own limit, so that the server decides the outcome
-
-
-class StatusReader:
-    """Reads the status of one server repeatedly over one connection."""
-
-    def __init__(self, port: int, credentials: Credentials) -> None:
-        self._connection = credentials.connection(port, STATUS_TIMEOUT_S)
-
-    def read(self) -> Status | None:
-        """The status, None if the server does not respond."""
-        return self._try() or self._try()  # the old connection may belong to a process that has ended
-
-    def _try(self) -> Status | None:
-        try:
-            self._connection.request("GET", "/v1/raftsim/status")
-            response = self._connection.getresponse()
-            body = response.read()
-            status: Status | None = json.loads(body) if response.status == 200 else None
-        except (OSError, HTTPException, ValueError):
-            self.close()
-            return None
-        return status
-
-    def close(self) -> None:
-        """The next read opens a new connection."""
-        self._connection.close()
-
-
-def call(node: ClusterNode, call: Call, credentials: Credentials) -> Reply:
-    """Send a request to the operator API and wait for the answer. Never raises."""
-    try:
-        if isinstance(node, ProductNode) and (answers := _as_product(node, call)):
-            (status, content), outcome = max(answers), None
-        else:
-            status, content, said = node.send(
-                call.method, call.target, call.body or None, credentials, REQUEST_TIMEOUT_S
-            )
-            outcome = said.get(OUTCOME)
-    except ConnectionRefusedError:
-        return Reply(0, UNREACHABLE.encode(), REFUSED)
-    except (*FAILURES, ClusterError) as error:
-        return Reply(0, (str(error) if isinstance(node, ProductNode) else LINK_LOST).encode(), UNKNOWN)
-    return Reply(status, content, outcome_of(status, outcome))
-
-
-def _as_product(node: ProductNode, call: Call) -> list[Answer]:
-    """Make a request of a step in the product's own way. []: there is no such way, and nothing was sent."""
-    path, _, query = call.target.partition("?")
-    id = dict(parse_qsl(query)).get("id", "")
-    is_known = any(one.plan.id == id for one in (node, *node.peers))
-    if is_known and (call.method, path) == ("DELETE", "/v1/operator/raft/peer"):
-        return [node.remove(id)]
-    if is_known and path == "/v1/operator/raft/transfer-leadership":
-        return [node.transfer(id)]
-    if path == "/v1/raftsim/members":
-        ways: dict[str, Callable[[str], Answer]]
-        ways = {"remove": node.remove, "voter": node.promote, "non-voter": partial(node.await_member, voter=False)}
-        return [ways[one["op"]](one["id"]) for one in json.loads(call.body)["changes"]]
-    others = [node.id_at(address) for _, address in parse_qsl(query) if path == "/v1/agent/join"]
-    return [node.join(node.node_of(other).plan) for other in others if other]
-
-
-def ask_product(node: ProductNode, request: Command | Query) -> Outcome:
-    """Read, write or delete a key, and answer as the machine of variables does.
-
-    No error of a product promises that nothing happened. Its versions are no places in one log, so there is no index.
-    """
-    verb, _, key, *more = request.query if isinstance(request, Query) else decode_command(request.data)
-    value, version = None, 0
-    try:
-        if verb == "get":
-            value, version = node.get(key)
-        elif verb == "put":
-            value, version = more[0][ITEM], node.put(key, more[0][ITEM], more[1])
-        elif verb == "delete":
-            node.delete(key)
-        else:
-            return Outcome(REFUSED, reason=INVALID)
-    except ConnectionRefusedError:
-        return Outcome(REFUSED, reason=UNREACHABLE)
-    except FAILURES as error:
-        return Outcome(UNKNOWN, reason=str(error))
-    variable = {"Items": {ITEM: value}, "ModifyIndex": version} if version else None
-    return Outcome(OK, {"variable": variable, "index": 0, "result": "ok" if version or verb != "put" else "conflict"})
-
-
-# Runs the clients of the simulator against real servers, in an asyncio loop in a thread of its own.
 
 # longer than the server's own limit, so that the server decides the outcome
 SETTINGS: Final = ClientSettings(answer_timeout_s=40.0)
@@ -222,6 +124,30 @@ class LiveClients:
             address = self._cluster.nodes[name].plan.rpc_address
             task = self._links[name, kind] = self._loop.create_task(Link.open(address, "", SETTINGS, None))
         return await asyncio.shield(task)
+
+
+def ask_product(node: ProductNode, request: Command | Query) -> Outcome:
+    """Read, write or delete a key, and answer as the machine of variables does.
+
+    No error of a product promises that nothing happened. Its versions are no places in one log, so there is no index.
+    """
+    verb, _, key, *more = request.query if isinstance(request, Query) else decode_command(request.data)
+    value, version = None, 0
+    try:
+        if verb == "get":
+            value, version = node.get(key)
+        elif verb == "put":
+            value, version = more[0][ITEM], node.put(key, more[0][ITEM], more[1])
+        elif verb == "delete":
+            node.delete(key)
+        else:
+            return Outcome(REFUSED, reason=INVALID)
+    except ConnectionRefusedError:
+        return Outcome(REFUSED, reason=UNREACHABLE)
+    except FAILURES as error:
+        return Outcome(UNKNOWN, reason=str(error))
+    variable = {"Items": {ITEM: value}, "ModifyIndex": version} if version else None
+    return Outcome(OK, {"variable": variable, "index": 0, "result": "ok" if version or verb != "put" else "conflict"})
 
 
 class LiveTicket:

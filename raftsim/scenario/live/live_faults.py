@@ -1,221 +1,30 @@
-"""Keeps the desired faults of real servers, sends them to the servers, and counts their effects.
-
-The faults are also in a file, which a server reads when it starts. A paused server gets them when it resumes.
-"""
+"""Injects a scenario's faults into real server processes, and counts their effects."""
 
 from __future__ import annotations
 
-import json
 import time
-from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, fields, replace
-from itertools import groupby
+from collections.abc import Mapping, Sequence
+from dataclasses import fields, replace
 from typing import Any, Final
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.local_node import write_whole
-from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.network.wire.frames import endpoint
 from raftsim.raft.settings import Settings
-from raftsim.scenario.live.live_clients import call
+from raftsim.scenario.live.fault_state import DesiredFaults, LiveFaultState
+from raftsim.scenario.live.live_api import call
+from raftsim.scenario.live.live_hold import LiveHold
+from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.model.target import Call, EffectCount, Pairs, ServerFault
-from raftsim.server.faults.fault_json import MUTATING, TRUE, ClockModel, plain_delay, plain_model
+from raftsim.scenario.model.target import EffectCount, Pairs, ServerFault
+from raftsim.server.faults.fault_json import MUTATING, plain_delay
 from raftsim.server.faults.link_model import Link, NetworkModel, Uniform, zoned
 from raftsim.server.ports import NodeSettings
 from raftsim.server.storage.data_dir import WAL
 from raftsim.sim.disk import DiskModel
 
-ENDING_S: Final = 10.0  # for a process to end after it has stopped serving
-Counts = Counter[tuple[str, ...]]  # (link, src id, dst id, sign), (disk, name, fault), (slow, name), (messages,)
-
-
-@dataclass(slots=True)
-class DesiredFaults:
-    """The faults of one server. Links and models use server ids."""
-
-    cuts: set[Link] = field(default_factory=set)
-    clogs: dict[Link, float] = field(default_factory=dict)
-    models: dict[str, NetworkModel] = field(default_factory=dict)
-    holds: dict[str, dict[str, Any]] = field(default_factory=dict)
-    disk: dict[str, Any] = field(default_factory=dict)
-    dial: ClockModel = TRUE
-    apply_s: float = 0.0
-
-    def plain(self) -> dict[str, Any]:
-        """The faults as the HTTP API of a server takes them."""
-        return {
-            "links": {
-                "cuts": sorted(map(list, self.cuts)),
-                "clogs": [[*link, until] for link, until in sorted(self.clogs.items())],
-                "models": {peer: plain_model(model) for peer, model in self.models.items()},
-            },
-            "holds": self.holds,
-            "disk": self.disk,
-            "clock": {"set_at": self.dial.set_at, "shown": self.dial.shown, "rate": self.dial.rate},
-            "apply_s": self.apply_s,
-        }
-
-
-class LiveFaultState:
-    """Methods raise ClusterError if a running server does not accept its faults."""
-
-    def __init__(self, cluster: LocalCluster, settings: Mapping[str, Any]) -> None:
-        self._settings = settings  # of every server, from its start
-        self.desired: dict[str, DesiredFaults] = {}
-        self._cluster = cluster
-        self._late: dict[str, set[str]] = {}  # the parts that paused servers have not been told yet
-        self._reports: dict[str, dict[str, Any]] = {}  # the last report of every running server
-        self._past: Counts = Counter()  # effects in processes that have ended
-        self._ended: set[str] = set()  # servers that a step has ended
-        self._fallen: Counter[str] = Counter()  # how often a server had ended by itself before its restart
-
-    def tell(self, names: Iterable[str], *parts: str) -> None:
-        """Send these parts of the faults to these servers."""
-        for name in names:
-            self.write(name)
-            state = self._cluster.nodes[name].state()
-            if state == RUNNING:
-                desired = self.desired[name].plain()
-                self.ask(name, {part: desired[part] for part in parts})
-            elif state != DEAD:
-                self._late.setdefault(name, set()).update(parts)
-
-    def apply_pending(self, name: str) -> None:
-        """Send a server after a pause the changes that it has missed."""
-        self.tell([name], *self._late.pop(name, ()))
-
-    def ask(self, name: str, desired: Mapping[str, Any]) -> None:
-        """Send a request to a running server that is not repeated after a restart, and keep its report of effects.
-
-        A server that is ending, as after a failure of its disk, need not respond.
-        """
-        node = self._cluster.nodes[name]
-        try:
-            self._reports[name] = node.change_faults(desired, self._cluster.credentials)
-        except ClusterError:
-            if not node.wait(ENDING_S):
-                raise
-
-    def write(self, name: str) -> None:
-        """Write the faults to the file that the server reads when it starts."""
-        path = self._cluster.nodes[name].faults_path
-        path.parent.mkdir(parents=True, exist_ok=True)
-        write_whole(path, json.dumps({"settings": self._settings, **self.desired[name].plain()}))
-
-    # starts and ends of processes
-
-    def ends(self, name: str) -> None:
-        """Call this before a step ends the server: reads the effects so far."""
-        self._look(name)
-        self._ended.add(name)
-
-    def starts(self, name: str) -> None:
-        """Call this before a server that is down starts again."""
-        self._fallen[name] += name not in self._ended
-        self._ended.discard(name)
-        self._late.pop(name, None)
-        self._past += _counts(name, self._reports.pop(name, {}))
-
-    def fallen(self, name: str) -> int:
-        """How often this server has ended by itself."""
-        return self._fallen[name] + (name not in self._ended and self._cluster.nodes[name].state() == DEAD)
-
-    # effects
-
-    def look(self) -> None:
-        """Read the effects from every running server."""
-        for name in self.desired:
-            self._look(name)
-
-    def counts(self) -> Counts:
-        """All effects so far."""
-        self.look()
-        return sum((_counts(name, report) for name, report in self._reports.items()), self._past.copy())
-
-    def held(self, hold: str) -> dict[str, dict[str, Any]]:
-        """The last report of each server on this hold."""
-        said = {name: report["holds"].get(hold) for name, report in self._reports.items()}
-        return {name: report for name, report in said.items() if report is not None}
-
-    def _look(self, name: str) -> None:
-        if self._cluster.nodes[name].state() == RUNNING:
-            self.ask(name, {})
-
-
-def _counts(name: str, report: Mapping[str, Any]) -> Counts:
-    """The report of one server as a counter."""
-    counts: Counts = Counter()
-    if report:
-        counts.update({("link", src, dst, sign): count for src, dst, sign, count in report["links"]})
-        counts.update({("disk", name, fault): count for fault, count in report["disk"].items()})
-        counts.update({("slow", name): report["applied_slowly"], ("messages",): report["messages"]})
-    return counts
-
-
-# Holds messages back in real servers. Each message waits in the server that received it.
-
-
-class LiveHold:
-    """Implements `Held`. `name` identifies the hold in the servers. A server that ends loses the messages it held."""
-
-    def __init__(self, name: str, fault_state: LiveFaultState) -> None:
-        self.name = name
-        self.over = False
-        self._fault_state = fault_state
-        self._caught = 0  # set when the hold ends
-
-    @property
-    def caught(self) -> int:
-        return self._caught or sum(report["caught"] for report in self._fault_state.held(self.name).values())
-
-    @property
-    def held(self) -> list[tuple[float, str, int]]:
-        """The messages that wait, the oldest first: time of arrival, server, and number of the message there."""
-        said = self._fault_state.held(self.name)
-        return sorted((since, server, number) for server, report in said.items() for number, since in report["held"])
-
-    def deliver(self, count: int | None = None, *, newest: bool = False) -> int:
-        return self._release("deliver", count, newest=newest)
-
-    def drop(self, count: int | None = None, *, newest: bool = False) -> int:
-        return self._release("drop", count, newest=newest)
-
-    def duplicate(self, count: int | None = None, *, newest: bool = False) -> int:
-        return self._release("duplicate", count, newest=newest)
-
-    def _release(self, verb: str, count: int | None, *, newest: bool) -> int:
-        self._fault_state.look()
-        chosen = self.held
-        if count is not None:
-            chosen = chosen[-count:] if newest else chosen[:count]
-        for server, messages in groupby(chosen, key=lambda message: message[1]):
-            numbers = [number for _, _, number in messages]
-            self._fault_state.ask(server, {"release": {"hold": self.name, "verb": verb, "numbers": numbers}})
-        if count is None and verb != "duplicate":
-            self._end()
-        return len(chosen)
-
-    def _end(self) -> None:
-        """Let the servers hold no more messages."""
-        self._caught, self.over = self.caught, True
-        for desired in self._fault_state.desired.values():
-            desired.holds.pop(self.name, None)
-        self._fault_state.tell(self._fault_state.desired, "holds")
-
-
-# Causes faults in real server processes for the steps of scenarios, and counts their effects.
-
 PERFECT: Final = NetworkModel(delay=Uniform(0.0, 0.0))  # added to the link between two processes
 FOREVER_S: Final = 1e12  # JSON has no infinity
-
-
-def _plain(settings: Settings | NodeSettings) -> dict[str, float]:
-    """The settings that are numbers or booleans, by name. Scenarios set no others."""
-    values = {field.name: getattr(settings, field.name) for field in fields(settings)}
-    return {name: value for name, value in values.items() if isinstance(value, int | float)}
 
 
 class LiveFaults:
@@ -396,3 +205,9 @@ class LiveFaults:
 
     def _link(self, src: str, dst: str) -> Link:
         return self._id(src), self._id(dst)
+
+
+def _plain(settings: Settings | NodeSettings) -> dict[str, float]:
+    """The settings that are numbers or booleans, by name. Scenarios set no others."""
+    values = {field.name: getattr(settings, field.name) for field in fields(settings)}
+    return {name: value for name, value in values.items() if isinstance(value, int | float)}

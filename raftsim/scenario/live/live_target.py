@@ -1,4 +1,4 @@
-"""Converts the `cluster` of a scenario into the specification of a local cluster."""
+"""Runs scenarios on real server processes, on free ports of 127.0.0.1 and in a temporary directory."""
 
 from __future__ import annotations
 
@@ -20,49 +20,16 @@ from raftsim.local_cluster.cluster_spec import MACHINE, ClusterSpec
 from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.products import ProductNode
 from raftsim.raft.messages import LEADER
-from raftsim.scenario.live.live_clients import STATUS_TIMEOUT_S, LiveClients, LiveTicket, StatusReader, call
+from raftsim.scenario.live.live_api import STATUS_TIMEOUT_S, StatusReader, call
+from raftsim.scenario.live.live_clients import LiveClients, LiveTicket
 from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.live.on_product import slack_of
+from raftsim.scenario.model.client_group import MAX_CLIENTS, ClientGroup
+from raftsim.scenario.model.operator_calls import Call, Reply
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.model.target import (
-    MAX_CLIENTS,
-    Ask,
-    Call,
-    ClientGroup,
-    ClientRun,
-    Pairs,
-    Reply,
-    Status,
-    TargetError,
-    request_of,
-)
+from raftsim.scenario.model.target import ClientRun, Pairs, Status, TargetError
+from raftsim.scenario.model.variable_requests import Ask, request_of
 from raftsim.sim.reference_machine import Samples
-
-
-def spec_of(scenario: Scenario) -> ClusterSpec:
-    """The local cluster for a scenario, on free ports. The servers read all other settings from their fault files."""
-    cluster = scenario.cluster
-    settings = cluster.settings
-    machine = {MACHINE: absolute(scenario.machine.name)} if isinstance(scenario.machine, NamedMachine) else {}
-    spec = ClusterSpec(
-        nodes=cluster.nodes,
-        names=cluster.names,
-        http_port=0,
-        rpc_port=0,
-        raft_protocol=cluster.raft_protocol,
-        faults=True,
-        election_timeout_min_s=settings.election_timeout_min_s,
-        election_timeout_max_s=settings.election_timeout_max_s,
-        heartbeat_interval_s=settings.heartbeat_interval_s,
-        config={"raftsim.peer_protocol": cluster.peer_protocol, **machine},
-    )
-    if not scenario.on:
-        return spec
-    autopilot = cluster.node_settings.autopilot
-    return replace(spec, program=scenario.on, pre_vote=settings.pre_vote, autopilot=autopilot, config={})
-
-
-# Runs scenarios on real server processes, on free ports of 127.0.0.1 and in a temporary directory.
 
 POLL_S = 0.02
 PRODUCT_POLL_S = 0.1  # a status costs the products some milliseconds
@@ -89,32 +56,6 @@ def live_target(scenario: Scenario, seed: int, slack: float) -> Iterator[LiveTar
                 cluster.kill_all()
         except ClusterError as error:
             raise TargetError(str(error)) from None
-
-
-@contextmanager
-def removed_after_kill(directory: str) -> Iterator[None]:
-    """If this process is killed in the block, another one removes the directory a second after the servers end."""
-    script = (  # the name is free for another cluster at once
-        "import os, shutil, sys, time; sys.stdin.read(); gone = f'{sys.argv[1]}~{os.getpid()}';"
-        " os.rename(sys.argv[1], gone); time.sleep(1); shutil.rmtree(gone, True)"
-    )
-    command = [sys.executable, "-I", "-S", "-c", script, directory]
-    with Popen(command, stdin=PIPE, stdout=DEVNULL, stderr=DEVNULL, start_new_session=True) as remover:
-        try:
-            yield
-        finally:
-            remover.kill()
-
-
-class LiveCall:
-    """A request to the operator API that runs in a thread."""
-
-    def __init__(self, future: Future[Reply]) -> None:
-        self._future = future
-
-    @property
-    def reply(self) -> Reply | None:
-        return self._future.result() if self._future.done() else None
 
 
 class LiveTarget:
@@ -252,6 +193,55 @@ class LiveTarget:
         if name not in self._readers:
             self._readers[name] = StatusReader(node.plan.http_port, self._cluster.credentials)
         return self._readers[name].read()
+
+
+class LiveCall:
+    """A request to the operator API that runs in a thread."""
+
+    def __init__(self, future: Future[Reply]) -> None:
+        self._future = future
+
+    @property
+    def reply(self) -> Reply | None:
+        return self._future.result() if self._future.done() else None
+
+
+def spec_of(scenario: Scenario) -> ClusterSpec:
+    """The local cluster for a scenario, on free ports. The servers read all other settings from their fault files."""
+    cluster = scenario.cluster
+    settings = cluster.settings
+    machine = {MACHINE: absolute(scenario.machine.name)} if isinstance(scenario.machine, NamedMachine) else {}
+    spec = ClusterSpec(
+        nodes=cluster.nodes,
+        names=cluster.names,
+        http_port=0,
+        rpc_port=0,
+        raft_protocol=cluster.raft_protocol,
+        faults=True,
+        election_timeout_min_s=settings.election_timeout_min_s,
+        election_timeout_max_s=settings.election_timeout_max_s,
+        heartbeat_interval_s=settings.heartbeat_interval_s,
+        config={"raftsim.peer_protocol": cluster.peer_protocol, **machine},
+    )
+    if not scenario.on:
+        return spec
+    autopilot = cluster.node_settings.autopilot
+    return replace(spec, program=scenario.on, pre_vote=settings.pre_vote, autopilot=autopilot, config={})
+
+
+@contextmanager
+def removed_after_kill(directory: str) -> Iterator[None]:
+    """If this process is killed in the block, another one removes the directory a second after the servers end."""
+    script = (  # the name is free for another cluster at once
+        "import os, shutil, sys, time; sys.stdin.read(); gone = f'{sys.argv[1]}~{os.getpid()}';"
+        " os.rename(sys.argv[1], gone); time.sleep(1); shutil.rmtree(gone, True)"
+    )
+    command = [sys.executable, "-I", "-S", "-c", script, directory]
+    with Popen(command, stdin=PIPE, stdout=DEVNULL, stderr=DEVNULL, start_new_session=True) as remover:
+        try:
+            yield
+        finally:
+            remover.kill()
 
 
 def _with_followers(statuses: Mapping[str, Status | None], cuts: Pairs) -> dict[str, Status | None]:

@@ -13,7 +13,7 @@ from raftsim.raft.messages import FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.scenario.model.conditions import Answered, Condition, Number, Relative, Role, Unchanged
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Action
-from raftsim.scenario.steps.actions import Check, Restart, Run, Until
+from raftsim.scenario.steps.basic_actions import Check, Restart, Run, Until
 from raftsim.scenario.steps.fault_actions import Link
 from raftsim.scenario.steps.final_checks import ExactlyOnce, Undisturbed
 from raftsim.scenario.steps.operator_actions import Change, Join, Operator

@@ -1,6 +1,7 @@
-"""The conditions of `until`, `check`, `throughout`, `always` and `expect`, as clauses on the state of the servers.
+"""The conditions of `until`, `check`, `throughout`, `always` and `expect`.
 
-Each key of a condition is a clause, and all clauses must hold. A number without `node` is that of the leader.
+Each key of a condition is a clause, and all clauses must hold. A clause tests the state of the servers, the results of
+clients, or the number of elections. A number without `node` refers to the leader.
 """
 
 from __future__ import annotations
@@ -14,6 +15,53 @@ from raftsim.scenario.model.observed_state import View
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Action, Status
 from raftsim.server.faults.fault_json import Comparison
+
+
+@dataclass(frozen=True, slots=True)
+class Condition:
+    """All `clauses` must hold.
+
+    `check` and `expect` also carry out `final_checks`, which send requests or check histories of clients.
+    """
+
+    text: str
+    line: int
+    clauses: tuple[Clause, ...]
+    unchanged: tuple[Unchanged, ...] = ()  # only in `throughout`
+    final_checks: tuple[Action, ...] = ()
+
+    def holds(self, view: View) -> bool:
+        return all(clause.holds(view) for clause in self.clauses)
+
+    def measured(self, view: View) -> str:
+        """The measured values of the clauses that do not hold, for the end of a message; "" if nothing was measured."""
+        values = [one.measured(view) for one in self.clauses if isinstance(one, Measured) and not one.holds(view)]
+        return f": {', '.join(values)}" if values else ""
+
+    def leader(self, view: View) -> str:
+        """The leader that a condition with `leader: one` found."""
+        return next(clause.leaders(view)[0] for clause in self.clauses if isinstance(clause, OneLeader))
+
+    def pinned(self, view: View) -> Condition | None:
+        """The condition with the numbers of `view` in place of `unchanged`, None if there are none."""
+        clauses: list[Clause] = list(self.clauses)
+        for wish in self.unchanged:
+            pinned = wish.pinned(view)
+            if pinned is None:
+                return None
+            clauses += pinned
+        return Condition(self.text, self.line, tuple(clauses))
+
+
+class Clause(Protocol):
+    def holds(self, view: View) -> bool: ...
+
+
+@runtime_checkable
+class Measured(Clause, Protocol):
+    """A clause on a value that `View.describe` does not show."""
+
+    def measured(self, view: View) -> str: ...
 
 
 def _voters(status: Status) -> int | None:
@@ -30,17 +78,6 @@ NUMBERS: dict[str, Callable[[Status], int | None]] = {
     "last_index": lambda status: int(status["last_log_index"]),
     "voters": _voters,  # None while the configuration is not committed
 }
-
-
-class Clause(Protocol):
-    def holds(self, view: View) -> bool: ...
-
-
-@runtime_checkable
-class Measured(Clause, Protocol):
-    """A clause on a value that `View.describe` does not show."""
-
-    def measured(self, view: View) -> str: ...
 
 
 @dataclass(frozen=True, slots=True)
@@ -193,45 +230,6 @@ class Answered:
 
     async def take(self, context: Any) -> None:
         await self.request.take(context)
-
-
-@dataclass(frozen=True, slots=True)
-class Condition:
-    """All `clauses` must hold.
-
-    `check` and `expect` also carry out `final_checks`, which send requests or check histories of clients.
-    """
-
-    text: str
-    line: int
-    clauses: tuple[Clause, ...]
-    unchanged: tuple[Unchanged, ...] = ()  # only in `throughout`
-    final_checks: tuple[Action, ...] = ()
-
-    def holds(self, view: View) -> bool:
-        return all(clause.holds(view) for clause in self.clauses)
-
-    def measured(self, view: View) -> str:
-        """The measured values of the clauses that do not hold, for the end of a message; "" if nothing was measured."""
-        values = [one.measured(view) for one in self.clauses if isinstance(one, Measured) and not one.holds(view)]
-        return f": {', '.join(values)}" if values else ""
-
-    def leader(self, view: View) -> str:
-        """The leader that a condition with `leader: one` found."""
-        return next(clause.leaders(view)[0] for clause in self.clauses if isinstance(clause, OneLeader))
-
-    def pinned(self, view: View) -> Condition | None:
-        """The condition with the numbers of `view` in place of `unchanged`, None if there are none."""
-        clauses: list[Clause] = list(self.clauses)
-        for wish in self.unchanged:
-            pinned = wish.pinned(view)
-            if pinned is None:
-                return None
-            clauses += pinned
-        return Condition(self.text, self.line, tuple(clauses))
-
-
-# Conditions on the results of clients and on the number of elections.
 
 
 @dataclass(frozen=True, slots=True)

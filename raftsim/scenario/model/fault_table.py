@@ -7,65 +7,15 @@ describe.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import permutations, product
+from itertools import product
 from math import prod
-from typing import Any, Final, Literal
+from typing import Any, Literal
 
 from raftsim.scenario.model.target import EffectCount, Pairs, Target
 from raftsim.server.faults.link_model import CUT, SENT, effects_of
-
-# The shapes of partitions: which links between servers in a random order are cut, each in one direction.
-
-LinkSet = set[tuple[str, str]]
-
-
-def apart(names: Collection[str], groups: Iterable[Collection[str]]) -> LinkSet:
-    """All links between servers that have no group in common."""
-    together = {pair for group in groups for pair in permutations(group, 2)}
-    return set(permutations(names, 2)) - together
-
-
-def around(name: str, names: Collection[str]) -> LinkSet:
-    """All links of one server."""
-    return {link for link in permutations(names, 2) if name in link}
-
-
-def _halves(names: Sequence[str]) -> LinkSet:
-    half = len(names) // 2
-    return apart(names, [names[:half], names[half:]])
-
-
-def _bridge(names: Sequence[str]) -> LinkSet:
-    """Two halves that share the first server."""
-    half = (len(names) + 1) // 2
-    return apart(names, [names[:half], [names[0], *names[half:]]])
-
-
-def _ring(names: Sequence[str]) -> LinkSet:
-    """Each server receives messages only from the smallest majority around itself on a ring."""
-    size = len(names)
-    majority = size // 2 + 1
-    around = range(-((majority - 1) // 2), majority // 2 + 1)
-    near = {names[place]: {names[(place + step) % size] for step in around} for place in range(size)}
-    return {(src, dst) for src, dst in permutations(names, 2) if src not in near[dst]}
-
-
-def _one_way(names: Sequence[str]) -> LinkSet:
-    """The first server receives all messages, and none of its own arrive."""
-    return {(names[0], other) for other in names[1:]}
-
-
-SHAPES: Final[dict[str, Callable[[Sequence[str]], LinkSet]]] = {
-    "isolate_one": lambda names: around(names[0], names),
-    "halves": _halves,
-    "bridge": _bridge,
-    "ring": _ring,
-    "one_way": _one_way,
-}
-
 
 Kind = Literal[
     "links",  # cut, changed or clogged

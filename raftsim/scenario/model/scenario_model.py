@@ -10,55 +10,51 @@ from raftsim.machine.base import Machine
 from raftsim.machine.standard import standard_machine
 from raftsim.products.facts import PRODUCTS, RAFTSIM, Product
 from raftsim.raft.settings import Settings
+from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.selectors import Selector
-from raftsim.scenario.model.target import Action, ClientGroup
+from raftsim.scenario.model.target import Action
 from raftsim.server.faults.link_model import Delay, NetworkModel
 from raftsim.server.ports import PEER_PROTOCOL, NodeSettings
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.server_config import Identity
 
-# The background of a scenario, as values: random faults, and clocks that run wrong from the beginning.
+
+@dataclass(frozen=True, slots=True)
+class Scenario:
+    file: str
+    text: str  # the content of the file
+    varies: Mapping[str, str]  # the names under `vary`, with the values that this seed drew
+    name: str
+    about: str
+    paper: str
+    violates: str  # the invariant that a mutant violates in this scenario; "" for an ordinary scenario
+    cluster: Cluster
+    network: Network
+    disks: Disks
+    clients: tuple[ClientGroup, ...]
+    clocks: tuple[ClockDrift, ...]
+    background: Background | None
+    steps: tuple[Step, ...]
+    program: Callable[[Any], None] | None  # the function of a Python scenario, called with a `Cluster` after the steps
+    always: tuple[Condition, ...]  # must hold from the first step to the last
+    expect: tuple[Condition, ...]
+    machine: Callable[[], Machine] = standard_machine
+    on: str = ""  # the program of a product whose real servers play it: see on_product.py
+
+    @property
+    def has_own_machine(self) -> bool:
+        """Whether the servers have another state machine than Nomad's variables."""
+        return self.machine is not standard_machine
 
 
 @dataclass(frozen=True, slots=True)
-class Chance:
-    """One kind of fault that the background may cause.
+class Step:
+    """One step, with its line and its verb in the file."""
 
-    `kind`: a key of `read_clients.MENU`. `value`: the argument that this kind takes, None for none.
-    """
-
-    kind: str
-    server: Selector
-    lasts: Delay
-    value: Any
-
-
-@dataclass(frozen=True, slots=True)
-class Background:
-    """Faults that begin at random times.
-
-    `all_of_them`: every run uses the whole menu; otherwise each seed draws a part. `keep_quorum`: a majority is always
-    up and connected. `keep_copies`: no disk is wiped while another server is down or behind. A server that was hit has
-    no other fault for `min_up_s`; no fault ends before `min_down_s`.
-    """
-
-    every: Delay
-    menu: tuple[Chance, ...]
-    all_of_them: bool
-    keep_quorum: bool
-    keep_copies: bool
-    min_up_s: float
-    min_down_s: float
-
-
-@dataclass(frozen=True, slots=True)
-class ClockDrift:
-    """A clock that drifts until it is wrong by `max_error_s`, and then drifts back at the same rate."""
-
-    server: str
-    drift: float
-    max_error_s: float | None
+    line: int
+    verb: str
+    action: Action
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,37 +109,40 @@ class Disks:
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
-    """One step, with its line and its verb in the file."""
+class Background:
+    """Faults that begin at random times.
 
-    line: int
-    verb: str
-    action: Action
+    `all_of_them`: every run uses the whole menu; otherwise each seed draws a part. `keep_quorum`: a majority is always
+    up and connected. `keep_copies`: no disk is wiped while another server is down or behind. A server that was hit has
+    no other fault for `min_up_s`; no fault ends before `min_down_s`.
+    """
+
+    every: Delay
+    menu: tuple[Chance, ...]
+    all_of_them: bool
+    keep_quorum: bool
+    keep_copies: bool
+    min_up_s: float
+    min_down_s: float
 
 
 @dataclass(frozen=True, slots=True)
-class Scenario:
-    file: str
-    text: str  # the content of the file
-    varies: Mapping[str, str]  # the names under `vary`, with the values that this seed drew
-    name: str
-    about: str
-    paper: str
-    violates: str  # the invariant that a mutant violates in this scenario; "" for an ordinary scenario
-    cluster: Cluster
-    network: Network
-    disks: Disks
-    clients: tuple[ClientGroup, ...]
-    clocks: tuple[ClockDrift, ...]
-    background: Background | None
-    steps: tuple[Step, ...]
-    program: Callable[[Any], None] | None  # the function of a Python scenario, called with a `Cluster` after the steps
-    always: tuple[Condition, ...]  # must hold from the first step to the last
-    expect: tuple[Condition, ...]
-    machine: Callable[[], Machine] = standard_machine
-    on: str = ""  # the program of a product whose real servers play it: see on_product.py
+class Chance:
+    """One kind of fault that the background may cause.
 
-    @property
-    def has_own_machine(self) -> bool:
-        """Whether the servers have another state machine than Nomad's variables."""
-        return self.machine is not standard_machine
+    `kind`: a key of `read_background.MENU`. `value`: the argument that this kind takes, None for none.
+    """
+
+    kind: str
+    server: Selector
+    lasts: Delay
+    value: Any
+
+
+@dataclass(frozen=True, slots=True)
+class ClockDrift:
+    """A clock that drifts until it is wrong by `max_error_s`, and then drifts back at the same rate."""
+
+    server: str
+    drift: float
+    max_error_s: float | None

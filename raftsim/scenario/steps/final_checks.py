@@ -8,9 +8,9 @@ from typing import Final
 
 from raftsim.check import UNKNOWN, VIOLATED, Judgement, Map, Operation, linearizable
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, lost_writes
-from raftsim.scenario.model.observed_state import as_open, judged_since, periods
+from raftsim.scenario.model.history_periods import as_open, judged_since, periods
 from raftsim.scenario.model.selectors import Selector
-from raftsim.scenario.model.target import ITEM, ReadVariable, WriteVariable
+from raftsim.scenario.model.variable_requests import ITEM, ReadVariable, WriteVariable
 from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, Ended, RunContext
 from raftsim.scenario.steps.run_report import DURABILITY, INVALID, LIVENESS, UNDECIDED
 from raftsim.server.requests import OK, Outcome

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import re
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
@@ -12,102 +11,15 @@ from urllib.parse import quote
 
 from raftsim.products.facts import Membership
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
-from raftsim.scenario.model.observed_state import Restore, View
+from raftsim.scenario.model.history_periods import Restore
+from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.operator_calls import Call, Reply, change_members, remove_peer, transfer_leadership
 from raftsim.scenario.model.selectors import Selector
-from raftsim.scenario.model.target import REFERENCE, Call, Reply, change_members, remove_peer, transfer_leadership
 from raftsim.scenario.steps.fault_actions import end, hand_over
+from raftsim.scenario.steps.response_matching import filled, filled_in, mismatch, shown_reply, value_at
 from raftsim.scenario.steps.run_context import Ended, RunContext, SavedState
 from raftsim.scenario.steps.run_report import INVALID, LIVENESS
 from raftsim.server.requests import OK, REFUSED
-
-# Fills server ids into requests to the operator API, and compares the responses with the expected ones.
-
-MAX_SHOWN: Final = 120
-GZIP: Final = b"\x1f\x8b"  # begins a compressed file
-
-
-def filled(text: str, context: RunContext, encode: Callable[[str], str] = str) -> str:
-    """Replaces `${n1}` or `${old}` in `text` by the Raft id of that server, and `${kept}` by a value that was kept.
-
-    `${lost.1}` is the second of several servers; `${old.address}` is an address, `${old.name}` a name. `encode`: writes
-    a kept value so that it cannot end its place in `text`.
-    """
-
-    def fill(reference: re.Match[str]) -> str:
-        if reference[1] in context.kept:
-            return encode(context.kept[reference[1]])
-        group, _, number = reference[1].partition(".")
-        servers = context.server_groups.bound.get(group, (group,))
-        name = servers[int(number or 0) if int(number or 0) < len(servers) else 0]
-        if name not in context.target.ids:
-            return reference[0]  # text of the user that only looks like a reference
-        if reference[2] == "address":
-            return context.target.address(name)
-        return name if reference[2] == "name" else context.target.ids[name]
-
-    return REFERENCE.sub(fill, text)
-
-
-def filled_in(wish: Any, context: RunContext) -> Any:
-    """`filled` for every string in an expected body."""
-    if isinstance(wish, str):
-        return filled(wish, context)
-    if isinstance(wish, dict):
-        return {key: filled_in(value, context) for key, value in wish.items()}
-    return [filled_in(item, context) for item in wish] if isinstance(wish, list) else wish
-
-
-def shown_reply(reply: Reply | None) -> str:
-    """The response on one line, as in `500 No cluster leader`."""
-    if reply is None:
-        return "no answer"
-    if reply.content.startswith(GZIP):
-        return f"{reply.status} (an archive of {len(reply.content):,} bytes)"
-    text = " ".join(reply.body.split())
-    short = text if len(text) <= MAX_SHOWN else text[:MAX_SHOWN] + "..."
-    return f"{reply.status} {short}".rstrip() if reply.status else short
-
-
-def mismatch(reply: Reply, status: int | None, body: Any) -> str:
-    """The difference between a response and the expected one, "" if there is none.
-
-    Without a `status`, every status below 300 is right.
-    """
-    if (reply.status != status) if status is not None else not 200 <= reply.status < 300:
-        return f"expected status {status or '2xx'}, got {shown_reply(reply)}"
-    if isinstance(body, str):
-        return "" if body in reply.body else f"{body!r} is not in the answer: {shown_reply(reply)}"
-    if body is not None:
-        try:
-            document = json.loads(reply.body)
-        except ValueError:
-            return f"expected JSON, got {shown_reply(reply)}"
-        if not fits(document, body):
-            return f"expected {json.dumps(body)} in it, got {shown_reply(reply)}"
-    return ""
-
-
-def value_at(reply: Reply, path: str) -> str:
-    """The value at a path such as `Servers.0.ID` in the JSON of a response, as text. Raises ValueError."""
-    value = json.loads(reply.body)
-    for key in path.split("."):
-        if isinstance(value, dict) and key in value:
-            value = value[key]
-        elif isinstance(value, list) and key.isascii() and key.isdigit() and int(key[:9]) < len(value):
-            value = value[int(key[:9])]
-        else:
-            raise ValueError(f"there is no {path}")
-    return value if isinstance(value, str) else json.dumps(value)
-
-
-def fits(value: Any, wish: Any) -> bool:
-    """Whether `value` contains all of `wish`: every key of a mapping, and a fitting item for every item of a list."""
-    if isinstance(wish, dict):
-        return isinstance(value, dict) and all(key in value and fits(value[key], wish[key]) for key in wish)
-    if isinstance(wish, list):
-        return isinstance(value, list) and all(any(fits(item, each) for item in value) for each in wish)
-    return bool(value == wish)
-
 
 AGAIN_S: Final = 0.5  # between two tries with `retry`
 AUTOPILOT_S: Final = 15.0  # an autopilot gives a vote to a server that has been healthy for 10 s

@@ -1,4 +1,11 @@
-"""Sends the writes and reads of the steps `put` and `get`, and records every outcome."""
+"""Sends the writes and reads of the steps `put` and `get`, and records every outcome.
+
+Within one `put`, every variable has exactly one writer, which sends the next value only after the previous write has
+finished. So a variable must hold either its last acknowledged value or a value whose write had an unknown outcome,
+because such a write may still take effect later. Several steps can write to the same named variable, even concurrently.
+
+`get` sends its reads at fixed times, without waiting for earlier ones.
+"""
 
 from __future__ import annotations
 
@@ -7,17 +14,15 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from math import inf
 
-from raftsim.scenario.model.target import ITEM, ReadVariable, Ticket, WriteVariable
+from raftsim.scenario.model.target import Ticket
+from raftsim.scenario.model.variable_requests import ITEM, ReadVariable, WriteVariable
+from raftsim.scenario.steps.timed_actions import ROUNDING_S
 from raftsim.server.requests import OK, REFUSED, UNKNOWN, Outcome
 
-# Sends the writes of the step `put` from several clients, and records every outcome.
-#
-# In one step every variable has exactly one writer, which sends the next value only when the last write has ended. So a
-# variable must hold its last acknowledged value, or a value whose write ended as unknown: such a write may still happen
-# later. Several steps can write to a variable that they name, also at the same time.
-
-Send = Callable[[WriteVariable], Ticket | None]  # None if no server can be asked now
+PATH = "scenario/put-1/key-0"  # a variable that the first `put` writes
 NOT_SENT = "not sent"
+Send = Callable[[WriteVariable], Ticket | None]  # None if no server can be asked now
+SendRead = Callable[[ReadVariable], Ticket | None]  # None if no server can be asked now
 Outstanding = tuple[WriteVariable, Ticket]
 
 
@@ -129,14 +134,6 @@ def tell(counts: Counter[str]) -> str:
     parts = [f"{counts[kind]} {word}" for kind, word in words if counts[kind]]
     total = counts.total()
     return f"{total} write{'s' * (total > 1)}: {', '.join(parts)}" if parts else "no writes"
-
-
-# Sends the reads of the step `get` at fixed times, without waiting for earlier ones.
-
-PATH = "scenario/put-1/key-0"  # a variable that the first `put` writes
-ROUNDING_S = 1e-9
-
-SendRead = Callable[[ReadVariable], Ticket | None]  # None if no server can be asked now
 
 
 class Reads:

@@ -2,141 +2,29 @@
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
-from bisect import insort
-from collections import Counter
-from collections.abc import Callable, Coroutine, Generator, Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial
 from math import inf
 from random import Random
-from types import coroutine
-from typing import Final, TypeVar
+from typing import Final
 
 from raftsim.products.facts import PRODUCTS, RAFTSIM
 from raftsim.raft.messages import FOLLOWER, LEADER
+from raftsim.scenario.model.client_group import ClientGroup
+from raftsim.scenario.model.client_results import ClientGroupResults
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.fault_table import Fault, FaultTable
-from raftsim.scenario.model.observed_state import ClientGroupResults, ServerGroups, View
+from raftsim.scenario.model.observed_state import ServerGroups, View
 from raftsim.scenario.model.selectors import Selector
-from raftsim.scenario.model.target import ClientGroup, EffectCount, Held, Status, Target
+from raftsim.scenario.model.target import EffectCount, Held, Status, Target
 from raftsim.scenario.steps.put_and_get import Batch, Reads
+from raftsim.scenario.steps.role_lines import RoleLines
 from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, STOPPED, VIOLATED, Report, with_state
+from raftsim.scenario.steps.timed_actions import TimedActions
 
-# Runs steps, which are coroutines without an event loop.
-#
-# A step that waits is suspended if the target has other work to do meanwhile, such as the requests of users.
-
-T = TypeVar("T")
-
-
-@coroutine
-def suspend(meanwhile: Callable[[], None]) -> Generator[Callable[[], None], None, None]:
-    """Suspend the steps. A caller that waits for their end calls `meanwhile` before they go on."""
-    yield meanwhile
-
-
-def run_until_complete(steps: Coroutine[Callable[[], None], None, T]) -> T:
-    """Run steps to their end, and return their result."""
-    while True:
-        try:
-            meanwhile = steps.send(None)
-        except StopIteration as end:
-            result: T = end.value
-            return result
-        meanwhile()
-
-
-# Chooses the changes of roles that the account of a run tells. An election that nobody wins can repeat for minutes.
-
-
-class RoleLines:
-    """Between two other lines, each role of a server is told once. The elections that follow are counted."""
-
-    def __init__(self) -> None:
-        self._told: set[tuple[str, str]] = set()
-        self._elections: Counter[str] = Counter()  # by server
-
-    def tells(self, name: str, role: str, before: str) -> bool:
-        """Whether this change has a line of its own."""
-        if role == LEADER or (name, role) not in self._told:
-            self._told.add((name, role))
-            return True
-        self._elections[name] += before == FOLLOWER
-        return False
-
-    def sum_up(self) -> str:
-        """The elections without lines since the last call, "" if there were none. Call it before any other line."""
-        counts = [(name, count, "s" * (count > 1)) for name, count in sorted(self._elections.items()) if count]
-        self._told.clear()
-        self._elections.clear()
-        return "; ".join(f"{name} stands for election {count} more time{end}" for name, count, end in counts)
-
-
-ROUNDING_S: Final = 1e-9
 DEFAULT_WITHIN_S: Final = 10.0  # the limit of a wait without `within`
-
 Look = Callable[[float, int, View], None]  # called with every observation: the time, the line of the file, the state
-
-
-@dataclass(frozen=True, slots=True)
-class Line:
-    """One line of the account of a run. `step`: the line of the current step in the file."""
-
-    time_s: float
-    text: str
-    step: int = 0
-
-
-@dataclass(frozen=True, slots=True)
-class SavedState:
-    """A snapshot that an operator saved. `writes`: the possible values of each variable that `put` had written.
-
-    The request to save it began at `began` and ended at `ended`.
-    """
-
-    archive: bytes
-    writes: dict[str, list[str]]
-    began: float
-    ended: float
-
-
-class Ended(Exception):
-    """Ends a run before its last step.
-
-    `reason` is the full message, made of the `problem` and the cluster `state`. `Report` describes the fields.
-    """
-
-    def __init__(self, verdict: str, reason: str, judge: str = "", *, state: str = "") -> None:
-        self.verdict = verdict
-        self.problem = reason
-        self.state = state
-        self.reason = with_state(self.problem, state)
-        self.judge = judge
-        super().__init__(self.reason)
-
-
-class TimedActions:
-    """Functions that a run calls at certain times, beside its steps."""
-
-    def __init__(self) -> None:
-        self._due: list[tuple[float, Callable[[], None]]] = []
-
-    @property
-    def next_at(self) -> float:
-        return self._due[0][0] if self._due else inf
-
-    def at(self, time: float, act: Callable[[], None]) -> None:
-        insort(self._due, (time, act), key=lambda due: due[0])  # behind those of the same time
-
-    def pump(self, now: float) -> None:
-        """Call the functions that are due."""
-        while self._due and self._due[0][0] <= now + ROUNDING_S:
-            self._due.pop(0)[1]()
-
-    def clear(self) -> None:
-        """Cancel all functions."""
-        self._due.clear()
 
 
 class RunContext:
@@ -369,26 +257,38 @@ class RunContext:
             self._tell(Line(self.target.now(), f"{name} {role.upper()} term {term}", self.report.line))
 
 
-@dataclass(frozen=True, slots=True)
-class ServerStep(ABC):
-    """A step that is taken for each of the servers that it selects. Its class has the name of the verb.
+class Ended(Exception):
+    """Ends a run before its last step.
 
-    `bind`: the name that these servers get.
+    `reason` is the full message, made of the `problem` and the cluster `state`. `Report` describes the fields.
     """
 
-    server: Selector
-    bind: str | None
+    def __init__(self, verdict: str, reason: str, judge: str = "", *, state: str = "") -> None:
+        self.verdict = verdict
+        self.problem = reason
+        self.state = state
+        self.reason = with_state(self.problem, state)
+        self.judge = judge
+        super().__init__(self.reason)
 
-    async def take(self, context: RunContext) -> None:
-        servers = self.find(context)
-        named = context.bind(self.bind, servers)
-        for name in servers:
-            await self.take_for(context, name)
-        context.say(f"{type(self).__name__.lower()} {self.server.text} = {', '.join(servers)}{named}")
 
-    def find(self, context: RunContext) -> tuple[str, ...]:
-        return context.find(self.server)
+@dataclass(frozen=True, slots=True)
+class Line:
+    """One line of the account of a run. `step`: the line of the current step in the file."""
 
-    @abstractmethod
-    async def take_for(self, context: RunContext, name: str) -> None:
-        """Take the step for one server."""
+    time_s: float
+    text: str
+    step: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class SavedState:
+    """A snapshot that an operator saved. `writes`: the possible values of each variable that `put` had written.
+
+    The request to save it began at `began` and ended at `ended`.
+    """
+
+    archive: bytes
+    writes: dict[str, list[str]]
+    began: float
+    ended: float

@@ -15,7 +15,7 @@ from raftsim.network.remote_log import LogTap, LogWanted
 from raftsim.network.settings import RpcLimits
 from raftsim.network.wire.handshake import NO_KEY, Hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.scenario.interactive.http_ports import Life, VirtualAgent
+from raftsim.scenario.interactive.virtual_agent import Life, VirtualAgent
 from raftsim.server.change_events import Events
 from raftsim.server.ports import PeerInfo
 from raftsim.sim.server_config import Observer

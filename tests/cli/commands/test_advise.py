@@ -11,7 +11,7 @@ import pytest
 from raftsim.agent.config_schema import check_value
 from raftsim.cli.main import main
 from tests.cli.stub import Stub
-from tests.measure.test_latencies import NEVER, status, times
+from tests.measure.test_advice_inputs import NEVER, status, times
 
 PATH = "/v1/raftsim/status"
 FEW = ("-trials=50", "-j=1")

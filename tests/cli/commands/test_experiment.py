@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.measure.published.elections import FIGURE_16
+from raftsim.measure.published.figure16 import FIGURE_16
 
 
 def test_the_command(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

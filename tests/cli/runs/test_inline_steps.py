@@ -3,8 +3,8 @@
 import pytest
 
 from raftsim.cli.runs.inline_steps import scenario_of
-from raftsim.scenario.language.read_scenario import VERBS
-from raftsim.scenario.language.yaml_fields import BadScenario
+from raftsim.scenario.language.problems import BadScenario
+from raftsim.scenario.language.read_steps import VERBS
 
 # text on the command line -> the same in a file
 STEPS = {

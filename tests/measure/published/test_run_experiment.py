@@ -6,9 +6,9 @@ from statistics import NormalDist
 
 import pytest
 
-from raftsim.measure.published.elections import SPLIT_VOTES
 from raftsim.measure.published.experiment_result import SIGMAS, Report
 from raftsim.measure.published.run_experiment import EXPERIMENTS, run
+from raftsim.measure.published.split_votes import SPLIT_VOTES
 
 FEW = {"figure16": 150, "availsim": 150, "split-votes": 60}  # trials; the others are on their page in docs/, once
 

@@ -12,7 +12,7 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan
 from raftsim.local_cluster.merged_events import HistoryEvent
 from raftsim.ops.drill.cluster_history import ScenarioFromLog, debrief, summary_lines
 from raftsim.ops.drill.session import MARK, Course
-from raftsim.scenario.interactive.user_steps import MAX_DEEDS
+from raftsim.scenario.interactive.recorded_steps import MAX_DEEDS
 from raftsim.scenario.language.load import load
 
 PLAN = Plan(ClusterSpec(), tuple(NodePlan(f"n{i}", f"id{i}", 4000 + i, 5000 + i, "") for i in (1, 2, 3, 4)))

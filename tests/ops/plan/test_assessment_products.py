@@ -8,7 +8,7 @@ import pytest
 
 from raftsim.cli.main import main
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.yaml_fields import BadScenario
+from raftsim.scenario.language.problems import BadScenario
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,7 @@ import pytest
 
 from raftsim.ops.plan.assessment import safe_order
 from raftsim.ops.plan.plan import Entry, NoRunbook, runbook, words
-from raftsim.scenario.language.yaml_fields import BadScenario
+from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.yaml_output import Document
 from tests.ops.plan.etcd_cluster import SETTLED_S, EtcdCluster
 from tests.ops.plan.plans import plan

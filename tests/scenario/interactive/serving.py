@@ -9,7 +9,8 @@ from contextlib import closing, contextmanager
 from typing import Any
 
 from raftsim.scenario.interactive.http_ports import HttpPorts
-from raftsim.scenario.interactive.time_travel import RewindableCluster, VirtualCluster
+from raftsim.scenario.interactive.time_travel import RewindableCluster
+from raftsim.scenario.interactive.virtual_cluster import VirtualCluster
 from raftsim.scenario.language.read_scenario import headed
 from raftsim.scenario.model.scenario_model import Scenario
 

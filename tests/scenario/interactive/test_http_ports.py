@@ -9,8 +9,9 @@ from http.client import HTTPConnection
 import nomad
 import pytest
 
-from raftsim.scenario.interactive.http_ports import HttpPorts, VirtualAgent
-from raftsim.scenario.interactive.time_travel import VirtualCluster
+from raftsim.scenario.interactive.http_ports import HttpPorts
+from raftsim.scenario.interactive.virtual_agent import VirtualAgent
+from raftsim.scenario.interactive.virtual_cluster import VirtualCluster
 from tests.cli.terminal import run
 from tests.scenario.interactive.serving import PATIENCE_S, served, with_leader
 

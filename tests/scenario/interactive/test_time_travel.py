@@ -11,10 +11,10 @@ from typing import Any
 import pytest
 
 from raftsim.base.errors import Refused
-from raftsim.scenario.interactive import paced_target
+from raftsim.scenario.interactive import input_log
 from raftsim.scenario.interactive.http_ports import HttpPorts
 from raftsim.scenario.interactive.time_travel import RewindableCluster
-from raftsim.scenario.language.load import program
+from raftsim.scenario.language.python_scenario import program
 from tests.agent.processes import wait_until
 from tests.scenario.interactive.serving import PATIENCE_S, events, remembered
 
@@ -92,7 +92,7 @@ def test_undo_and_a_future_with_other_random_numbers(history: RewindableCluster)
 def test_a_run_that_is_too_long_to_go_back(history: RewindableCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     history.do({"put": 1}).result(PATIENCE_S)
     moment = last(events(history))
-    monkeypatch.setattr(paced_target, "MAX_EVENTS", 1)
+    monkeypatch.setattr(input_log, "MAX_EVENTS", 1)
     history.do({"put": 1}).result(PATIENCE_S)
     with pytest.raises(Refused, match=r"this run is too long: only its first \d s can be played again"):
         history.undo().result(PATIENCE_S)

@@ -9,7 +9,8 @@ from typing import Any
 
 import pytest
 
-from raftsim.scenario.interactive.time_travel import RewindableCluster, VirtualCluster
+from raftsim.scenario.interactive.time_travel import RewindableCluster
+from raftsim.scenario.interactive.virtual_cluster import VirtualCluster
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.read_scenario import headed
 from raftsim.scenario.runner import play_simulated

@@ -10,7 +10,7 @@ from raftsim.scenario.interactive.user_steps import FULL, NAME, InteractiveSteps
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.read_scenario import headed
 from raftsim.scenario.language.yaml_output import read
-from raftsim.scenario.model.target import Call
+from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.run_context import Line

@@ -9,12 +9,14 @@ import pytest
 
 from raftsim.cli.main import main
 from raftsim.raft.settings import Settings
-from raftsim.scenario.language.load import MAX_BYTES, load, only_simulated, parse
-from raftsim.scenario.language.read_cluster import ELSEWHERE, SETTINGS
-from raftsim.scenario.language.read_scenario import KEYS, VERBS
+from raftsim.scenario.language.load import MAX_BYTES, load, parse
+from raftsim.scenario.language.problems import BadScenario
+from raftsim.scenario.language.read_scenario import KEYS
+from raftsim.scenario.language.read_settings import ELSEWHERE, SETTINGS
+from raftsim.scenario.language.read_steps import VERBS
+from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.language.step_table import DEFAULT_WITHIN_S
-from raftsim.scenario.language.yaml_fields import BadScenario
-from raftsim.scenario.steps.actions import Crash, Put, Run, Until
+from raftsim.scenario.steps.basic_actions import Crash, Put, Run, Until
 from raftsim.scenario.steps.final_checks import Durable
 from raftsim.server.faults.link_model import Exponential, LongTail, NetworkModel, Normal, Uniform
 from raftsim.server.ports import NodeSettings

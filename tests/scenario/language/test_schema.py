@@ -13,11 +13,12 @@ from ruamel.yaml.error import YAMLError
 
 from raftsim.cli.main import main
 from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.read_scenario import schema
-from raftsim.scenario.language.yaml_fields import BadScenario
 from tests.scenario.language.test_load import BROKEN
+from tests.scenario.language.test_vary import VARIED
+from tests.scenario.steps.test_background_faults import FAULTS, STORM
 from tests.scenario.steps.test_final_checks import CLIENTS
-from tests.scenario.steps.test_run_phases import FAULTS, STORM, VARIED
 
 FOLDER = Path(__file__).parents[3] / "scenarios"
 VALIDATOR = Draft202012Validator(schema())

@@ -11,7 +11,8 @@ from hypothesis import strategies as st
 
 from raftsim.bughunt.shrink.shrinker import fewer_servers, places
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.yaml_fields import DURATION, SECONDS, BadScenario
+from raftsim.scenario.language.problems import BadScenario
+from raftsim.scenario.language.yaml_fields import DURATION, SECONDS
 from raftsim.scenario.language.yaml_output import duration, read, with_steps, write
 from raftsim.scenario.runner import play_simulated
 

@@ -17,7 +17,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.machine.variables import put_command
-from raftsim.measure.fidelity import Course
+from raftsim.measure.product_fidelity import Course
 from raftsim.scenario.language.load import drawn, parse
 from raftsim.scenario.live.live_clients import ask_product
 from raftsim.scenario.live.on_product import as_simulated, impossible, on_product, settings_on

@@ -11,7 +11,7 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.model.fault_table import Fault
 from raftsim.scenario.model.observed_state import ServerGroups, View
 from raftsim.scenario.model.target import Status
-from raftsim.scenario.steps.actions import Check, Crash, Run
+from raftsim.scenario.steps.basic_actions import Check, Crash, Run
 
 NAMES = ("n1", "n2", "n3")
 

@@ -9,7 +9,8 @@ from unittest.mock import MagicMock
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.scenario.language.load import only_simulated, parse
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.steps.run_context import Line

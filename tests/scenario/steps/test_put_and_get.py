@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.yaml_fields import BadScenario
-from raftsim.scenario.runner import play_traced
+from raftsim.scenario.language.problems import BadScenario
+from raftsim.scenario.record_replay import play_traced
 from raftsim.scenario.steps.run_report import PASS, VIOLATED
 from raftsim.sim import world
 from raftsim.trace.file import TraceReader
-from tests.scenario.steps.test_run_phases import ends
+from tests.scenario.steps.test_background_faults import ends
 
 REPLACED = """
   - put: x=5

@@ -11,7 +11,7 @@ import pytest
 from playwright.async_api import expect
 
 from raftsim.scenario.language.load import load
-from raftsim.scenario.runner import play_traced
+from raftsim.scenario.record_replay import play_traced
 from raftsim.web.page_server import PageServer
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit

@@ -13,7 +13,7 @@ from playwright.async_api import Page, expect
 from raftsim.bughunt.mutants.run_with_mutant import player
 from raftsim.cli.page.background_commands import BackgroundCommands
 from raftsim.scenario.language.load import load
-from raftsim.scenario.runner import play_traced
+from raftsim.scenario.record_replay import play_traced
 from raftsim.web.page_server import PageServer
 from tests.trace import runs
 from tests.web.browser.evil import EVIL, spoilt

@@ -12,7 +12,7 @@ from playwright.async_api import Page, expect
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.merged_events import MergedEvents
 from raftsim.scenario.language.load import load
-from raftsim.scenario.runner import play_traced
+from raftsim.scenario.record_replay import play_traced
 from raftsim.web.page_server import PageServer
 from tests.scenario.interactive.serving import remembered
 from tests.web.browser.look import assert_accessible

@@ -12,7 +12,7 @@ from playwright.async_api import Page, expect
 from raftsim.cli.page.background_commands import BackgroundCommands
 from raftsim.cli.page.play_tour import play
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.runner import play_traced
+from raftsim.scenario.record_replay import play_traced
 from raftsim.web.page_server import PageServer
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit

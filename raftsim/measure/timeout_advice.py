@@ -16,8 +16,9 @@ from random import Random
 from statistics import fmean, pstdev
 from typing import Final
 
-from raftsim.measure.latencies import NoAdvice, Wanted
-from raftsim.measure.published.elections import Election, Timing, elect
+from raftsim.measure.advice_inputs import NoAdvice, Wanted
+from raftsim.measure.published.election_formula import Timing
+from raftsim.measure.published.election_trial import Election, elect
 from raftsim.measure.published.experiment_result import curve
 
 SPLIT: Final = 0.2  # the largest acceptable share of split votes

@@ -6,8 +6,8 @@ from math import sqrt
 
 import pytest
 
-from raftsim.measure.latencies import NoAdvice, Wanted, parse_latency
-from raftsim.measure.timeout_table import (
+from raftsim.measure.advice_inputs import NoAdvice, Wanted, parse_latency
+from raftsim.measure.timeout_advice import (
     SIGMAS,
     SPLIT,
     STEPS_S,

@@ -8,13 +8,17 @@ from typing import Final
 
 from raftsim.raft.config import LEARNER, REMOVE
 from raftsim.scenario.model.conditions import Condition
-from raftsim.scenario.model.fault_table import Fault, Kind, around
+from raftsim.scenario.model.fault_table import Fault, Kind
 from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.operator_calls import change_members
+from raftsim.scenario.model.partition_shapes import around
 from raftsim.scenario.model.selectors import Selector
-from raftsim.scenario.model.target import Ask, Ticket, WriteVariable, change_members
+from raftsim.scenario.model.target import Ticket
+from raftsim.scenario.model.variable_requests import Ask, WriteVariable
 from raftsim.scenario.steps.put_and_get import PATH, Batch, Reads, numbered_writes, tell
-from raftsim.scenario.steps.run_context import Ended, RunContext, ServerStep
+from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import INVALID, LIVENESS, VACUOUS
+from raftsim.scenario.steps.server_step import ServerStep
 from raftsim.server.faults.fault_json import Comparison
 from raftsim.server.requests import OK
 

@@ -1,15 +1,11 @@
-"""The closed forms give the published election times, and a wrong simulator does not."""
+"""The closed forms give the published election times."""
 
 from math import inf
-from random import Random
 
 import pytest
 
-from raftsim.measure.published.elections import AVAILSIM, FIGURE_16, Election, Timing, elect, split_probability
-from raftsim.measure.published.experiment_result import published
-from raftsim.raft import election
-from raftsim.raft.raft import Raft
-from raftsim.server.faults.link_model import Uniform
+from raftsim.measure.published.election_formula import Timing, split_probability
+from raftsim.measure.published.published_data import published
 
 SIZES = [(servers, failed) for servers in (3, 5, 7, 9) for failed in range(servers // 2 + 1)]
 
@@ -76,26 +72,3 @@ def test_a_candidate_writes_its_own_vote_before_it_asks_for_others() -> None:
 def test_equal_timeouts_elect_no_leader() -> None:
     assert Timing(5, 1, 1.0, 1.0, 0.1).split == 1
     assert Timing(5, 1, 1.0, 1.0, 0.1).election_s == inf
-
-
-def test_timeouts_that_are_drawn_once_do_not_pass(monkeypatch: pytest.MonkeyPatch) -> None:
-    """B08: with 5 ms to choose from, servers that tied once tie again."""
-
-    def rest(raft: Raft, now: float) -> None:
-        settings = raft.settings
-        drawn = Random(raft.id).uniform(settings.election_timeout_min_s, settings.election_timeout_max_s)
-        raft.election_deadline = now + drawn
-
-    monkeypatch.setattr(election, "reset_election_timer", rest)
-    election_of_two = Election(
-        servers=3, failed=1, unequal=False, timeout_min_s=0.15, timeout_max_s=0.15, delay=Uniform(0.002, 0.002)
-    )
-    monkeypatch.setattr("raftsim.measure.published.elections.PATIENCE_S", 10.0)
-    with pytest.raises(ValueError, match="nobody was elected"):
-        elect(election_of_two, 1)
-
-
-def test_the_same_seed_is_the_same_trial() -> None:
-    for setup in (FIGURE_16["150-155"], AVAILSIM["logs differ, 2 failed"]):
-        assert elect(setup, 7) == elect(setup, 7)
-        assert elect(setup, 7) != elect(setup, 8)

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.measure.latencies import (
+from raftsim.measure.advice_inputs import (
     ENOUGH,
     NoAdvice,
     Wanted,

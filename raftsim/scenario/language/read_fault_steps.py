@@ -10,11 +10,13 @@ from typing import Any, Final
 
 from raftsim.scenario.language import schema as are
 from raftsim.scenario.language.bound_names import Names
-from raftsim.scenario.language.read_cluster import LINK, LINK_KEYS, changes
+from raftsim.scenario.language.problems import did_you_mean
+from raftsim.scenario.language.read_comparisons import comparison
+from raftsim.scenario.language.read_network import LINK, LINK_KEYS, changes
 from raftsim.scenario.language.schema import Schema, an_object, one_of, some, words
-from raftsim.scenario.language.step_table import StepMethods, comparison, for_servers, step
-from raftsim.scenario.language.yaml_fields import Block, Field, did_you_mean
-from raftsim.scenario.model.fault_table import SHAPES
+from raftsim.scenario.language.step_table import StepMethods, for_servers, step
+from raftsim.scenario.language.yaml_fields import Block, Field
+from raftsim.scenario.model.partition_shapes import SHAPES
 from raftsim.scenario.model.selectors import ALL
 from raftsim.scenario.steps import fault_actions
 from raftsim.server.faults.fault_json import MUTATING

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.scenario.interactive.paced_target import Pace
+from raftsim.scenario.interactive.pace import Pace
 
 
 def test_time_passes_at_its_speed_and_in_steps() -> None:

@@ -1,11 +1,11 @@
-"""The results of clients: the periods in which their history is judged, and the time without a response."""
+"""The periods in which a client history is checked."""
 
 from math import inf
 
 import pytest
 
 from raftsim.check import Map, Operation, linearizable
-from raftsim.scenario.model.observed_state import ClientGroupResults, Restore, judged_since, periods
+from raftsim.scenario.model.history_periods import Restore, judged_since, periods
 
 WRITE = Operation("c", "put", "k", 1, None, 1.0, 2.0, 5)
 STALE = Operation("c", "get", "k", None, None, 3.0, 4.0)
@@ -38,28 +38,3 @@ def test_a_restore_brings_back_what_was_saved(saved: float, last: Operation, ver
     before, after = periods([WRITE, later, last], [Restore(saved, saved, 6.0, 7.0)])
     assert before == [WRITE, later]
     assert linearizable(after, Map()).verdict == verdict
-
-
-class FakeShift:
-    """A shift with responses at these times."""
-
-    idle = True
-
-    def __init__(self, *answers: float) -> None:
-        self.operations = [Operation("c", "put", "k", time, None, time - 0.1, time) for time in answers]
-
-    def stop(self) -> None: ...
-
-    def history(self) -> list[Operation]:
-        return self.operations
-
-
-def test_the_longest_time_without_a_response() -> None:
-    times = iter([0.0, 5.0, 6.0, *[20.0] * 20])
-    shifts = iter([FakeShift(1.0, 2.0, 4.5), FakeShift(7.0, 15.0)])
-    crowd = ClientGroupResults("c", lambda _: next(shifts), lambda: next(times))
-    crowd.stop()
-    crowd.start()
-    assert crowd.longest_gap(0.0) == 8.0  # between 7 and 15; no client was working from 5 to 6
-    assert crowd.longest_gap(15.5) == 4.5
-    assert crowd.acked(1.5) == 4

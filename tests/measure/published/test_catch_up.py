@@ -4,8 +4,8 @@ from math import inf
 
 import pytest
 
+from raftsim.measure.published.catch_up import ROUNDS, SERIES, rounds_needed
 from raftsim.measure.published.experiment_result import Report, judge
-from raftsim.measure.published.new_servers import ROUNDS, SERIES, rounds_needed
 from raftsim.raft import membership
 from raftsim.raft.log import Log
 

@@ -1,0 +1,84 @@
+"""Runs a scenario on a product's real servers and on simulated servers that model them, and summarizes each run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Final
+
+from raftsim.measure.fidelity import CLIENTS, GROUP, longest_outage
+from raftsim.scenario.language.load import drawn
+from raftsim.scenario.live.on_product import as_simulated, slack_of
+from raftsim.scenario.model.conditions import Acked, Condition, Converged, OneLeader
+from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.scenario_model import Scenario, Step
+from raftsim.scenario.model.target import Action
+from raftsim.scenario.runner import Tell, play_live, run
+from raftsim.scenario.simulated.sim_target import SimTarget
+from raftsim.scenario.steps.basic_actions import Until
+from raftsim.scenario.steps.final_checks import Durable
+from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, Look
+from raftsim.scenario.steps.run_report import DURABILITY, PASS, Report
+from raftsim.server.faults.fault_json import Comparison as NumberComparison
+
+FEW_CLIENTS: Final = replace(CLIENTS, count=4, rate=20.0)  # a write costs the products far more CPU time
+
+
+@dataclass(frozen=True, slots=True)
+class Course:
+    """One run. `leaders`: in their order. `lost`: whether an acknowledged write is lost, None if unchecked."""
+
+    verdict: str
+    reason: str
+    leaders: tuple[str, ...]
+    pause_s: float
+    lost: bool | None
+
+
+@dataclass(frozen=True, slots=True)
+class _Whole:
+    """Stands for `converged`, since the logs are hardly ever equal while clients write."""
+
+    def holds(self, view: View) -> bool:
+        leader = view.leader() or ""
+        return OneLeader(()).holds(view) and view.is_whole() and {*view.members(leader)} <= {leader, *view.followers()}
+
+
+def courses(scenario: Scenario, seed: int, slack: float) -> tuple[Course, Course]:
+    """The simulated and the real run of a scenario on its product. Clients write all the time."""
+    scenario = replace(drawn(scenario, seed), varies={}, on=scenario.on)
+    checks = [check for condition in scenario.expect for check in condition.final_checks]
+    durable = Condition("{acked: present}", 0, (), final_checks=(Durable(),))
+    # A pause counts between two answers, so the clients get some before the first step and after the last.
+    answered = Condition("{the clients have answers}", 0, (Acked(GROUP, NumberComparison(">=", 3), GROUP),))
+    served = Step(0, GROUP, Until(answered, DEFAULT_WITHIN_S, None))
+    alike = replace(
+        scenario,
+        steps=(served, *(replace(step, action=_whole_for_converged(step.action)) for step in scenario.steps), served),
+        clients=(*scenario.clients, FEW_CLIENTS),
+        expect=(*scenario.expect, *[durable] * (not any(isinstance(check, Durable) for check in checks))),
+    )
+    target = SimTarget(model := as_simulated(alike), seed, digested=False)
+    target.slack = slack * slack_of(scenario.on)
+    return _course(partial(run, model, target, seed)), _course(partial(play_live, alike, seed, slack))
+
+
+def _whole_for_converged(action: Action) -> Action:
+    if not isinstance(action, Until):
+        return action
+    clauses = tuple(_Whole() if isinstance(clause, Converged) else clause for clause in action.condition.clauses)
+    return replace(action, condition=replace(action.condition, clauses=clauses))
+
+
+def _course(play: Callable[[Tell, Look], Report]) -> Course:
+    leaders: list[str] = []
+
+    def look(_now_s: float, _line: int, view: View) -> None:
+        if (leader := view.leader()) and [leader] != leaders[-1:]:
+            leaders.append(leader)
+
+    report = play(lambda _: None, look)
+    lost = True if report.judge == DURABILITY else False if report.verdict == PASS else None
+    pause_s = longest_outage(report.histories.get(GROUP, []))
+    return Course(report.verdict, report.problem, tuple(leaders), pause_s, lost)

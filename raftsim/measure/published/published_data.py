@@ -1,0 +1,26 @@
+"""Loads the published results from published.json."""
+
+from __future__ import annotations
+
+import json
+from functools import cache
+from importlib.resources import files
+from typing import Any
+
+from raftsim.measure.published.experiment_result import Curve
+
+
+@cache
+def published(experiment: str) -> dict[str, Curve]:
+    """The published curves of an experiment, by the name of the series."""
+    return {
+        name: Curve(data["mean_ms"], tuple((share, time) for share, time in data["points"]))
+        for name, data in published_data(experiment).items()
+    }
+
+
+def published_data(experiment: str) -> dict[str, Any]:
+    """The published results of an experiment. Their form depends on the experiment."""
+    text = files("raftsim.measure.published").joinpath("published.json").read_text(encoding="utf-8")
+    data: dict[str, Any] = json.loads(text)[experiment]
+    return data

@@ -1,0 +1,36 @@
+"""Split votes (dissertation section 9.1): how often a first election fails, with a fixed latency.
+
+Timeouts are drawn from [1, 2]; the latency is one way. The probability is a binomial tail and needs no simulation:
+the experiment checks the simulator.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from math import sqrt
+from typing import Final
+
+from raftsim.measure.published.election_formula import split_probability
+from raftsim.measure.published.election_trial import Election, elect
+from raftsim.measure.published.experiment_result import Expected, Measured, Part
+from raftsim.server.faults.link_model import Uniform
+
+
+def _splits(election: Election, seed: int) -> Measured:
+    return Measured((float(elect(election, seed).terms > 1),))
+
+
+def _split_votes(servers: int, failed: int, latency: float) -> Part:
+    """`latency`: as a share of the range of the timeouts."""
+    election = Election(
+        servers, failed, unequal=False, timeout_min_s=1.0, timeout_max_s=2.0, delay=Uniform(latency, latency)
+    )
+    p = split_probability(servers, failed, latency)
+    return Part(partial(_splits, election), (Expected("share of split votes", p, 0, "", sqrt(p * (1 - p))),))
+
+
+SPLIT_VOTES: Final = {  # of 18 series one is outside by chance in 120 runs
+    f"{servers} servers, {failed} failed, latency {latency:.0%}": _split_votes(servers, failed, latency)
+    for servers, failed in ((3, 1), (5, 1), (5, 2), (7, 1), (9, 2), (9, 4))
+    for latency in (0.05, 0.1, 0.2)
+}

@@ -1,0 +1,72 @@
+"""The speed of virtual time, which users can change, pause and single-step."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from threading import Lock
+from typing import Final
+
+MAX_SPEED: Final = 1000.0
+MAX_STEP_S: Final = 60.0
+_LATE_S: Final = 0.05  # a simulation that is further behind does not catch up: no user could follow that
+
+
+class Pace:
+    """`speed` is the number of virtual seconds for one of `clock`; 0: time stands still, and goes on by steps.
+
+    Any thread may call `set` and `step`.
+    """
+
+    def __init__(self, clock: Callable[[], float]) -> None:
+        self.speed = 1.0
+        self._clock = clock
+        self._looked = clock()
+        self._owed_s = 0.0  # by the speed
+        self._steps_s = 0.0
+        self._until_event = False
+        self._lock = Lock()  # of the steps
+
+    def set(self, speed: float) -> None:
+        """Raises ValueError for an invalid speed."""
+        if not 0 <= speed <= MAX_SPEED:
+            raise ValueError(f"the speed must be from 0 to {MAX_SPEED:g}")
+        self.speed = speed
+
+    def step(self, seconds: float | None = None) -> None:
+        """Let so many seconds pass in addition; None: until the next event. Raises ValueError."""
+        if seconds is not None and not 0 < seconds <= MAX_STEP_S:
+            raise ValueError(f"a step must be more than 0 and at most {MAX_STEP_S:g} s")
+        with self._lock:
+            self._steps_s += seconds or MAX_STEP_S
+            self._until_event = seconds is None
+
+    def happened(self) -> None:
+        """An event has happened."""
+        if self._until_event:
+            self._until_event = False
+            self._steps_s = 0.0
+
+    @property
+    def still(self) -> bool:
+        """Whether no time may pass."""
+        return not (self.speed or self._steps_s)
+
+    def allows(self) -> float:
+        """The time in seconds that may pass now."""
+        now = self._clock()
+        self._owed_s = min(self._owed_s + (now - self._looked) * self.speed, _LATE_S * self.speed)
+        self._looked = now
+        return self._owed_s + self._steps_s
+
+    def until(self, now: float) -> float | None:
+        """The time up to which the simulation, which is at `now`, may go on; None: not at all."""
+        allowed = self.allows()
+        return now + allowed if allowed else None
+
+    def passed(self, seconds: float) -> None:
+        """So much virtual time has passed."""
+        self._owed_s -= seconds
+        if self._owed_s < 0:
+            with self._lock:
+                self._steps_s = max(0.0, self._steps_s + self._owed_s)
+            self._owed_s = 0.0

@@ -1,0 +1,61 @@
+"""Replays the past of a simulated cluster as fast as possible, up to a given point."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable
+from math import inf
+from typing import NamedTuple
+
+from raftsim.scenario.interactive.input_log import Entry, ReplayTarget
+
+
+class Replay:
+    """Controls the time of a new `cluster` and gives it the inputs of an older one, each at its place."""
+
+    def __init__(self, cluster: ReplayTarget, past: Past) -> None:
+        self.ended = False
+        self._cluster = cluster
+        self._entries = deque(past.entries)
+        self._events = past.events
+        self._last = past.last
+
+    @property
+    def still(self) -> bool:
+        return self._is_there or self._is_due
+
+    def until(self, now: float) -> float | None:  # noqa: ARG002 - of the protocol
+        return None if self.still else self._entries[0].place.time if self._entries else inf
+
+    def passed(self, seconds: float) -> None:
+        """Ignored: the replay has no speed limit."""
+
+    def take(self) -> None:
+        """Between two events: apply the entries that are due."""
+        while not self.ended:
+            if self._is_there or (self._is_due and self._entries[0] is self._last):
+                self.ended = True
+            elif self._is_due:
+                self._entries.popleft().repeat(self._cluster)
+            else:
+                return
+
+    @property
+    def _is_there(self) -> bool:
+        return self._cluster.input_log.count() >= self._events
+
+    @property
+    def _is_due(self) -> bool:
+        if not self._entries:
+            return False
+        due, place = self._entries[0].place, self._cluster.input_log.place
+        assert place <= due, f"this run is at {place}, and the one before was at {due}"
+        return place == due
+
+
+class Past(NamedTuple):
+    """The inputs of a cluster up to a moment: after so many events of the trace, or before the entry `last`."""
+
+    entries: Iterable[Entry]
+    events: float = inf
+    last: Entry | None = None

@@ -1,0 +1,133 @@
+"""The agent of a simulated server that has a real port. It provides logs, metrics and traces to the operator API."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import uuid
+from collections.abc import AsyncGenerator, Callable, Collection, Mapping
+from functools import cache
+from typing import Any
+
+from raftsim.agent.agent import combined
+from raftsim.agent.config import load
+from raftsim.agent.logs import LAYOUTS, LEVELS, RAFT, EventLog, LogFollower, LogFollowers
+from raftsim.agent.metrics import Metrics
+from raftsim.agent.startup import document
+from raftsim.network.remote_log import WINDOW_S, LogTap
+from raftsim.scenario.interactive.input_log import InputLog
+from raftsim.scenario.simulated.sim_api import SimAcl, SimAgent
+from raftsim.server.change_events import Events
+from raftsim.server.requests import Outcome, Request
+from raftsim.sim.virtual_time import EPOCH_NS
+from raftsim.sim.world import World
+from raftsim.trace.server_event_buffer import ServerEventBuffer
+
+
+class Life:
+    """The observers of one life of a simulated server: log, metrics and events, as a real agent has, in virtual time.
+
+    `now` returns the virtual time in seconds since 1970. `observe` gets the events. The log and the metrics need only
+    those of the kinds `logged`, the `tape` needs all.
+    """
+
+    def __init__(self, name: str, now: Callable[[], float]) -> None:
+        self.events = Events()
+        self.tape = ServerEventBuffer(name, now)
+        self.metrics = Metrics(clock=now, wall=now)
+        self._taps = LogFollowers(lambda: None)
+        self._now = now
+        logger = logging.Logger(RAFT)  # noqa: LOG001 - a logger of its own: all servers are in one process
+        logger.addFilter(self._date)
+        logger.addHandler(self._taps)
+        log = EventLog(logger)
+        self.logged = {*log.acts, *self.metrics.acts}
+        self.observe = combined(log.acts, self.metrics.acts, self.tape.acts)
+
+    def follow_log(self, level: str, *, as_json: bool, location: bool) -> LogFollower:
+        """See `ServerInfo`."""
+        return self._taps.open(LEVELS[level], LAYOUTS[as_json, location])
+
+    def _date(self, record: logging.LogRecord) -> bool:
+        record.created = self._now()
+        return True
+
+
+class VirtualAgent(SimAgent):
+    """Serves one life of the server `name`: from a start to the next crash. `lives`: the present one of each server.
+
+    `inputs`: the way of requests to the servers.
+    """
+
+    def __init__(
+        self, world: World, name: str, lives: Mapping[str, Life], inputs: World | InputLog, port: int, *, acl: bool
+    ) -> None:
+        super().__init__(world, name)
+        self._number = world.hosts[name].life
+        self._lives = lives
+        self._life = lives[name]
+        self._inputs = inputs
+        self._asked: dict[Callable[[Outcome], None], Any] = {}  # the handles for `hang_up`
+        self.events = self._life.events
+        self.acl = SimAcl(0) if acl else None
+        self.config = _configuration(name, port, self.raft_protocol, acl)
+
+    @property
+    def ended(self) -> bool:
+        """Whether the server has crashed or stopped since."""
+        host = self._world.hosts[self.name]
+        return host.node is None or host.life != self._number
+
+    @property
+    def tape(self) -> ServerEventBuffer:
+        return self._life.tape
+
+    def metrics(self) -> dict[str, Any]:
+        return self._life.metrics.view(self.node.status(measured=False), len(self._asked))
+
+    def wall_ns(self) -> int:
+        return EPOCH_NS + super().wall_ns()
+
+    def new_id(self) -> str:
+        """Not drawn from the seed, which the page shows: ids are also the secrets of tokens."""
+        return str(uuid.uuid4())
+
+    def follow_log(self, level: str, *, as_json: bool, location: bool) -> LogTap:
+        return self._life.follow_log(level, as_json=as_json, location=location)
+
+    async def follow_log_of(
+        self, address: str, level: str, *, as_json: bool, location: bool
+    ) -> AsyncGenerator[bytes, None]:
+        name = next(
+            (name for name, host in self._world.hosts.items() if host.node and host.info.address == address), ""
+        )
+        if not name:
+            raise ConnectionRefusedError(address)
+        life = self._lives[name]
+        tap = life.follow_log(level, as_json=as_json, location=location)
+        try:
+            while self._lives[name] is life:
+                yield tap.take()
+                await asyncio.sleep(WINDOW_S)
+        finally:
+            tap.close()
+
+    def client_request(self, request: Request, done: Callable[[Outcome], None]) -> None:
+        def on_outcome(outcome: Outcome) -> None:
+            self._asked.pop(done, None)
+            if not self.ended:  # otherwise the connection breaks
+                done(outcome)
+
+        self._asked[done] = self._inputs.submit(self.name, request, on_outcome)
+
+    def clients_gone(self, waited: Collection[Callable[[Outcome], None]]) -> None:
+        for done in waited:
+            if done in self._asked:
+                self._inputs.hang_up(self._asked[done])
+
+
+@cache
+def _configuration(name: str, port: int, raft_protocol: int, acl: bool) -> Mapping[str, Any]:
+    """The configuration of a real agent with these settings. Making one takes as long as many requests."""
+    flags = {"name": name, "ports.http": port, "server.raft_protocol": raft_protocol, "acl.enabled": acl}
+    return document(load((), flags, dev=True))

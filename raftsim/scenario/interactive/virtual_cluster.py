@@ -1,0 +1,195 @@
+"""A simulated cluster that users watch. It advances in short turns, and accepts their input between events."""
+
+from __future__ import annotations
+
+import secrets
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import Future
+from math import inf
+from typing import Any, Final, Protocol
+
+from raftsim.check.violation import Violation
+from raftsim.machine.base import Listener
+from raftsim.scenario import runner
+from raftsim.scenario.interactive.input_log import InputLog
+from raftsim.scenario.interactive.pace import Pace
+from raftsim.scenario.interactive.paced_target import PacedTarget
+from raftsim.scenario.interactive.replay import Past, Replay
+from raftsim.scenario.interactive.simulated_steps import SimulatedSteps
+from raftsim.scenario.language.yaml_output import Step
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.model.target import InvariantBroken
+from raftsim.scenario.record_replay import header_of
+from raftsim.scenario.steps.run_context import Line, RunContext
+from raftsim.scenario.steps.run_report import VIOLATED, Report
+from raftsim.server.secret_filter import SecretFilter
+from raftsim.sim.server_config import Observer
+from raftsim.sim.world import World
+from raftsim.trace.events import FAULT, PAUSE, Event, plain
+from raftsim.trace.kept_events import SimulationBuffer
+from raftsim.trace.state_so_far import ActiveFaults
+
+REST_S: Final = 0.01  # between two turns
+
+
+class VirtualCluster:
+    """The cluster of `scenario`, which it plays first; `ended` gets the report. It goes on with each `turn`.
+
+    `ports` let clients reach the servers. The story of the cluster goes to `tell`. Between two events the `desk` takes
+    steps, and `between` is called. `reel` has the events, `input_log` the inputs from outside. `past`: it begins with
+    the past of another cluster, as fast as possible.
+
+    Raises OSError if a port cannot be opened, also later.
+    """
+
+    def __init__(
+        self,
+        scenario: Scenario,
+        seed: int,
+        ports: ClientPorts | None = None,
+        tell: Callable[[Line], None] = lambda _: None,
+        ended: Callable[[Report], None] = lambda _: None,
+        pace: Pace | None = None,
+        between: Callable[[], None] = lambda: None,
+        past: Past | None = None,
+    ) -> None:
+        self.pace = pace or Pace(time.monotonic)
+        self._ports = ports
+        self._tell = tell
+        self._ended = ended
+        self._between = between
+        self.reel = SimulationBuffer(
+            header_of(scenario, seed), self._so_far, lambda: self.target.judged, _shown(secret=scenario.cluster.acl)
+        )
+        self._standing = ActiveFaults()
+        observers: list[Observer] = [self.reel, self._observe]
+        begin_life = None
+        if ports is not None:
+            observers.append(ports.observe)
+            begin_life = ports.begin_life
+        self.target = PacedTarget(scenario, seed, observers, begin_life, self.pace, self._serve_clients)
+        self.input_log = InputLog(self.target, lambda: self.reel.count)
+        self.stage = RunContext(self.target, Report(scenario.name, scenario.file, seed), self._say)
+        self.desk = SimulatedSteps(self.stage, self.target, scenario, self.input_log, self._follow_servers)
+        self.replay = Replay(self, past) if past else None
+        self.target.course = self.replay or self.pace
+        self._course = self._play(scenario)
+        self._follow_servers()
+
+    def turn(self) -> float:
+        """Let the simulation go on for a moment. Returns how many seconds the caller may rest until the next turn."""
+        if not self.desk.go_on():  # the scenario waits for the step of a user
+            self._course.send(None)
+        self._take_inputs()
+        return 0 if self.replay else REST_S
+
+    def close(self) -> None:
+        """Refuse all steps from now on, and end the trace."""
+        if self._ports is not None:
+            self._ports.close()
+        self.desk.close()
+        self.reel.close()
+
+    def repeat_step(self, step: Step, *, follows: bool) -> None:
+        """Take a step again that was taken in the past which this cluster replays."""
+        self.desk.begin(step, Future(), follows=follows)
+
+    def redraw(self, seed: str) -> None:
+        """Use random numbers from another seed from now on, for servers and for steps."""
+        self.input_log.note(lambda cluster: cluster.redraw(seed))
+        self.target.redraw(seed)
+        self.stage.redraw(seed)
+
+    async def _play(self, scenario: Scenario) -> None:
+        """Play the scenario, then let the cluster go on for ever."""
+        report = await runner.play(scenario, self.stage)
+        report.virtual_s = self.target.now()
+        if self.replay is None:
+            self._ended(report)
+        self.target.world.start_pings()  # after the scenario, which so has the same events as in `run`
+        self.stage.always = ()
+        try:
+            await self.stage.spend(lambda _: False, inf)
+        except InvariantBroken:  # it is told already; the page still shows the cluster
+            await self.target.wait_async(lambda: False, inf)
+
+    def _serve_clients(self) -> None:
+        """While the program of a scenario blocks the turn, and waits for the step of a user."""
+        waits = True
+        while waits:
+            self._take_inputs()
+            if self._ports is not None:
+                self._ports.serve(0 if self.replay else REST_S)
+            waits = self.desk.go_on()
+
+    def _take_inputs(self) -> None:
+        """Between two events: take what comes from outside."""
+        self.reel.turn()
+        self.input_log.turn()
+        if (replay := self.replay) is not None:
+            replay.take()
+            if not replay.ended:
+                return
+            self.replay, self.target.course = None, self.pace
+        for broken in self.target.world.violations[:1]:
+            self._stand_still(broken)
+        self._follow_servers()
+        self._between()
+        self.desk.take()
+
+    def _stand_still(self, broken: Violation) -> None:
+        """Stop the time after a violation: later events mean nothing."""
+        self.pace.set(0)
+        if not self.reel.ended:
+            self.reel.end(VIOLATED, f"invariant {broken}")
+            self._say(Line(self.target.now(), f"time stands still: invariant {broken}"))
+
+    def _follow_servers(self) -> None:
+        if self._ports is not None and self.replay is None:  # during a replay no client is served
+            self._ports.follow_servers(self.target.world, self.input_log)
+
+    def _say(self, line: Line) -> None:
+        if self.replay is None:  # a replay was told before
+            self._tell(line)
+
+    def _observe(self, event: Event) -> None:
+        self.pace.happened()
+        if event.kind == FAULT:
+            self._standing.note(event.time, event.subject)
+
+    def _so_far(self) -> Iterator[Event]:
+        """The present state, as the events that lead to it."""
+        world = self.target.world
+        for name, host in world.hosts.items():
+            if host.node is not None:
+                yield from (Event(world.now, name, kind, subject) for kind, subject in host.node.view.state_as_events())
+            if host.paused:
+                yield Event(world.now, name, PAUSE, None)
+        yield from (Event(world.now, "", FAULT, words) for words in self._standing.told(world.now))
+
+
+class ClientPorts(Protocol):
+    """The way of clients to the servers of a cluster, if there is one: `HttpPorts`."""
+
+    def begin_life(self, name: str) -> Listener:
+        """A server starts. Returns the listener to the changes of its state machine."""
+
+    def observe(self, event: Event) -> None: ...
+
+    def follow_servers(self, world: World, input_log: InputLog) -> None:
+        """Clients reach exactly the servers that are up now. Raises OSError."""
+
+    def serve(self, seconds: float) -> None:
+        """Answer clients for so long."""
+
+    def close(self) -> None:
+        """End all connections."""
+
+
+def _shown(*, secret: bool) -> Callable[[object], Any]:
+    """What the page gets of the subject of an event. `secret`: the cluster has ACLs."""
+    if not secret:
+        return plain
+    without_secrets = SecretFilter(secrets.token_bytes())
+    return lambda subject: without_secrets(plain(subject))

@@ -1,0 +1,58 @@
+"""Converts Python values into YAML nodes, so that programs and files share the same readers."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from math import isclose
+from typing import Any
+
+from raftsim.scenario.language.yaml_fields import Field, Notes
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """A position in a file. Lines and columns count from 0, as in YAML nodes."""
+
+    line: int = 0
+    column: int = 0
+
+
+@dataclass(slots=True)
+class Node:
+    id: str
+    tag: str
+    value: Any
+    start_mark: Place
+
+
+def field_of(value: Any, noted: Notes, line: int = 0) -> Field:
+    """A field with a Python value: text, a number, a list or a dictionary. Raises TypeError for other types."""
+    return Field(_node(value, Place(max(0, line - 1))), noted)
+
+
+def _node(value: Any, place: Place) -> Node:
+    match value:
+        case dict():
+            return Node(
+                "mapping", "map", [(_node(key, place), _node(item, place)) for key, item in value.items()], place
+            )
+        case list() | tuple() | set() | frozenset():
+            items = sorted(value) if isinstance(value, set | frozenset) else value
+            return Node("sequence", "seq", [_node(item, place) for item in items], place)
+        case bool():
+            return Node("scalar", "bool", str(value).lower(), place)
+        case int():
+            return Node("scalar", "int", str(value), place)
+        case float():
+            return Node("scalar", "float", _decimal(value), place)
+        case str():
+            return Node("scalar", "str", value, place)
+        case None:
+            return Node("scalar", "null", "", place)
+    raise TypeError(f"a scenario is made of text, numbers, lists and dictionaries, got {type(value).__name__}")
+
+
+def _decimal(value: float) -> str:
+    """The number with up to 9 decimals, as files have it; exactly, if that would lose its first digits."""
+    text = f"{value:.9f}".rstrip("0").removesuffix(".")
+    return text if isclose(float(text), value, rel_tol=1e-9) else repr(value)

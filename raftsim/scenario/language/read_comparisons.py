@@ -1,0 +1,39 @@
+"""Reads whole numbers and comparisons, such as `>= 20` or `>= leader.committed - 10`."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from raftsim.scenario.language.bound_names import Names
+from raftsim.scenario.language.problems import did_you_mean
+from raftsim.scenario.language.schema import ALIASES
+from raftsim.scenario.language.yaml_fields import Field
+from raftsim.scenario.model.conditions import NUMBERS, Relative
+from raftsim.server.faults.fault_json import OPERATORS, Comparison
+
+COMPARISON_PATTERN: Final = re.compile(r"(>=|<=|==|!=|>|<)?\s*(\d{1,15})")
+RELATIVE: Final = re.compile(
+    r"(>=|<=|==|!=|>|<)?\s*([a-z][a-z0-9_-]*(?:\.\d{1,2})?)\.([a-z_]+)\s*(?:([+-])\s*(\d{1,9}))?"
+)
+
+
+def comparison(field: Field) -> Comparison:
+    """A whole number, or text such as `>= 20`."""
+    match = COMPARISON_PATTERN.fullmatch(str(field.node.value)) if field.node.id == "scalar" else None
+    if match is None:
+        known = ", ".join(OPERATORS)
+        raise field.problem(f'expected a whole number or a comparison such as ">= 20" ({known}), got {field.show()}')
+    return Comparison(match[1] or "==", int(match[2]))
+
+
+def number(field: Field, names: Names) -> Comparison | Relative:
+    """A comparison, or one with a number of another server: `leader.committed`, `>= survivor.committed - 10`."""
+    match = RELATIVE.fullmatch(str(field.node.value)) if field.node.id == "scalar" else None
+    if match is None:
+        return comparison(field)
+    sign, server, name, plus_or_minus, by = match.groups()
+    name = ALIASES.get(name, name)
+    if name not in NUMBERS:
+        raise field.problem(f"a server has no number {name!r}{did_you_mean(name, NUMBERS)}")
+    return Relative(sign or "==", names.steady_called(field, server), name, int(f"{plus_or_minus or ''}{by or 0}"))

@@ -1,0 +1,22 @@
+"""Reads the `disks` section: the model of every server's disk."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from raftsim.scenario.language import schema as are
+from raftsim.scenario.language.schema import words
+from raftsim.scenario.language.yaml_fields import Field
+from raftsim.scenario.model.scenario_model import Disks
+from raftsim.sim.disk import BYTES, FORMS, RECORDS, DiskModel, Form
+
+DISK_KEYS: Final = {"sync": are.DURATIONS, "save": are.DURATIONS, "form": words(FORMS)}
+
+
+def disks(field: Field) -> Disks:
+    block = field.block("'disks'", DISK_KEYS)
+    usual = DiskModel()
+    sync = block.get("sync", Field.durations, (usual.sync_min_s, usual.sync_max_s))
+    save = block.get("save", Field.durations, (usual.save_min_s, usual.save_max_s))
+    form: Form = BYTES if block.get("form", lambda value: value.choice(FORMS), RECORDS) == BYTES else RECORDS
+    return Disks(DiskModel(*sync, *save, form), tuple(block.entries))

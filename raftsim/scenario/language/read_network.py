@@ -1,0 +1,89 @@
+"""Reads the `network` section: the default link model, and the models of links between zones."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Iterable
+from dataclasses import replace
+from difflib import get_close_matches
+from typing import Any, Final
+
+from raftsim.scenario.language import schema as are
+from raftsim.scenario.language.problems import did_you_mean
+from raftsim.scenario.language.read_cluster import ZONE
+from raftsim.scenario.language.schema import DISTRIBUTIONS, Schema, an_object
+from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Block, Field
+from raftsim.scenario.model.scenario_model import Network
+from raftsim.server.faults.link_model import Delay, Exponential, LongTail, NetworkModel, Normal, Uniform
+
+_TYPO: Final = 0.75  # similarity of a pair with an unknown zone to a pair of known zones that has no model
+_PAIR: Final = re.compile(f"{ZONE.pattern}-{ZONE.pattern}")
+
+
+def network(field: Field, zones: Collection[str]) -> Network:
+    """`zones`: the zones that have servers."""
+    block = field.block("'network'", NETWORK_KEYS)
+    model = replace(NetworkModel(), **changes(block))
+    matrix = block.get("zones", lambda value: _matrix(value, zones, model), {})
+    return Network(model, tuple(block.entries), matrix)
+
+
+def changes(block: Block) -> dict[str, Any]:
+    """The fields of a NetworkModel that the keys of LINK set."""
+    values = {name: block.get(key, read, None) for key, (name, read, _) in LINK.items()}
+    return {name: value for name, value in values.items() if value is not None}
+
+
+def _matrix(field: Field, zones: Collection[str], model: NetworkModel) -> dict[tuple[str, str], NetworkModel]:
+    """`{eu-us: {...}}` applies to both directions unless `us-eu` is given too."""
+    known = [f"{here}-{there}" for here in sorted(zones) for there in sorted(zones)]
+    if not known:
+        raise field.problem("no server is in a zone: 'cluster.nodes' can be a list such as [{id: n1, zone: eu}]")
+    if not field.is_mapping:
+        raise field.problem(f"'zones' must be a mapping such as {{{known[0]}: {{delay: 45ms}}}}, got {field.show()}")
+    entries = field.block("'zones'", {Field(key, field.noted).word for key, _ in field.node.value}).entries
+    planned = _planned(entries, set(zones))
+    unnamed = [f"{a}-{b}" for a in zones for b in zones if a != b and not {f"{a}-{b}", f"{b}-{a}"} & entries.keys()]
+    models = {}
+    for pair, (key, value) in entries.items():
+        here, _, there = pair.partition("-")
+        is_typo = not {here, there} <= set(zones) and get_close_matches(pair, unnamed, 1, _TYPO)
+        if planned.issuperset((here, there)) and not is_typo:
+            models[here, there] = replace(model, **changes(value.block(f"{pair!r}", LINK)))
+        else:
+            key.note(f"'zones' has no {pair!r}{did_you_mean(pair, known)}")
+    return models
+
+
+def _planned(pairs: Iterable[str], zones: set[str]) -> set[str]:
+    """`zones`, and the zones that `pairs` connects with them: a later step may add servers there."""
+    connected = (set(pair.split("-")) for pair in pairs if _PAIR.fullmatch(pair))
+    return zones.union(*(pair for pair in connected if pair & zones))
+
+
+def delay(field: Field) -> Delay:
+    """`5ms`, `[1ms, 5ms]`, or a distribution with its parameters."""
+    if not field.is_mapping:
+        return Uniform(*(field.durations() if field.is_sequence else (field.duration_s(), field.duration_s())))
+    block = field.block("'delay'", DISTRIBUTIONS)
+    if len(block.entries) != 1:
+        raise field.problem(f"'delay' has one distribution{did_you_mean('', DISTRIBUTIONS)}, got {field.show()}")
+    ((name, (_, value)),) = block.entries.items()
+    if name == "exp":
+        return Exponential(value.duration_s())
+    if name == "normal":
+        mean_s, stddev_s = value.durations(ordered=False)
+        return Normal(mean_s, stddev_s)
+    return Uniform(*value.durations()) if name == "uniform" else LongTail(*value.durations())
+
+
+LINK: Final[dict[str, tuple[str, Callable[[Field], Any], Schema]]] = {  # key -> field of NetworkModel, reader, schema
+    "delay": ("delay", delay, are.DELAY),
+    "loss": ("loss", Field.share, are.SHARE),
+    "duplicate": ("duplicate", Field.share, are.SHARE),
+    "reorder": ("fifo", lambda field: not field.boolean(), are.BOOLEAN),
+    "bandwidth": ("bytes_per_s", Field.bytes_per_s, are.reference("bandwidth")),
+    "queue_bytes": ("queue_bytes", lambda field: field.integer(1, MAX_NUMBER), are.AMOUNT),
+}
+LINK_KEYS: Final = {key: schema for key, (_, _, schema) in LINK.items()}  # of `network` and of the step `link`
+NETWORK_KEYS: Final = {**LINK_KEYS, "zones": {"type": "object", "additionalProperties": an_object(LINK_KEYS)}}

@@ -1,0 +1,69 @@
+"""Reads the `settings` section, whose keys are the fields of `Settings` and `NodeSettings`.
+
+The keys of durations omit the suffix `_s`, because a duration includes its unit.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import fields, replace
+from typing import Any, Final
+
+from raftsim.raft.settings import Settings
+from raftsim.scenario.language import schema as are
+from raftsim.scenario.language.schema import Schema
+from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Field
+from raftsim.scenario.model.scenario_model import Cluster
+from raftsim.server.ports import NodeSettings
+
+ELSEWHERE: Final = (  # keys of `cluster`
+    "election_timeout_min_s",
+    "election_timeout_max_s",
+    "heartbeat_interval_s",
+    "first_autopilot",  # set by a step of an operator
+    "pre_vote",
+    "check_quorum",
+)
+
+
+def settings(field: Field, cluster: Cluster) -> Cluster:
+    """The cluster with these settings. Raises Mistake, also if two settings contradict each other."""
+    block = field.block("'settings'", SETTINGS)
+    changes: dict[type, dict[str, Any]] = {Settings: {}, NodeSettings: {}}
+    for key, (of, name, read) in SETTINGS.items():
+        value = block.get(key, read, None)
+        if value is not None:
+            changes[of][name] = value
+    try:
+        return replace(
+            cluster,
+            settings=replace(cluster.settings, **changes[Settings]),
+            node_settings=replace(cluster.node_settings, **changes[NodeSettings]),
+            settings_given=(*cluster.settings_given, *block.entries),
+        )
+    except ValueError as error:
+        raise field.problem(str(error)) from None
+
+
+def _reader(name: str, default: object) -> Callable[[Field], Any]:
+    if isinstance(default, bool):
+        return Field.boolean
+    if name.endswith("_s"):
+        return Field.duration_s
+    if isinstance(default, float):
+        return Field.share
+    return lambda field: field.integer(0 if name.startswith("trailing") else 1, MAX_NUMBER)
+
+
+SETTINGS: Final = {
+    setting.name.removesuffix("_s"): (of, setting.name, _reader(setting.name, setting.default))
+    for of in (Settings, NodeSettings)
+    for setting in fields(of)
+    if setting.name not in ELSEWHERE
+}
+_SCHEMAS: Final[dict[Any, Schema]] = {
+    Field.boolean: are.BOOLEAN,
+    Field.duration_s: are.DURATION,
+    Field.share: are.SHARE,
+}
+SETTING_KEYS: Final = {key: _SCHEMAS.get(read, are.AMOUNT) for key, (_, _, read) in SETTINGS.items()}

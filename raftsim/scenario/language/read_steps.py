@@ -1,0 +1,84 @@
+"""Reads the `steps` section. `VERBS` lists every step of the language."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from raftsim.scenario.language import schema as are
+from raftsim.scenario.language.bound_names import Names
+from raftsim.scenario.language.problems import Mistake, did_you_mean
+from raftsim.scenario.language.read_basic_steps import BasicSteps
+from raftsim.scenario.language.read_fault_steps import FaultSteps
+from raftsim.scenario.language.read_operator_steps import OperatorSteps
+from raftsim.scenario.language.step_table import step, verbs_of
+from raftsim.scenario.language.yaml_fields import Block, Field
+from raftsim.scenario.model.scenario_model import Step
+from raftsim.scenario.steps.run_phases import Repeat
+
+MAX_STEPS: Final = 200
+_SYNONYMS: Final = {  # words of the page and of other tools
+    "freeze": "pause",
+    "kill": "crash",
+    "read": "get",
+    "sleep": "run",
+    "wait": "run",
+    "write": "put",
+}
+
+
+def _repeat(block: Block, field: Field, names: Names) -> Repeat:
+    return Repeat(field.integer(1, MAX_STEPS), block.need("steps", lambda value: steps(value, names), ()))
+
+
+class ClusterSteps(BasicSteps, OperatorSteps, FaultSteps):
+    """All steps, as the methods of `Cluster`."""
+
+    @step(_repeat, are.AMOUNT, "steps")
+    def repeat(self, count: int, **beside: Any) -> None:
+        """Take the list `steps` several times."""
+
+
+VERBS: Final = verbs_of(ClusterSteps)
+
+
+def steps(field: Field, names: Names) -> tuple[Step, ...]:
+    read: list[Step] = []
+    for item in field.items("'steps'"):
+        try:
+            taken = read_step(item, names)
+            read += taken.action.unrolled if isinstance(taken.action, Repeat) else (taken,)
+        except Mistake as mistake:
+            field.noted.append(mistake.problem)
+            _assume_names(item, names)
+        if len(read) > MAX_STEPS:
+            raise item.problem(f"at most {MAX_STEPS} steps")
+    if not read and not field.noted:
+        raise field.problem("a scenario needs at least one step")
+    return tuple(read)
+
+
+def read_step(field: Field, names: Names) -> Step:
+    """One mapping. Raises Mistake."""
+    if not field.is_mapping or not field.node.value:
+        raise field.problem(f"a step is a mapping such as 'crash: leader', got {field.show()}")
+    keys = [Field(key, field.noted) for key, _ in field.node.value]
+    verbs = [key for key in keys if key.word in VERBS]
+    if not verbs:
+        word = keys[0].word
+        raise keys[0].problem(f"unknown step {word!r}{did_you_mean(_SYNONYMS.get(word, word), VERBS)}")
+    name = verbs[0].word
+    verb = VERBS[name]
+    for other in verbs[1:]:
+        if other.word not in verb.keys:
+            raise other.problem(f"a step does one thing; {other.word!r} needs a '-' of its own")
+    block = field.block(f"{name!r}", (name, *verb.keys))
+    action = verb.read(block, block.entries[name][1], names)
+    names.taken(name)
+    return Step(verbs[0].line, name, action)
+
+
+def _assume_names(field: Field, names: Names) -> None:
+    """Take the name that a broken step binds for bound, so that later steps with that name are no mistakes."""
+    for key, value in field.node.value if field.is_mapping else ():
+        if key.value == "as":
+            names.assume(Field(value, field.noted).word)

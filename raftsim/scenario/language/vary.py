@@ -1,0 +1,132 @@
+"""Reads the `vary` section, draws its values for each seed, and substitutes them for `$name`.
+
+A file is checked with every extreme value, one name at a time, so that no seed can make it invalid.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Mapping
+from copy import copy
+from dataclasses import dataclass
+from random import Random
+from typing import Any, Final
+
+from raftsim.scenario.language.bound_names import NAME
+from raftsim.scenario.language.problems import did_you_mean
+from raftsim.scenario.language.read_scenario import CHOICE_KEYS
+from raftsim.scenario.language.yaml_fields import Field
+
+MAX_NAMES: Final = 16
+MAX_OPTIONS: Final = 16
+USE: Final = re.compile(r"\$([A-Za-z0-9_-]+)")
+AMOUNT: Final = re.compile(r"(\d{1,12}(?:\.\d{1,9})?)([a-z%]*)")
+FIXED: Final = ("vary", "nodes")  # the set of servers is the same for every seed
+
+Values = Mapping[str, Any]  # name -> YAML node
+
+
+@dataclass(frozen=True, slots=True)
+class Choice:
+    """`extremes`: the values with which a file is checked."""
+
+    extremes: tuple[Any, ...]
+    draw: Callable[[Random], Any]
+
+
+def read_choices(field: Field) -> dict[str, Choice]:
+    """`{loss: {uniform: [0, 5%]}, size: {choose: [1, 64]}, chaos: {subset: [crash, pause], at_least: 1}}`."""
+    pairs = field.pairs("'vary'", "{loss: {uniform: [0, 5%]}}")
+    if len(pairs) > MAX_NAMES:
+        raise field.problem(f"at most {MAX_NAMES} names can vary, got {len(pairs)}")
+    choices = {}
+    for name, value in pairs:
+        if not NAME.fullmatch(name.word):
+            raise name.problem(f"a name is made of a-z, 0-9, '-' and '_' and begins with a letter, got {name.show()}")
+        choices[name.word] = _choice(value)
+    return choices
+
+
+def _choice(field: Field) -> Choice:
+    block = field.block("a value that varies", CHOICE_KEYS)
+    kinds = [key for key in ("uniform", "choose", "subset") if key in block]
+    if len(kinds) != 1:
+        raise field.problem(f"expected 'uniform', 'choose' or 'subset', got {field.show()}")
+    value = block.entries[kinds[0]][1]
+    options = list(value.items(f"'{kinds[0]}'"))
+    if not 0 < len(options) <= MAX_OPTIONS:
+        raise value.problem(f"expected 1 to {MAX_OPTIONS} values, got {len(options)}")
+    if kinds[0] == "uniform":
+        return _uniform(value, options)
+    nodes = [option.node for option in options]
+    if kinds[0] == "choose":
+        return Choice(tuple(nodes), lambda rng: rng.choice(nodes))
+    least = block.get("at_least", lambda each: each.integer(0, len(nodes)), 1)
+    return Choice((value.node,), lambda rng: _subset(value.node, rng, least))
+
+
+def _subset(node: Any, rng: Random, least: int) -> Any:
+    """A random number of the items, at least `least`, in their order."""
+    count = rng.randint(least, len(node.value))
+    chosen = set(rng.sample(range(len(node.value)), count))
+    return _with(node, [item for place, item in enumerate(node.value) if place in chosen])
+
+
+def _uniform(field: Field, ends: list[Field]) -> Choice:
+    """A random amount between two amounts of the same unit. Whole numbers stay whole."""
+    amounts = [AMOUNT.fullmatch(end.word) for end in ends]
+    low, high = amounts if len(amounts) == 2 else (None, None)
+    if low is None or high is None or (low[2] != high[2] and float(low[1]) and float(high[1])):
+        raise field.problem(f"expected two amounts of one unit, such as [1ms, 5ms], got {field.show()}")
+    least, most, unit = float(low[1]), float(high[1]), high[2] or low[2]
+    if least > most:
+        raise field.problem(f"the first must not be more than the second, got {field.show()}")
+    whole = not unit and all(end.is_integer for end in ends)
+
+    def draw(rng: Random) -> Any:
+        amount = str(rng.randint(int(least), int(most))) if whole else f"{rng.uniform(least, most):.6f}"
+        return _with(ends[1].node, amount + unit)
+
+    return Choice((ends[0].node, ends[1].node), draw)
+
+
+def extremes(choices: Mapping[str, Choice]) -> Iterator[Values]:
+    """The first values of all names; then, for each name, every other extreme value."""
+    first = {name: choice.extremes[0] for name, choice in choices.items()}
+    yield first
+    for name, choice in choices.items():
+        yield from ({**first, name: other} for other in choice.extremes[1:])
+
+
+def draw_values(choices: Mapping[str, Choice], seed: int) -> Values:
+    return {name: choice.draw(Random(f"{seed}/vary/{name}")) for name, choice in choices.items()}
+
+
+def filled_in(root: Field, values: Values) -> Field:
+    """The document with values in place of `$name`. An unknown name is noted as a problem, and stays."""
+    return Field(_filled(root.node, values, root, fixed=False), root.noted)
+
+
+def _filled(node: Any, values: Values, root: Field, *, fixed: bool) -> Any:
+    if node.id == "mapping":
+        pairs = [(key, _filled(value, values, root, fixed=fixed or key.value in FIXED)) for key, value in node.value]
+        return _with(node, pairs)
+    if node.id == "sequence":
+        return _with(node, [_filled(item, values, root, fixed=fixed) for item in node.value])
+    use = USE.fullmatch(str(node.value))
+    if use is None:
+        return node
+    field = Field(node, root.noted)
+    if fixed or use[1] not in values:
+        unknown = f"'vary' has no {use[1]!r}{did_you_mean(use[1], values)}"
+        root.noted.append(field.problem("who the servers are does not vary" if fixed else unknown).problem)
+        return node
+    value = copy(values[use[1]])
+    value.start_mark = node.start_mark  # mistakes are reported at the place of `$name`
+    return value
+
+
+def _with(node: Any, value: Any) -> Any:
+    changed = copy(node)
+    changed.value = value
+    return changed

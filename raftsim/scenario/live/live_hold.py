@@ -1,0 +1,55 @@
+"""Holds back messages in real servers. Each message waits in the server that received it."""
+
+from __future__ import annotations
+
+from itertools import groupby
+
+from raftsim.scenario.live.fault_state import LiveFaultState
+
+
+class LiveHold:
+    """Implements `Held`. `name` identifies the hold in the servers. A server that ends loses the messages it held."""
+
+    def __init__(self, name: str, fault_state: LiveFaultState) -> None:
+        self.name = name
+        self.over = False
+        self._fault_state = fault_state
+        self._caught = 0  # set when the hold ends
+
+    @property
+    def caught(self) -> int:
+        return self._caught or sum(report["caught"] for report in self._fault_state.held(self.name).values())
+
+    @property
+    def held(self) -> list[tuple[float, str, int]]:
+        """The messages that wait, the oldest first: time of arrival, server, and number of the message there."""
+        said = self._fault_state.held(self.name)
+        return sorted((since, server, number) for server, report in said.items() for number, since in report["held"])
+
+    def deliver(self, count: int | None = None, *, newest: bool = False) -> int:
+        return self._release("deliver", count, newest=newest)
+
+    def drop(self, count: int | None = None, *, newest: bool = False) -> int:
+        return self._release("drop", count, newest=newest)
+
+    def duplicate(self, count: int | None = None, *, newest: bool = False) -> int:
+        return self._release("duplicate", count, newest=newest)
+
+    def _release(self, verb: str, count: int | None, *, newest: bool) -> int:
+        self._fault_state.look()
+        chosen = self.held
+        if count is not None:
+            chosen = chosen[-count:] if newest else chosen[:count]
+        for server, messages in groupby(chosen, key=lambda message: message[1]):
+            numbers = [number for _, _, number in messages]
+            self._fault_state.ask(server, {"release": {"hold": self.name, "verb": verb, "numbers": numbers}})
+        if count is None and verb != "duplicate":
+            self._end()
+        return len(chosen)
+
+    def _end(self) -> None:
+        """Let the servers hold no more messages."""
+        self._caught, self.over = self.caught, True
+        for desired in self._fault_state.desired.values():
+            desired.holds.pop(self.name, None)
+        self._fault_state.tell(self._fault_state.desired, "holds")

@@ -1,0 +1,121 @@
+"""Injects a scenario's faults into a simulated cluster, and counts their effects."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any
+
+from raftsim.scenario.model.target import (
+    EffectCount,
+    Pairs,
+    ServerFault,
+)
+from raftsim.server.faults.link_model import Link, Match, NetworkModel, zoned
+from raftsim.server.storage.files import StorageError
+from raftsim.sim.network import Hold
+from raftsim.sim.world import World
+
+
+class SimFaults:
+    """Implements `Faults`. `zone_of`: the zones of the servers. `zones`: the models of links between two zones."""
+
+    def __init__(self, world: World, zone_of: Mapping[str, str], zones: Mapping[tuple[str, str], NetworkModel]) -> None:
+        self._world = world
+        self.zone_of = dict(zone_of)
+        self._zones = zones
+        self._cuts: Pairs = frozenset()
+        self._changes: Mapping[tuple[str, str], Mapping[str, Any]] = {}
+
+    def hold(self, kinds: Any, src: Any, dst: Any, term: Any, index: Any, limit: int | None) -> Hold:
+        fits = (None if wish is None else wish.holds for wish in (term, index))
+        return self._world.hold(Match(kinds, self._ids(src), self._ids(dst), *fits), limit)
+
+    def set_links(self, cuts: Pairs, changes: Mapping[tuple[str, str], Mapping[str, Any]]) -> None:
+        world = self._world
+        if not set(cuts).issuperset(self._cuts):
+            world.heal(but=cuts)
+        for src, dst in sorted(set(cuts).difference(self._cuts)):
+            world.cut(src, dst)
+        for src, dst in sorted(changes.keys() | self._changes.keys()):
+            change = changes.get((src, dst))
+            if change != self._changes.get((src, dst)):
+                world.link(src, dst, None if change is None else replace(self.usual_link(src, dst), **change))
+        self._cuts, self._changes = cuts, changes
+
+    def usual_link(self, src: str, dst: str) -> NetworkModel:
+        return self._world.network.usual.get(self._link(src, dst), self._world.network.model)
+
+    def clog(self, pairs: Pairs, for_s: float) -> None:
+        """A link that was clogged for longer stays so."""
+        clogs, now = self._world.network.clogs, self._world.now
+        for src, dst in sorted(pairs):
+            self._world.clog(src, dst, max(for_s, clogs.get(self._link(src, dst), now) - now))
+
+    def link_effects(self, pairs: Pairs, effects: Sequence[str]) -> list[int]:
+        felt, links = self._world.network.effect_counts, [self._link(src, dst) for src, dst in pairs]
+        return [sum(felt[link, effect] for link in links) for effect in effects]
+
+    def disk(self, name: str, fault: str, value: Any) -> EffectCount:
+        """`fault` is a key of the step `disk`. Raises ValueError if the disk has no such byte."""
+        disk, host = self._world.disk(name), self._world.hosts[name]
+        if fault == "rot":
+            disk.rot_log(value)
+            life = host.life, host.halted  # the next start reads the damaged log
+            return lambda: (host.life, host.halted) != life
+        before = disk.felt(fault)
+        act = getattr(disk, fault)
+        act() if value is True else act(value)
+        return lambda: disk.felt(fault) - before
+
+    def clock(self, name: str, rate: float, jump_s: float) -> EffectCount:
+        self._world.set_clock(name, rate=rate, jump_s=jump_s)
+        host, since = self._world.hosts[name], self._world.now
+        return lambda: host.node is not None and self._world.now > since
+
+    def wipe(self, name: str) -> EffectCount:
+        """An effect if the disk had more than the initial state of every server."""
+        lost = True  # a damaged disk
+        with suppress(StorageError):
+            held = self._world.hosts[name].disk.restored()
+            lost = held.hard.term > 0 or held.snapshot is not None or len(held.entries) > 1
+        self._world.wipe(name)
+        return lambda: lost
+
+    def pause(self, name: str) -> EffectCount:
+        """Every input that waits is an effect."""
+        self._world.pause(name)
+        return lambda: len(self._world.hosts[name].waiting)
+
+    def resume(self, name: str) -> None:
+        """Does nothing if the server is not paused any more."""
+        if self._world.hosts[name].paused:
+            self._world.resume(name)
+
+    def stop(self, name: str) -> None:
+        self._world.stop(name)
+
+    def add(self, name: str, zone: str | None, raft_protocol: int | None) -> None:
+        network, before = self._world.network, set(self._world.names)
+        if zone is not None:
+            self.zone_of[name] = zone
+        self._world.add(name, raft_protocol)
+        for (src, dst), model in zoned(self.zone_of, self._zones).items():
+            if not {src, dst} <= before:
+                network.usual[self._link(src, dst)] = network.models[self._link(src, dst)] = model
+
+    def speak(self, name: str, peer_protocol: int) -> None:
+        self._world.set_peer_protocol(name, peer_protocol)
+
+    def readdress(self, name: str, address: str, *, told: bool) -> None:
+        self._world.readdress(name, address, told=told)
+
+    def cause(self, fault: ServerFault, name: str) -> EffectCount:
+        return fault.simulated(self._world, name)
+
+    def _link(self, src: str, dst: str) -> Link:
+        return self._world.ids[src], self._world.ids[dst]
+
+    def _ids(self, names: Collection[str] | None) -> set[str] | None:
+        return None if names is None else {self._world.ids[name] for name in names}

@@ -1,0 +1,148 @@
+"""Injects random background faults and clock drift until the step `calm`. Each random fault ends automatically."""
+
+from __future__ import annotations
+
+from itertools import permutations
+from typing import Final
+
+from raftsim.scenario.model.fault_table import Fault
+from raftsim.scenario.model.partition_shapes import SHAPES, around
+from raftsim.scenario.model.scenario_model import Background, Chance, ClockDrift
+from raftsim.scenario.steps.run_context import RunContext
+
+USUAL_SYNC_S: Final = 0.0003  # the duration of a sync that the fault `slow` of a disk multiplies
+
+
+class BackgroundFaults:
+    def __init__(self, context: RunContext, background: Background) -> None:
+        self._felt = 0  # faults that have ended and had an effect
+        self._context = context
+        self._background = background
+        self._rng = context.random_for("background")
+        self._hit: dict[str, float] = {}  # server -> the time until which it has no other fault
+        self._present: list[Fault] = []  # until the drawn end of each, though a step may have repaired it before
+        menu = background.menu
+        if not background.all_of_them:
+            menu = tuple(self._rng.sample(menu, self._rng.randint(1, len(menu))))
+        self._menu = menu
+        context.say(f"background: {', '.join(chance.kind for chance in menu)}")
+        self._later()
+
+    def seen(self) -> int:
+        """The number of faults that had an effect, including the present ones."""
+        return self._felt + sum(bool(fault.felt()) for fault in self._present if fault.report is not None)
+
+    @property
+    def _out(self) -> set[str]:
+        """The servers that this background has crashed, paused or isolated."""
+        return {fault.server for fault in self._present if fault.server and fault.kind != "disk"}
+
+    @property
+    def _troubled(self) -> bool:
+        """Whether this background has changed the network, which it does in one way at a time."""
+        return any(fault.kind == "links" for fault in self._present)
+
+    def _count(self, _text: str, felt: int, _unfelt: str) -> None:
+        self._felt += bool(felt)
+
+    def _later(self) -> None:
+        context = self._context
+        context.timed_actions.at(context.target.now() + self._background.every.draw(self._rng), self._strike)
+
+    def _strike(self) -> None:
+        """Cause one fault now, if the rules allow it, and schedule its end."""
+        self._later()
+        chance = self._rng.choice(self._menu)
+        lasts_s = max(self._background.min_down_s, chance.lasts.draw(self._rng))
+        fault = self._cause(chance)
+        if fault is None:
+            return
+        fault.report = self._count
+        self._present.append(fault)
+        context = self._context
+
+        def over() -> None:
+            self._present.remove(fault)
+            context.fault_table.end([fault])
+            if fault.kind != "disk":
+                self._hit[fault.server] = context.target.now() + self._background.min_up_s
+
+        context.say(f"background {chance.kind} {fault.text or fault.server} for {lasts_s:.3f} s")
+        context.timed_actions.at(context.target.now() + lasts_s, over)
+
+    def _victim(self, chance: Chance) -> str | None:
+        """A server that may have a fault now."""
+        context, now = self._context, self._context.target.now()
+        victims = [name for name in chance.server.find(context.view()) if self._hit.get(name, 0.0) <= now]
+        name = victims[0] if victims else None
+        if name is None or name in self._out | context.server_groups.paused or not context.target.is_up(name):
+            return None
+        if self._background.keep_quorum and (self._troubled or not self._may_miss(name)):
+            return None
+        return name
+
+    def _may_miss(self, name: str) -> bool:
+        """Whether a majority of the members remains in service without this one."""
+        view = self._context.view()
+        leader = view.leader()
+        members = set(view.members(leader)) if leader is not None else set()
+        well = members & set(self._context.server_groups.in_service()) - self._out - {name}
+        return len(well) > len(members) // 2
+
+    def _cause(self, chance: Chance) -> Fault | None:
+        """Cause this fault, if the rules allow it now."""
+        context, background, kind = self._context, self._background, chance.kind
+        faults, names = context.target.faults, context.target.names
+        name = ""
+        if kind in ("isolate", "partition", "duplicate", "loss") and self._troubled:
+            return None
+        if kind == "wipe" and background.keep_copies and not context.view().is_whole():
+            return None
+        if kind in ("crash", "wipe", "pause", "isolate"):
+            name = self._victim(chance) or ""
+            if not name:
+                return None
+        match kind:
+            case "crash":
+                fault = context.goes_down(name)
+                context.target.crash(name)
+                return fault
+            case "wipe":
+                fault = context.goes_down(name)
+                fault.felt = context.wipe(name)
+                return fault
+            case "pause":
+                fault = Fault("pause", name, felt=faults.pause(name))
+            case "isolate":
+                fault = Fault("links", name, links=around(name, names))
+            case "partition":
+                if len(names) < 2 or (background.keep_quorum and self._out):
+                    return None
+                shape, dealt = self._rng.choice(chance.value), self._rng.sample(names, len(names))
+                fault = Fault("links", text=f"{shape} = {' '.join(dealt)}", links=SHAPES[shape](dealt))
+            case "slow_disk":
+                servers = chance.server.find(context.view())
+                if not servers:
+                    return None
+                sync_s = chance.value.draw(self._rng)
+                slowness = max(2, round(sync_s / USUAL_SYNC_S))
+                felt = faults.disk(servers[0], "slow", slowness)
+                fault = Fault("disk", servers[0], f"{servers[0]}, {sync_s * 1000:.0f} ms a sync", felt, level=slowness)
+            case _:  # lose or duplicate more messages
+                links, changes = set(permutations(names, 2)), {kind: chance.value}
+                fault = Fault("links", text=f"{chance.value:.0%}", links=links, changes=changes)
+        return context.fault_table.begin(fault)
+
+
+def wander(context: RunContext, clock: ClockDrift) -> None:
+    """Let a clock run fast until it is wrong by `max_error_s`, then slow, and so on."""
+    table, name = context.fault_table, clock.server
+    before = [fault for fault in table.of("clock", name) if not fault.text]
+    drift = before[0] if before else table.begin(Fault("clock", name))
+    drift.level = 1 + clock.drift
+    context.target.faults.clock(name, table.clock_rate(name), 0.0)
+    if clock.drift and clock.max_error_s is not None:
+        turned = ClockDrift(name, -clock.drift, clock.max_error_s)
+        # From one limit to the other; the first time only from the middle.
+        way_s = clock.max_error_s * (2 if before else 1)
+        context.timed_actions.at(context.target.now() + way_s / abs(clock.drift), lambda: wander(context, turned))

@@ -1,0 +1,29 @@
+"""Runs steps, which are coroutines, without an event loop.
+
+A waiting step is suspended if the target has other work to do, such as handling user requests.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Coroutine, Generator
+from types import coroutine
+from typing import TypeVar
+
+T = TypeVar("T")
+
+
+@coroutine
+def suspend(meanwhile: Callable[[], None]) -> Generator[Callable[[], None], None, None]:
+    """Suspend the steps. A caller that waits for their end calls `meanwhile` before they go on."""
+    yield meanwhile
+
+
+def run_until_complete(steps: Coroutine[Callable[[], None], None, T]) -> T:
+    """Run steps to their end, and return their result."""
+    while True:
+        try:
+            meanwhile = steps.send(None)
+        except StopIteration as end:
+            result: T = end.value
+            return result
+        meanwhile()

@@ -1,0 +1,35 @@
+"""A simulated election is repeatable, and exposes election timers that aren't random."""
+
+from random import Random
+
+import pytest
+
+from raftsim.measure.published.availsim import AVAILSIM
+from raftsim.measure.published.election_trial import Election, elect
+from raftsim.measure.published.figure16 import FIGURE_16
+from raftsim.raft import election
+from raftsim.raft.raft import Raft
+from raftsim.server.faults.link_model import Uniform
+
+
+def test_timeouts_that_are_drawn_once_do_not_pass(monkeypatch: pytest.MonkeyPatch) -> None:
+    """B08: with 5 ms to choose from, servers that tied once tie again."""
+
+    def rest(raft: Raft, now: float) -> None:
+        settings = raft.settings
+        drawn = Random(raft.id).uniform(settings.election_timeout_min_s, settings.election_timeout_max_s)
+        raft.election_deadline = now + drawn
+
+    monkeypatch.setattr(election, "reset_election_timer", rest)
+    election_of_two = Election(
+        servers=3, failed=1, unequal=False, timeout_min_s=0.15, timeout_max_s=0.15, delay=Uniform(0.002, 0.002)
+    )
+    monkeypatch.setattr("raftsim.measure.published.election_trial.PATIENCE_S", 10.0)
+    with pytest.raises(ValueError, match="nobody was elected"):
+        elect(election_of_two, 1)
+
+
+def test_the_same_seed_is_the_same_trial() -> None:
+    for setup in (FIGURE_16["150-155"], AVAILSIM["logs differ, 2 failed"]):
+        assert elect(setup, 7) == elect(setup, 7)
+        assert elect(setup, 7) != elect(setup, 8)
