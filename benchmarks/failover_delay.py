@@ -16,7 +16,7 @@ from typing import Final
 from benchmarks.options import count, duration, parser, run, sizes
 from benchmarks.report import Cells, Row, progress, publish
 from benchmarks.systems import BenchmarkError
-from raftsim.bughunt.swarm.final_repair import settled
+from raftsim.bughunt.swarm.cluster_queries import settled
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import NetworkModel, Uniform
 from raftsim.sim.world import World

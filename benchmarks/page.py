@@ -27,7 +27,7 @@ from benchmarks.report import Cells, Row, progress, publish
 from benchmarks.systems import BenchmarkError
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.merged_events import MergedEvents
-from raftsim.trace.state_so_far import parts_file
+from raftsim.trace.trace_parts import parts_file
 from raftsim.web.page_server import PageServer
 
 if TYPE_CHECKING:

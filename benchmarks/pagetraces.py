@@ -11,7 +11,7 @@ from raftsim import __version__
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import Exponential, NetworkModel
 from raftsim.sim.clients import Clients, Load
-from raftsim.sim.server_config import Members
+from raftsim.sim.server_identities import Members
 from raftsim.sim.world import World
 from raftsim.trace.events import DELIVER, SEND, Event
 from raftsim.trace.file import Header, TraceWriter

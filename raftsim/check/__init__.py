@@ -6,8 +6,9 @@ that shared code with the servers would share their bugs.
 """
 
 from raftsim.check.client_history.linearizable import Budget, linearizable
-from raftsim.check.client_history.models import OK, SOME, UNKNOWN, VIOLATED, Counterexample, Judgement, Map, Register
+from raftsim.check.client_history.models import SOME, Map, Register
 from raftsim.check.client_history.operation import Operation
+from raftsim.check.client_history.verdict import OK, UNKNOWN, VIOLATED, Counterexample, Judgement
 
 __all__ = [
     "OK",

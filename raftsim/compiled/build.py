@@ -81,7 +81,8 @@ def _has_gcc() -> bool:
 
 
 def _copy_sources(work: Path) -> None:
-    from raftsim.compiled.extensions import with_class_marks, with_written_inits  # it imports mypyc
+    from raftsim.compiled.class_marks import with_class_marks
+    from raftsim.compiled.dataclass_inits import with_written_inits
 
     compiled = set(compiled_files())
     for path in needed_files():

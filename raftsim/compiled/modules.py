@@ -31,10 +31,16 @@ _COMPILED: Final = (
     "check/*.py",
     "compiled/float_bisect.py",
     "check/client_history/operation.py",
+    "trace/digest.py",
+    "trace/event_json.py",
     "trace/events.py",
+    "bughunt/explore/bounds.py",
     "bughunt/explore/cluster_states.py",
+    "bughunt/explore/dead_ends.py",
+    "bughunt/explore/invariants.py",
     "bughunt/explore/server_transitions.py",
     "bughunt/explore/state_search.py",
+    "bughunt/explore/symmetry.py",
     "bughunt/swarm/*.py",
 )
 _NOT_COMPILED: Final = {

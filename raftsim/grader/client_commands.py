@@ -14,8 +14,8 @@ import msgpack
 
 from raftsim.raft.log import COMMAND, NOOP, Entry
 from raftsim.server.requests import Command, Query
-from raftsim.sim.clients import ITEM, NAMESPACE
-from raftsim.trace.events import compact
+from raftsim.sim.workload import ITEM, NAMESPACE
+from raftsim.trace.event_json import compact
 
 READ: Final = 4  # the kind of a log entry that changes nothing, in traces: a read, or an entry of the implementation
 

@@ -14,8 +14,8 @@ from typing import Any, Final
 from raftsim.grader.host import UserHost
 from raftsim.machine.variables import put_command
 from raftsim.server.requests import Command
-from raftsim.sim.clients import ITEM, NAMESPACE
 from raftsim.sim.simulation import Simulation
+from raftsim.sim.workload import ITEM, NAMESPACE
 from raftsim.trace.events import DUPLICATE, SEND, Event
 
 # kinds of faults, of which each is drawn as often as it stands here

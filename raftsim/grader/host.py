@@ -25,10 +25,11 @@ from raftsim.raft.messages import LEADER
 from raftsim.server.faults.link_model import CUT, DOWN
 from raftsim.server.ports import PeerInfo
 from raftsim.server.requests import LINK_LOST, NOT_LEADER, OK, REFUSED, UNKNOWN, UNREACHABLE, Outcome
+from raftsim.sim.server_clock import SimClock
 from raftsim.sim.simulation import PendingOutcome
-from raftsim.sim.virtual_time import SimClock
 from raftsim.trace import events
-from raftsim.trace.events import Event, compact
+from raftsim.trace.event_json import compact
+from raftsim.trace.events import Event
 
 LONG_CALL: Final = 100_000  # calls that take about as long as one that is ended because it takes too long
 

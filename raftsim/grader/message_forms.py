@@ -14,7 +14,7 @@ from typing import Any, Final
 from raftsim.grader.state_facts import COMMIT, LOG, ROLE, TERM, VOTE, Numbering, term_and_command
 from raftsim.raft.log import Entry
 from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
-from raftsim.trace.events import compact
+from raftsim.trace.event_json import compact
 
 
 @dataclass(slots=True)

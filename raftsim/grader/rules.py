@@ -10,7 +10,8 @@ from raftsim.check.client_history.client_guarantees import HISTORY_RULES
 from raftsim.check.commitment import CommitQuorum, CommittedImmutable, CommittedIsDurable, Durability, DurableBeforeSend
 from raftsim.check.elections import ElectionSafety, LeaderCompleteness, OneVotePerTerm, UpToDateVotes, VotersOnly
 from raftsim.check.expected_state import ExpectedServer, ExpectedState
-from raftsim.check.messages import MessageSanity, NoException
+from raftsim.check.messages import MessageSanity
+from raftsim.check.server_errors import NoException
 from raftsim.check.violation import HELD
 from raftsim.grader.contract import SNAPSHOT
 from raftsim.grader.state_facts import COMMIT, LOG, ROLE, TERM, VOTE

@@ -27,9 +27,10 @@ from raftsim.raft.config import Server, initial
 from raftsim.server.faults.link_model import LongTail, NetworkModel
 from raftsim.server.ports import PeerInfo
 from raftsim.server.requests import OK, Command, Outcome, Query
-from raftsim.sim.clients import ITEM, NAMESPACE, Clients, Load, Mix
+from raftsim.sim.clients import Clients, Load
 from raftsim.sim.server_config import Observer
 from raftsim.sim.simulation import Simulation
+from raftsim.sim.workload import ITEM, NAMESPACE, Mix
 
 CLIENTS: Final = 2
 FIRST_ELECTION: Final = 1000.0  # in times of the first timer: without one until then, that is the election timeout

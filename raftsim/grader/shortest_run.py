@@ -26,10 +26,12 @@ from raftsim.grader.program import ProgramRaft
 from raftsim.grader.rules import invariants
 from raftsim.grader.run import Ending, Options, Run
 from raftsim.grader.state_facts import NAMES
-from raftsim.trace.events import FAULT, PAUSE, RESUME, Event, plain
+from raftsim.trace.event_json import plain
+from raftsim.trace.events import FAULT, PAUSE, RESUME, Event
 from raftsim.trace.file import Header, Record, TraceWriter
 from raftsim.trace.highlights import highlights
-from raftsim.trace.sentences import Names, sentence
+from raftsim.trace.sentences import sentence
+from raftsim.trace.server_names import Names
 
 MOST_CALLS: Final = 200_000  # of the user's code in one search; a usual run has less than a thousand
 MOST_CALLS_OF_LAB: Final = 50_000  # which take longer

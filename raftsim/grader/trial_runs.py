@@ -13,7 +13,7 @@ from pathlib import Path
 from types import FrameType
 from typing import Any, Final
 
-from raftsim.check.messages import NoException
+from raftsim.check.server_errors import NoException
 from raftsim.grader.contract import SNAPSHOT, unpacked
 from raftsim.grader.faults import Plan
 from raftsim.grader.implementation import BadImplementation, Implementation, implementation, load, load_program

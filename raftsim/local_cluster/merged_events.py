@@ -29,7 +29,7 @@ from raftsim.server.secret_filter import SecretFilter
 from raftsim.trace.events import COMMIT, CONFIG, CRASH, FAULT, PAUSE, RESUME, START, SYNCED
 from raftsim.trace.file import Header
 from raftsim.trace.kept_events import KeptEvents, without_number
-from raftsim.trace.server_event_buffer import Merge, Record
+from raftsim.trace.merge import Merge, Record
 from raftsim.trace.state_so_far import StateSoFar
 
 # The history of a local cluster, from the log of actions on its nodes and from the logs of its servers.

@@ -22,7 +22,7 @@ from raftsim.scenario.runner import play_live, play_simulated
 from raftsim.scenario.steps.basic_actions import Run, Until
 from raftsim.scenario.steps.run_report import PASS, Report
 from raftsim.server.faults.link_model import NetworkModel, Uniform
-from raftsim.sim.clients import Mix
+from raftsim.sim.workload import Mix
 from raftsim.trace.events import DELIVER, Event
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Final
 
 from raftsim.check import Judgement, Map, Operation, linearizable
-from raftsim.check.client_history.linearizable import fewest
+from raftsim.check.client_history.fewest_operations import fewest
 from raftsim.report import report_model
 from raftsim.report.client_waits import OK, UNKNOWN, Asked, latencies, longest_waits, standstill
 from raftsim.report.formatting import count

@@ -5,9 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 
 from raftsim.report.report_model import Configuration
-from raftsim.trace.events import COMMIT, CONFIG, compact
+from raftsim.trace.event_json import compact
+from raftsim.trace.events import COMMIT, CONFIG
 from raftsim.trace.file import Record
-from raftsim.trace.sentences import Names
+from raftsim.trace.server_names import Names
 
 Key = tuple[int, str]  # two leaders may give different configurations the same index
 

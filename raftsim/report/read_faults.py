@@ -8,9 +8,9 @@ from math import isfinite
 
 from raftsim.report.report_model import Span
 from raftsim.trace import events
+from raftsim.trace.active_faults import MOMENTS
 from raftsim.trace.file import Record
 from raftsim.trace.sentences import disk_text
-from raftsim.trace.state_so_far import MOMENTS
 
 DOWN, FROZEN, CUT, LINK, DISK, CLOCK, SLOW = "down", "frozen", "cut off", "link", "disk", "clock", "slow"
 RIGHT = 1e-9  # smaller errors of a clock's rate are ignored

@@ -9,10 +9,11 @@ from typing import Any
 from raftsim.check.all_checkers import INVARIANTS, MESSAGES, Judges
 from raftsim.check.violation import Violation as Found
 from raftsim.report.report_model import Cause, Invariant, Violation
+from raftsim.trace.cause_chain import Chain, pick
 from raftsim.trace.events import SEND
 from raftsim.trace.file import Record
-from raftsim.trace.highlights import Chain, pick
-from raftsim.trace.sentences import Names, sentence
+from raftsim.trace.sentences import sentence
+from raftsim.trace.server_names import Names
 
 MAX_CAUSES = 40
 

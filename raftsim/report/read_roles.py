@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from raftsim.report.report_model import Election, Span
 from raftsim.trace import events
 from raftsim.trace.file import Record
-from raftsim.trace.sentences import Names
+from raftsim.trace.server_names import Names
 
 FOLLOWER = "follower"
 LEADER = "leader"

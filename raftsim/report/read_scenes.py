@@ -11,7 +11,8 @@ from raftsim.report.report_model import Mark, Message, Scene
 from raftsim.trace import events
 from raftsim.trace.file import Record
 from raftsim.trace.highlights import INCIDENTS
-from raftsim.trace.sentences import Names, message_text, phrase
+from raftsim.trace.sentences import message_text, phrase
+from raftsim.trace.server_names import Names
 
 BEFORE: Final = 6  # messages shown before the first event of a scene
 AFTER: Final = 6  # messages shown after its last event, for each server

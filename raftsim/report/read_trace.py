@@ -15,7 +15,7 @@ from raftsim.report.requests import Requests
 from raftsim.trace.events import COMMIT, DROP, SEND, SYNCED
 from raftsim.trace.export.histories import Decode
 from raftsim.trace.file import Record, TraceReader
-from raftsim.trace.sentences import Names
+from raftsim.trace.server_names import Names
 
 
 def read_trace(path: str, violation: Found | None, decode: Decode) -> tuple[Trace, Clients | None]:

@@ -8,7 +8,7 @@ from io import BytesIO
 from typing import Final
 
 from raftsim.report.report_model import Recording
-from raftsim.trace.highlights import excerpt
+from raftsim.trace.excerpt import excerpt
 
 MOST_BYTES: Final = 1_000_000  # keeps the page below 2 MB
 

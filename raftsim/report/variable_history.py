@@ -14,10 +14,11 @@ from typing import Any, Final, NamedTuple
 
 from raftsim.check import Operation
 from raftsim.report.client_waits import OK, REFUSED, UNKNOWN
-from raftsim.trace.events import OUTCOME, compact
+from raftsim.trace.command_text import inner
+from raftsim.trace.event_json import compact
+from raftsim.trace.events import OUTCOME
 from raftsim.trace.export.histories import SESSION, Decode, items_in
 from raftsim.trace.file import Record
-from raftsim.trace.sentences import inner
 
 UNSEEN: Final = "somebody unseen"
 BEFORE: Final = 0  # before the first event, where unseen operations may have begun

@@ -12,8 +12,9 @@ from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.runner import Play, Tell, play_simulated
 from raftsim.scenario.steps.run_context import Look
 from raftsim.scenario.steps.run_report import Report
-from raftsim.sim.server_config import Members
-from raftsim.trace.file import BadTrace, Comparison, Difference, Header, TraceReader, TraceWriter
+from raftsim.sim.server_identities import Members
+from raftsim.trace.comparison import Comparison, Difference
+from raftsim.trace.file import BadTrace, Header, TraceReader, TraceWriter
 from raftsim.trace.sentences import printable
 
 EXEC: Final = "-exec="  # before the command line of a program that `raftsim test` judged

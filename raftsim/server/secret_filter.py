@@ -20,7 +20,7 @@ from raftsim.machine.acl_records import PREFIX
 from raftsim.machine.sessions import session_command
 from raftsim.machine.variables import decode_command
 from raftsim.server.requests import INVALID
-from raftsim.trace.sentences import inner
+from raftsim.trace.command_text import inner
 
 _CODE_BYTES: Final = 6
 _SESSION: Final = b"\xc1"

@@ -8,7 +8,6 @@ the first servers, as an agent with the same configuration file does.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from contextlib import suppress
 from random import Random
 from typing import Final
 
@@ -17,7 +16,6 @@ from raftsim.check.expected_state import Limits
 from raftsim.check.violation import Violation
 from raftsim.machine.base import Listener, Machine
 from raftsim.machine.standard import standard_machine
-from raftsim.network.wire.frames import RPC_PORT, host_of
 from raftsim.raft.config import Config, Server, check, initial
 from raftsim.raft.log import Restored, bootstrapped
 from raftsim.raft.messages import LEADER
@@ -28,72 +26,22 @@ from raftsim.server.compaction import restore_steps
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.known_servers import PING_INTERVAL_S
 from raftsim.server.ports import PEER_PROTOCOL, NodeSettings
-from raftsim.server.requests import OK, ContactServers, Join, Outcome, Request, join_failure
+from raftsim.server.requests import ContactServers, Join, Outcome, Request
 from raftsim.server.status_types import ServerStatus
-from raftsim.sim.disk import DiskFaults, DiskModel
+from raftsim.sim.disk import DiskModel
+from raftsim.sim.disk_faults import DiskFaults
 from raftsim.sim.host import Host
-from raftsim.sim.network import Network
-from raftsim.sim.reference_machine import EQUAL_ANSWERS, Reference, Samples
-from raftsim.sim.server_config import Identity, Members, Observer, ServerConfig
+from raftsim.sim.joining import Contacts
+from raftsim.sim.reference_machine import EQUAL_ANSWERS, Reference
+from raftsim.sim.sample_requests import Samples
+from raftsim.sim.server_config import Observer, ServerConfig
+from raftsim.sim.server_identities import Identity, Members
 from raftsim.sim.simulation import PendingOutcome, Simulation
 from raftsim.trace.events import FAULT, OUTCOME, REQUEST, TOLD_BY_NODE
-
-Submit = Callable[[str, Request, Callable[[Outcome], None]], object]
 
 MAX_TIMERS: Final = 1000  # in one caption; the oldest ones are left out
 EARLIER_CLUSTER_S: Final = 3.0  # enough for an election and for replication
 NEVER_SNAPSHOT: Final = 1 << 30
-
-
-class Contacts:
-    """Answers `ContactServers`, as agent/joining.py does. `submit` sends a request to the server with this name."""
-
-    def __init__(self, hosts: Mapping[str, Host], network: Network, submit: Submit) -> None:
-        self._hosts = hosts
-        self._network = network
-        self._submit = submit
-
-    def contact(self, pending: PendingOutcome) -> None:
-        """Contact the servers at the addresses of this request, one after another."""
-        host, request = self._hosts[pending.name], pending.request
-        assert isinstance(request, ContactServers)
-        if host.node is None:
-            host.ask(pending)
-            return
-        self._next(pending, host, list(request.addresses), [])
-
-    def _next(self, pending: PendingOutcome, host: Host, left: list[str], errors: list[str]) -> None:
-        if not left:
-            assert isinstance(pending.request, ContactServers)
-            joined = len(pending.request.addresses) - len(errors)
-            pending.answer(Outcome(OK, {"joined": joined, "errors": errors}))
-            return
-
-        def answered(error: str) -> None:
-            self._next(pending, host, left[1:], [*errors, error] if error else errors)
-
-        self._join(host, left[0], answered)
-
-    def _join(self, host: Host, given: str, done: Callable[[str], None]) -> None:
-        """Make the server at this address and `host` members of one cluster. `done` gets the error, "" for none."""
-        address = given
-        with suppress(ValueError):  # it has a port
-            address = f"{host_of(given)}:{RPC_PORT}"
-        peer = next((one for one in self._hosts.values() if one.info.address == address and one.node is not None), None)
-        if peer is None or peer.node is None:
-            done(f"failed to join {given}: Connection refused")
-        elif peer.id == host.id:
-            done("")
-        elif peer.paused or not self._network.cuts.isdisjoint(((host.id, peer.id), (peer.id, host.id))):
-            done(f"failed to join {given}: no answer in time")
-        else:
-            self._network.learn_addresses(host, {peer.id: address})
-            # A server in no cluster waits to be added, and the other one can do it.
-            asked, joining = (peer, host) if peer.node.raft.config.servers else (host, peer)
-            request = Join(joining.id, joining.info.address)
-            self._submit(
-                asked.name, request, lambda end: done("" if end.kind == OK else f"{given}: {join_failure(end)}")
-            )
 
 
 class World(Simulation[Host]):

@@ -17,7 +17,8 @@ from raftsim.testing.cluster import FaultHistory, RaftsimCluster
 from raftsim.trace.events import DELIVER, ERROR, FAULT, HALT, OUTCOME, ROLE, TOLD_BY_NODE
 from raftsim.trace.file import Record, TraceReader
 from raftsim.trace.highlights import highlights
-from raftsim.trace.sentences import Names, sentence
+from raftsim.trace.sentences import sentence
+from raftsim.trace.server_names import Names
 
 SHOWN: Final = 12  # events, the last ones
 ARRIVE_S: Final = 3.0  # for the last events to arrive from the servers

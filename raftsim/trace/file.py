@@ -1,4 +1,4 @@
-"""Reads, writes and compares trace files: scenario and seed to repeat a run, its events with their causes, its result.
+"""Reads and writes trace files: scenario and seed to repeat a run, its events with their causes, its result.
 
 A file has one JSON object a line. It is written compressed if its name ends in `.gz`, and read by its content: browsers
 unpack files and keep their names. The first line is the `Header`, the last one the `Ending`, so a truncated file is
@@ -12,11 +12,10 @@ import gzip
 import json
 import zlib
 from codecs import getincrementaldecoder
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass, field
 from io import BufferedReader, BufferedWriter, RawIOBase
-from itertools import zip_longest
 from math import isfinite
 from operator import itemgetter
 from types import MappingProxyType
@@ -24,9 +23,11 @@ from typing import IO, TYPE_CHECKING, Any, Final, NoReturn, cast
 
 from raftsim.base.text_files import UTF16
 from raftsim.trace.causes import Causes
+from raftsim.trace.digest import Digest
+from raftsim.trace.event_json import as_json, compact
 from raftsim.trace.event_schema import FIELDS, fits
-from raftsim.trace.events import TOLD_BY_NODE, TOLD_BY_WORLD, Digest, Event, as_json, compact, plain
-from raftsim.trace.state_so_far import PartsWriter
+from raftsim.trace.events import TOLD_BY_NODE, TOLD_BY_WORLD, Event
+from raftsim.trace.trace_parts import PartsWriter
 
 if TYPE_CHECKING:
     from _typeshed import WriteableBuffer
@@ -118,7 +119,7 @@ class BadTrace(ValueError):
 class TraceWriter(AbstractContextManager["TraceWriter"]):
     """Call it with every event, then call `end`, without which the file is incomplete. Raises OSError.
 
-    A long trace gets a second file, with its parts (state_so_far.py).
+    A long trace gets a second file, with its parts (trace_parts.py).
     """
 
     def __init__(self, path: str, header: Header) -> None:
@@ -311,46 +312,3 @@ def _loads(line: bytes) -> Any:
 
 def _is(document: dict[str, Any], form: dict[str, type]) -> bool:
     return document.keys() == form.keys() and all(type(document[key]) is form[key] for key in form)
-
-
-# Finds the first event in which two runs differ.
-
-
-@dataclass(frozen=True, slots=True)
-class Difference:
-    """The first event that differs; None for a run that has ended."""
-
-    left: Record | None
-    right: Record | None
-
-
-def first_difference(left: Iterable[Record], right: Iterable[Record]) -> Difference | None:
-    """The first difference of two traces, or None. Causes are compared, too."""
-    for one, other in zip_longest(left, right):
-        if one != other:
-            return Difference(one, other)
-    return None
-
-
-class Comparison:
-    """An observer that compares a run with a recorded one. `difference` is the first that it found."""
-
-    def __init__(self, recorded: Iterable[Record]) -> None:
-        self._recorded: Iterator[Record] = iter(recorded)
-        self._seq = 0
-        self.difference: Difference | None = None
-
-    def __call__(self, event: Event) -> None:
-        if self.difference is not None:
-            return
-        self._seq += 1
-        record = next(self._recorded, None)
-        cause = None if record is None else record.cause  # causes follow from the events: they are not computed again
-        now = Record(event.time, self._seq, event.node, event.kind, cause, plain(event.subject))
-        if now != record:
-            self.difference = Difference(record, now)
-
-    def finish(self) -> None:
-        """The run has ended. If the recorded one goes on, that is a difference."""
-        if self.difference is None and (left := next(self._recorded, None)) is not None:
-            self.difference = Difference(left, None)

@@ -1,54 +1,13 @@
-"""Selects events of long traces: the chain of causes of one event, the highlights of a run, and excerpts."""
+"""Selects the highlights of a trace: elections, commits, configurations, faults, and failed requests."""
 
 from __future__ import annotations
 
-from array import array
-from bisect import bisect_left
-from collections.abc import Collection, Iterable, Iterator
-from dataclasses import asdict, replace
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from typing import Final
 
 from raftsim.trace import events
-from raftsim.trace.events import COMMIT, DELIVER, DROP, DUPLICATE, SEND, compact
-from raftsim.trace.file import Record, TraceReader
-
-# The chain of causes of an event, back to its root, for trace files that are too large for memory.
-
-
-class Chain:
-    """Keeps the cause of every record. Call `note` for each of them, in order."""
-
-    def __init__(self) -> None:
-        self._causes = array("q", [0])  # by seq; 0: no cause
-
-    def note(self, record: Record) -> None:
-        self._causes.append(record.cause or 0)
-
-    def __len__(self) -> int:
-        return len(self._causes) - 1
-
-    def back_from(self, seq: int) -> list[int]:
-        """The event, its cause, the cause of that, and so on."""
-        chain = [seq]
-        while cause := self._causes[chain[-1]]:
-            chain.append(cause)
-        return chain
-
-
-def pick(path: str, wanted: Collection[int]) -> dict[int, Record]:
-    """The records with these numbers, in order. Raises BadTrace."""
-    last = max(wanted, default=0)
-    records: dict[int, Record] = {}
-    with TraceReader(path) as trace:
-        for record in trace:
-            if record.seq in wanted:
-                records[record.seq] = record
-            if record.seq >= last:
-                break
-    return records
-
-
-# The highlights: elections, commits, configurations, faults, and requests that did not end well.
+from raftsim.trace.file import Record
 
 INCIDENTS: Final = frozenset(  # faults, and their effects on a server
     {events.FAULT, events.CRASH, events.PAUSE, events.RESUME, events.HALT, events.ERROR, events.WIPE, events.MEMORY}
@@ -146,43 +105,3 @@ def _joined(cuts: list[Record]) -> Record:
     if len(cuts) == 1:
         return cuts[0]
     return replace(cuts[-1], fields=["cuts", *(" ".join(cut.fields[1:]) for cut in cuts)])
-
-
-# A trace without the messages of quiet periods, for reports for which a whole one is too large.
-
-NEAR_S: Final = 0.25  # messages are kept if an important event is so near
-
-
-def excerpt(path: str) -> Iterator[str]:
-    """The lines of the trace `path`, without messages that were sent far from any important event. Raises BadTrace.
-
-    An event that such a message caused gets the cause of the message as its own.
-    """
-    times = _times(path)
-    numbers = [0]  # the new number of every event, or of its cause if the event is left out; 0: none
-    left_out: set[int] = set()  # messages
-    seq = 0
-    with TraceReader(path) as trace:
-        yield replace(trace.header, lease_s=0.0).line()  # the page derives leases from all messages
-        for record in trace:
-            cause = record.cause or 0
-            if record.kind == SEND and not _near(times, record.time):
-                left_out.add(record.seq)
-            elif record.kind not in (DELIVER, DROP, DUPLICATE) or cause not in left_out:
-                seq += 1
-                yield compact({**asdict(record), "seq": seq, "cause": numbers[cause] or None})
-                numbers.append(seq)
-                continue
-            numbers.append(numbers[cause])
-        yield replace(trace.ending, events=seq).line()
-
-
-def _times(path: str) -> list[float]:
-    """The times of all highlights except commits, which happen all the time."""
-    with TraceReader(path) as trace:
-        return [record.time for record in highlights(trace) if record.kind != COMMIT]
-
-
-def _near(times: list[float], time: float) -> bool:
-    place = bisect_left(times, time - NEAR_S)
-    return place < len(times) and times[place] <= time + NEAR_S

@@ -11,8 +11,7 @@ from collections.abc import Callable, Generator, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from raftsim.trace.causes import Causes
-from raftsim.trace.events import Event, compact, plain
+from raftsim.trace.event_json import compact
 from raftsim.trace.file import Ending, Header
 
 KEPT_S: Final = 300.0  # time of the cluster, at least; the page forgets older events, too
@@ -160,36 +159,3 @@ def without_number(time: float, node: str, kind: str, fields: Any) -> str:
 
 def _line(seq: int, cause: int | None, rest: str) -> str:
     return f'{{"seq":{seq},"cause":{"null" if cause is None else cause},{rest}'
-
-
-# Keeps the last events of a running simulation, for pages that follow it.
-
-
-class SimulationBuffer(KeptEvents):
-    """Call it with every event, and `turn` regularly between two events. `so_far` returns the state as events.
-
-    `judged`: for each invariant the time of its first check. `show` makes plain data of the subject of an event.
-    """
-
-    def __init__(
-        self,
-        header: Header,
-        so_far: Callable[[], Iterable[Event]],
-        judged: Callable[[], Mapping[str, float]],
-        show: Callable[[object], Any] = plain,
-    ) -> None:
-        super().__init__(header, lambda: map(self._text, so_far()), judged)
-        self._show = show
-        self._causes = Causes()
-
-    def __call__(self, event: Event) -> None:
-        self.add(event.time, self._causes(self.count + 1, event), self._text(event))
-
-    def number(self, time: float, nth: int) -> int | None:
-        """The number of the `nth` event at exactly this time; None if it is no longer kept."""
-        start = compact({"time": time})[1:-1] + ","
-        same_time = (seq for chapter in self._kept for seq, _, rest in chapter.events if rest.startswith(start))
-        return next((seq for place, seq in enumerate(same_time, 1) if place == nth), None)
-
-    def _text(self, event: Event) -> str:
-        return without_number(event.time, event.node, event.kind, self._show(event.subject))

@@ -10,9 +10,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final, Self
 
-from raftsim.trace.events import compact
+from raftsim.trace.event_json import compact
 from raftsim.trace.file import GZIP, Ending, TraceReader
-from raftsim.trace.state_so_far import SCHEMA, Part, parts_file, tail
+from raftsim.trace.trace_parts import SCHEMA, Part, parts_file, tail
 
 AT_ONCE: Final = 2  # parts
 ROOM: Final = 1 << 28  # bytes of them after decompression; the rest is cut off

@@ -15,7 +15,7 @@ from raftsim.check.client_history.client_guarantees import exactly_once, freshne
 from raftsim.client import Client, Refused, Unknown
 from raftsim.client.server_connection import ClientSettings
 from raftsim.server.requests import Command, Query
-from raftsim.sim.clients import Mix, Script
+from raftsim.sim.workload import Mix, Script
 
 # After `answer_timeout_s` without an answer the client leaves the server and repeats its requests at another one.
 PATIENT = ClientSettings(timeout_s=30.0, answer_timeout_s=1.5)

@@ -14,7 +14,7 @@ from random import Random
 import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.sim.clients import Mix, with_values
+from raftsim.sim.workload import Mix, with_values
 from tests.acceptance.historians import IMPATIENT, PATIENT, historian, judge, until_all_succeed, work_beside
 from tests.acceptance.nemesis import KINDS, Nemesis, until_converged
 

@@ -19,10 +19,10 @@ from weakref import WeakSet
 import pytest
 
 from raftsim import __version__
-from raftsim.bughunt.explore import cluster_states
-from raftsim.bughunt.explore.cluster_states import History
+from raftsim.bughunt.explore import cluster_states, invariants
+from raftsim.bughunt.explore.dead_ends import GOALS
+from raftsim.bughunt.explore.invariants import History
 from raftsim.bughunt.explore.server_transitions import Step, View
-from raftsim.bughunt.explore.state_search import GOALS
 from raftsim.bughunt.swarm import final_repair
 from raftsim.bughunt.swarm.swarm_run import play_traced
 from raftsim.check import UNKNOWN, Judgement, Operation
@@ -189,7 +189,7 @@ def judge_first(state, patch):
     """Let every exploration judge this state."""
     history, log, other, commit, step = state
     views = [View(2, "leader", log, commit), View(2, "follower", other, 0)]
-    verdict = cluster_states.judge(history, views, 0, Step(0, (), **step), View(2, "leader", log, 1))
+    verdict = invariants.judge(history, views, 0, Step(0, (), **step), View(2, "leader", log, 1))
     patch.setattr(cluster_states, "judge", lambda *_: verdict)
 
 
@@ -237,7 +237,7 @@ def test_a_right_run_passes_and_each_rule_had_something_to_check(name, monkeypat
     if name.startswith("judge"):
         writer = ["run", "run.yaml"] if name == "judge" else ["test", USER_RAFT, "-only=snapshots"]
         assert main([*writer, "-seed=1", "-trace=trace.jsonl"]) == 0
-    checked, observe, judge = set(), Judges.observe, cluster_states.judge
+    checked, observe, judge = set(), Judges.observe, invariants.judge
 
     def observe_and_note(self, event):
         observe(self, event)
@@ -339,7 +339,7 @@ def test_a_dead_end_fails(goal, broken, monkeypatch, capsys):
         return goal.holds(views) and not broken
 
     goals = [replace(one, holds=holds) if one is goal else one for one in GOALS]
-    monkeypatch.setattr("raftsim.bughunt.explore.state_search.GOALS", goals)
+    monkeypatch.setattr("raftsim.bughunt.explore.dead_ends.GOALS", goals)
     judges("explore", capsys, "-terms=1 -entries=0 -reachable", broken=broken, rule=goal.name * broken)
     assert answers == {True, False}
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from raftsim.bughunt.swarm.final_repair import elected, put
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.server.requests import OK
 from raftsim.sim.world import World
 

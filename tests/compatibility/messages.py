@@ -10,7 +10,7 @@ from hypothesis import HealthCheck, Phase, given, seed, settings
 
 from raftsim.network.wire.message_codec import encode
 from raftsim.server.ports import PeerMessage
-from raftsim.trace.events import recorded_name
+from raftsim.trace.event_json import recorded_name
 from tests.network.wire.strategies import messages
 
 EACH = 3  # messages of one kind

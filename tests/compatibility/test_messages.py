@@ -9,7 +9,7 @@ import pytest
 
 from raftsim.network.wire.frames import HEADER_BYTES
 from raftsim.network.wire.message_codec import decode, encode, unpack
-from raftsim.trace.events import recorded_name
+from raftsim.trace.event_json import recorded_name
 from tests.compatibility.stored import COMMITS, RELEASES
 
 STORED = [

@@ -23,7 +23,7 @@ import pytest
 import raftsim
 from raftsim.agent.addresses import free_ports
 from raftsim.http.nomad_version import semantic_version
-from raftsim.sim.clients import Mix, with_values
+from raftsim.sim.workload import Mix, with_values
 from tests.acceptance.historians import PATIENT, Historian, historian, judge, until_all_succeed, work_beside
 from tests.agent.processes import PATIENCE_S, Running, wait_until
 from tests.compatibility.stored import extract

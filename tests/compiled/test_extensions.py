@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.compiled.extensions import with_written_inits
+from raftsim.compiled.dataclass_inits import with_written_inits
 
 HEAD = "from __future__ import annotations\nfrom dataclasses import dataclass, field\nfrom typing import ClassVar\n"
 PLAIN = '''

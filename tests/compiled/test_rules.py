@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from raftsim.bughunt.explore.cluster_states import History
+from raftsim.bughunt.explore.invariants import History
 from raftsim.bughunt.explore.server_transitions import View
 from raftsim.compiled.modules import SOURCES, compiled_files
 from raftsim.raft.config import Config

@@ -7,7 +7,9 @@ from random import Random
 
 import pytest
 
-from raftsim.bughunt.swarm.final_repair import converged, elected, leading, members, put, settle
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
+from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.ops.why import collect_status
 from raftsim.ops.why.status_verdict import Facts, verdict
 from raftsim.raft.config import LEARNER, REMOVE, VOTER, Change, of, simple

@@ -20,7 +20,7 @@ from raftsim.report.report_page import page
 from raftsim.report.scenario_steps import scenario_steps
 from raftsim.report.sweep_page import index
 from raftsim.trace.events import DELIVER, SEND
-from raftsim.trace.highlights import excerpt
+from raftsim.trace.excerpt import excerpt
 from tests.report.runs import broken, from_text, played, saying, trace
 from tests.trace import runs
 

@@ -6,7 +6,9 @@ from typing import Any
 
 import pytest
 
-from raftsim.bughunt.swarm.final_repair import converged, elected, leading, members, put, settle
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
+from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.machine.replicated_config import AutopilotConfig, set_command
 from raftsim.ops.why import collect_status
 from raftsim.raft.config import LEARNER, REMOVE, VOTER

@@ -7,7 +7,9 @@ from random import Random
 
 import pytest
 
-from raftsim.bughunt.swarm.final_repair import converged, elected, get, leading, members, put, settle
+from raftsim.bughunt.swarm.client_requests import get, put
+from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
+from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.machine.sessions import UNKNOWN_SESSION, register_command, session_command
 from raftsim.machine.variables import put_command
 from raftsim.raft.config import LEARNER

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.bughunt.swarm.final_repair import converged, elected, leading, members, put
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
+from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.server.known_servers import LEAVING, PING_INTERVAL_S, PRUNED, SILENCE_S, Roster
 from raftsim.server.ports import PeerInfo
 from raftsim.server.requests import LAST_VOTER, OK, REFUSED, ForceLeave, Join, Outcome, RemovePeer

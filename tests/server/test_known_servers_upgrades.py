@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from raftsim.bughunt.swarm.final_repair import elected, put, settle
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.machine.acl_commands import delete_policies_command, if_unchanged_command
 from raftsim.machine.variables import LOCKS_SINCE, acquire_command, release_command
 from raftsim.server.ports import OLDEST_PROTOCOL, PEER_PROTOCOL, NodeSettings

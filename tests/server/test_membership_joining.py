@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.bughunt.swarm.final_repair import converged, elected, leading, members, put
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
+from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.server.known_servers import PING_INTERVAL_S, SILENCE_S
 from raftsim.server.ports import NodeSettings
 from raftsim.server.requests import INVALID, NO_LEADER, OK, REFUSED, Join, RemovePeer

@@ -2,8 +2,10 @@
 
 import pytest
 
-from raftsim.bughunt.mutants.membership import stall_during_a_removal, transfer_during_a_removal
-from raftsim.bughunt.swarm.final_repair import elected, members, put
+from raftsim.bughunt.mutants.trap_functions.membership import stall_during_a_removal, transfer_during_a_removal
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.cluster_queries import members
+from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.http.request_response import failure
 from raftsim.server.requests import NOT_FOUND, OK, REFUSED, UNKNOWN, RemovePeer
 from raftsim.sim.world import World

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.bughunt.swarm.final_repair import elected, get, put
+from raftsim.bughunt.swarm.client_requests import get, put
+from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.raft.config import LEARNER
 from raftsim.server.requests import (
     INVALID,

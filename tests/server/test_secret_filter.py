@@ -17,8 +17,8 @@ from raftsim.machine.variables import decode_command, put_command
 from raftsim.raft.log import COMMAND, Entry
 from raftsim.server.requests import INVALID, REFUSED, Command, Outcome, Query, Relay, RelayReply, RenewLock
 from raftsim.server.secret_filter import SecretFilter
-from raftsim.trace.events import plain
-from raftsim.trace.sentences import command
+from raftsim.trace.command_text import command
+from raftsim.trace.event_json import plain
 
 UUID = "11111111-2222-3333-4444-555555555555"
 SECRET = "99999999-2222-3333-4444-555555555555"

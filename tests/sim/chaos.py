@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections import Counter
 
 from raftsim.bughunt.swarm.blocks import find_block
+from raftsim.bughunt.swarm.client_requests import get, index_of, put
+from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks
 from raftsim.bughunt.swarm.fault_schedule import BURST, Storm
-from raftsim.bughunt.swarm.final_repair import get, index_of, put, recover, remember, repair
+from raftsim.bughunt.swarm.final_repair import recover, repair
 from raftsim.server.requests import Outcome, Request
 from raftsim.sim.server_config import Observer
 from raftsim.trace.events import Event
@@ -55,7 +57,9 @@ class Chaos(Storm):
             assert block.unavoidable, block
         else:
             recover(self.world, retire=not self.weather.protected, dead=dead)
-            assert self.world.run_until(lambda: remember(self.world, dead), 10), "a vote is not given back"
+            assert self.world.run_until(lambda: all_voters_have_their_disks(self.world, dead), 10), (
+                "a vote is not given back"
+            )
         assert self.slow_invariants.check() == []
 
     def ask(self) -> None:

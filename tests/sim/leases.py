@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from raftsim.bughunt.swarm.final_repair import elected, get, put
+from raftsim.bughunt.swarm.client_requests import get, put
+from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.raft.settings import Settings
 from raftsim.server.requests import OK
 from raftsim.sim.world import World

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from raftsim.bughunt.swarm.final_repair import elected, leading, put
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.cluster_queries import leading
+from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.messages import FOLLOWER
 from raftsim.server.requests import OK, ChangeMembership, Outcome

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.trace.events import Digest
+from raftsim.trace.digest import Digest
 from tests.sim.chaos import Chaos
 
 

@@ -11,7 +11,7 @@ import pytest
 
 from raftsim.bughunt.swarm.coverage import RARE
 from raftsim.check.violation import InvariantViolated
-from raftsim.trace.events import Digest
+from raftsim.trace.digest import Digest
 from tests import hashseeds, interpreters
 from tests.sim.chaos import Chaos
 from tests.sim.shorts import short

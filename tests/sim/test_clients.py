@@ -10,11 +10,13 @@ from typing import Any
 
 import pytest
 
-from raftsim.bughunt.swarm.final_repair import elected, get, settle
+from raftsim.bughunt.swarm.client_requests import get
+from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.check import OK, VIOLATED, Map, Operation, linearizable
 from raftsim.check.client_history.client_guarantees import exactly_once, freshness, lost_writes
 from raftsim.machine.sessions import Sessions
-from raftsim.sim.clients import Clients, Load, Mix, Script
+from raftsim.sim.clients import Clients, Load
+from raftsim.sim.workload import Mix, Script
 from raftsim.sim.world import World
 from tests.sim.chaos import Chaos
 

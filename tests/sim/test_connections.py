@@ -10,9 +10,11 @@ import pytest
 from raftsim.server.faults.link_model import CUT, LOSS, NetworkModel
 from raftsim.sim.connections import Connections, End
 from raftsim.sim.world import World
+from raftsim.trace.event_json import plain
 from raftsim.trace.event_schema import FIELDS, fits
-from raftsim.trace.events import DELIVER, DROP, SEND, Event, plain
-from raftsim.trace.sentences import Names, message_text
+from raftsim.trace.events import DELIVER, DROP, SEND, Event
+from raftsim.trace.sentences import message_text
+from raftsim.trace.server_names import Names
 
 PORT = 4646
 WORDS = [f"{number} ".encode() for number in range(50)]

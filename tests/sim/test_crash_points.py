@@ -9,7 +9,9 @@ from typing import Final
 
 import pytest
 
-from raftsim.bughunt.swarm.final_repair import converged, elected, get, index_of, members, put
+from raftsim.bughunt.swarm.client_requests import get, index_of, put
+from raftsim.bughunt.swarm.cluster_queries import converged, members
+from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.check.violation import InvariantViolated
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.messages import Chunk
@@ -17,8 +19,8 @@ from raftsim.server.ports import NodeSettings
 from raftsim.server.requests import OK, Request, TransferLeadership
 from raftsim.server.storage.segment import Image
 from raftsim.server.storage.snapshots import Snapshots, place_of
+from raftsim.sim.byte_store import ByteStore, Fate
 from raftsim.sim.disk import BYTES, DiskModel
-from raftsim.sim.disk_content import ByteStore, Fate
 from raftsim.sim.simulated_files import SimFile
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World

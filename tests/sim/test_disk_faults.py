@@ -9,11 +9,15 @@ from dataclasses import dataclass, field
 
 import pytest
 
-from raftsim.bughunt.swarm.final_repair import elected, get, put, settle
+from raftsim.bughunt.swarm.client_requests import get, put
+from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.server.ports import NodeSettings
 from raftsim.server.requests import OK, RemovePeer
-from raftsim.sim.disk import BYTES, RECORDS, DiskFaults, DiskModel, Form
-from raftsim.sim.disk_content import ByteStore, RecordStore, Store
+from raftsim.sim.byte_store import ByteStore
+from raftsim.sim.disk import BYTES, RECORDS, DiskModel, Form
+from raftsim.sim.disk_content import Store
+from raftsim.sim.disk_faults import DiskFaults
+from raftsim.sim.record_store import RecordStore
 from raftsim.sim.world import World
 from raftsim.trace.events import CRASH, ERROR, FAULT, HALT, Event
 from tests.sim.scenes import disk_of_the_leader_stalls

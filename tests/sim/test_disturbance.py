@@ -11,7 +11,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from raftsim.bughunt.swarm.final_repair import elected, leading, put, settle
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.cluster_queries import leading
+from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.server.faults.link_model import Exponential, NetworkModel, Normal, Uniform
 from raftsim.server.ports import NodeSettings
 from raftsim.sim.world import World

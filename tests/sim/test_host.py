@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from raftsim.bughunt.swarm.final_repair import elected, put, settle
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.machine.base import Slices, at_once
 from raftsim.machine.sessions import Sessions
 from raftsim.machine.variables import Variables

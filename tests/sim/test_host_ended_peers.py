@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.bughunt.swarm.final_repair import elected, leading, settle
+from raftsim.bughunt.swarm.cluster_queries import leading
+from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import NetworkModel, Uniform
 from raftsim.server.node import Node

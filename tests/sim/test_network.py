@@ -6,7 +6,8 @@ from collections import Counter
 
 import pytest
 
-from raftsim.bughunt.swarm.final_repair import elected, put, settle
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.raft.messages import (
     Append,
     Vote,
@@ -29,7 +30,8 @@ from raftsim.server.faults.link_model import (
 )
 from raftsim.server.requests import OK, Outcome
 from raftsim.sim.world import World
-from raftsim.trace.events import DELIVER, DROP, SEND, Digest, Event
+from raftsim.trace.digest import Digest
+from raftsim.trace.events import DELIVER, DROP, SEND, Event
 from tests.sim.scenes import follower
 
 

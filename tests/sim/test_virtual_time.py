@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from raftsim.bughunt.swarm.final_repair import settle
-from raftsim.sim.virtual_time import EPOCH_NS, SimClock, Timeline
+from raftsim.sim.server_clock import EPOCH_NS, SimClock
+from raftsim.sim.virtual_time import Timeline
 from raftsim.sim.world import World
 from tests.sim.parts import play
 

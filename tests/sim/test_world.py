@@ -6,7 +6,9 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.bughunt.swarm.final_repair import converged, elected, get, index_of, members, put, settle
+from raftsim.bughunt.swarm.client_requests import get, index_of, put
+from raftsim.bughunt.swarm.cluster_queries import converged, members
+from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.check.violation import InvariantViolated
 from raftsim.raft.messages import RoleChanged
 from raftsim.server.faults.link_model import CUT, Exponential, Link, NetworkModel

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.bughunt.swarm.final_repair import converged, elected, get, index_of, members, put, settle
+from raftsim.bughunt.swarm.client_requests import get, index_of, put
+from raftsim.bughunt.swarm.cluster_queries import converged, members
+from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.server.ports import NodeSettings
 from raftsim.server.requests import LAGGING, OK, REFUSED, TransferLeadership

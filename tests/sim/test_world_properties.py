@@ -8,7 +8,9 @@ from hypothesis import HealthCheck, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
-from raftsim.bughunt.swarm.final_repair import get, put, remember, settle, wipeable
+from raftsim.bughunt.swarm.client_requests import get, put
+from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, wipeable
+from raftsim.bughunt.swarm.final_repair import settle
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import Exponential, NetworkModel
@@ -97,7 +99,7 @@ class AnyWorld(RuleBasedStateMachine):
 
     def members_may_change(self) -> bool:
         """A wiped server must get its vote back first: the loss of another one meanwhile may be one too many."""
-        self.wiped = self.wiped and not remember(self.world)
+        self.wiped = self.wiped and not all_voters_have_their_disks(self.world)
         return not self.wiped
 
     def nothing_is_in_motion(self) -> bool:
@@ -184,7 +186,7 @@ class AnyWorld(RuleBasedStateMachine):
     def teardown(self) -> None:
         if hasattr(self, "world") and not self.world.violations:
             settle(self.world, retire=not self.protected)
-            assert self.world.run_until(lambda: remember(self.world), 10), "a vote is not given back"
+            assert self.world.run_until(lambda: all_voters_have_their_disks(self.world), 10), "a vote is not given back"
 
 
 AnyWorld.TestCase.settings = settings(

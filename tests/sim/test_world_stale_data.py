@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.bughunt.swarm.final_repair import converge, get, put, remember
+from raftsim.bughunt.swarm.client_requests import get, put
+from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks
+from raftsim.bughunt.swarm.final_repair import converge
 from raftsim.server.cluster_id import legacy_cluster_id
 from raftsim.server.requests import OK, REFUSED, Join, Outcome
 from raftsim.sim import world as world_module
@@ -43,7 +45,7 @@ def test_a_stale_server_is_rejected_until_it_is_wiped(raft_protocol: int, form: 
     world.wipe("n3")
     world.restart("n3")
     converge(world)
-    assert world.run_until(lambda: remember(world), 30)
+    assert world.run_until(lambda: all_voters_have_their_disks(world), 30)
     assert value_of(world.ask("n3", get("x"))) == "new"
 
 

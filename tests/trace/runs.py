@@ -14,7 +14,7 @@ from raftsim.server.requests import ChangeMembership, Command, Query, RemovePeer
 from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
-from raftsim.trace.events import Digest
+from raftsim.trace.digest import Digest
 from raftsim.trace.file import Header, Record, TraceReader, TraceWriter
 
 

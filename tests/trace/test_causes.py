@@ -10,6 +10,7 @@ import pytest
 
 from raftsim.raft.messages import Append, AppendReply, RoleChanged, Vote, Write
 from raftsim.trace import causes
+from raftsim.trace.cause_chain import Chain, pick
 from raftsim.trace.events import (
     APPLY,
     COMMIT,
@@ -30,7 +31,6 @@ from raftsim.trace.events import (
     Event,
 )
 from raftsim.trace.file import Record
-from raftsim.trace.highlights import Chain, pick
 
 RELAYED = {"Relay": REQUEST, "RelayReply": OUTCOME}
 

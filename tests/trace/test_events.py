@@ -19,7 +19,9 @@ from raftsim.raft.messages import Append, Write
 from raftsim.raft.messages import Event as CoreEvent
 from raftsim.server.ports import PeerMessage
 from raftsim.server.requests import Request, StateSnapshot
-from raftsim.trace.events import SEND, WRITE, Digest, Event, as_json, compact, plain, recorded_name
+from raftsim.trace.digest import Digest
+from raftsim.trace.event_json import as_json, compact, plain, recorded_name
+from raftsim.trace.events import SEND, WRITE, Event
 
 # Names in files and digests: they stay as they are when a class gets another name.
 MESSAGES = "Append AppendReply Hail Install InstallReply News Ping Relay RelayReply TimeoutNow Vote VoteReply"

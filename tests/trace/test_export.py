@@ -14,10 +14,10 @@ from raftsim.check import OK, VIOLATED, Operation, Register, linearizable
 from raftsim.machine.sessions import register_command, session_command
 from raftsim.machine.variables import decode_command, put_command
 from raftsim.trace.events import DELIVER, OUTCOME, REQUEST, ROLE, SEND, START, SYNCED, WRITE
-from raftsim.trace.export import etcd_tla, histories, viewers
+from raftsim.trace.export import etcd_tla, jepsen_history, perfetto_json, porcupine_history, shiviz_log
 from raftsim.trace.export.histories import NoRegister, operations
 from raftsim.trace.file import Record
-from raftsim.trace.sentences import Names
+from raftsim.trace.server_names import Names
 from tests.trace import runs
 from tests.trace.etcdspec import follow
 
@@ -32,7 +32,7 @@ def names(eventful: list[Record]) -> Names:
 
 
 def test_the_clocks_of_shiviz_grow_and_travel(eventful: list[Record], names: Names) -> None:
-    parser, delimiter, *lines = viewers.shiviz(eventful, names)
+    parser, delimiter, *lines = shiviz_log.shiviz(eventful, names)
     assert delimiter == ""
     assert len(lines) == 2 * len(eventful)
     assert {line.split()[0] for line in lines[::2]} == {"n1", "n2", "n3", "n4", "world"}
@@ -50,7 +50,7 @@ def test_the_clocks_of_shiviz_grow_and_travel(eventful: list[Record], names: Nam
 
 
 def test_the_tracks_of_perfetto_are_whole(eventful: list[Record], names: Names) -> None:
-    events = json.loads("\n".join(viewers.perfetto(eventful, names)))["traceEvents"]
+    events = json.loads("\n".join(perfetto_json.perfetto(eventful, names)))["traceEvents"]
     open_roles: Counter[int] = Counter()
     for event in events:
         if event["ph"] in "BE":
@@ -70,7 +70,7 @@ def test_the_tracks_of_perfetto_are_whole(eventful: list[Record], names: Names) 
 
 
 def test_porcupine_would_find_the_history_linearizable(calm: list[Record]) -> None:
-    found = [json.loads(line) for line in histories.porcupine(calm, decode_command)]
+    found = [json.loads(line) for line in porcupine_history.porcupine(calm, decode_command)]
     assert Counter(one["Input"]["Op"] for one in found)["read"] > 5
     assert any(one["Output"]["Unknown"] for one in found)
     history = [operation(one) for one in found]
@@ -99,7 +99,7 @@ def test_a_process_of_jepsen_asks_one_thing_at_a_time(calm: list[Record]) -> Non
     asking: dict[str, tuple[str, ...]] = {}
     retired: set[str] = set()
     types: Counter[str] = Counter()
-    for number, text in enumerate(histories.edn(calm, decode_command)):
+    for number, text in enumerate(jepsen_history.edn(calm, decode_command)):
         found = line.fullmatch(text)
         assert found, text
         index, type, process, function, key, value, _ = found.groups()

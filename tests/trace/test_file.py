@@ -13,7 +13,8 @@ import pytest
 
 from raftsim.cli.main import main
 from raftsim.trace import file
-from raftsim.trace.events import TOLD_BY_NODE, TOLD_BY_WORLD, Digest, Event
+from raftsim.trace.digest import Digest
+from raftsim.trace.events import TOLD_BY_NODE, TOLD_BY_WORLD, Event
 from raftsim.trace.file import BadTrace, Record, TraceReader
 from tests.trace import runs
 

@@ -11,7 +11,7 @@ import pytest
 from raftsim.trace import kept_events
 from raftsim.trace.events import DELIVER, SEND, START, Event
 from raftsim.trace.file import Header
-from raftsim.trace.kept_events import SimulationBuffer
+from raftsim.trace.simulation_buffer import SimulationBuffer
 
 HEADER = Header("", "", 1, {"n1": "a"}, "")
 

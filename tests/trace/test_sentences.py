@@ -19,11 +19,14 @@ from raftsim.machine.variables import delete_command, put_command
 from raftsim.raft import config, log, messages
 from raftsim.server import ports, requests
 from raftsim.server.ports import Packet, PeerMessage
+from raftsim.trace.command_text import command
+from raftsim.trace.event_json import recorded_name
 from raftsim.trace.event_schema import FIELDS, MESSAGES, OBJECTS, fits
-from raftsim.trace.events import TOLD_BY_NODE, TOLD_BY_WORLD, recorded_name
+from raftsim.trace.events import TOLD_BY_NODE, TOLD_BY_WORLD
 from raftsim.trace.file import Record
 from raftsim.trace.highlights import highlights
-from raftsim.trace.sentences import WORDS, Names, command, sentence
+from raftsim.trace.sentences import WORDS, sentence
+from raftsim.trace.server_names import Names
 from tests.trace import runs
 
 # The descriptions of commands. The page must give the same (tests/web).

@@ -15,7 +15,8 @@ from raftsim.server.requests import Command, Relay
 from raftsim.trace import server_event_buffer
 from raftsim.trace.events import COMMIT, DELIVER, REQUEST, ROLE, SEND, SYNCED
 from raftsim.trace.file import Record
-from raftsim.trace.server_event_buffer import Merge, Missed, ServerEventBuffer
+from raftsim.trace.merge import Merge
+from raftsim.trace.server_event_buffer import Missed, ServerEventBuffer
 
 
 class Clock:

@@ -15,7 +15,7 @@ import pytest
 from raftsim.base.data_files import shipped
 from raftsim.trace.export import etcd_tla
 from raftsim.trace.file import TraceReader
-from raftsim.trace.sentences import Names
+from raftsim.trace.server_names import Names
 
 TOOLS = os.environ.get("RAFTSIM_TLA_TOOLS", "")
 needs_tlc = pytest.mark.skipif(not TOOLS, reason="RAFTSIM_TLA_TOOLS is not set")

@@ -13,11 +13,13 @@ from raftsim.machine.sessions import Sessions
 from raftsim.machine.variables import Variables
 from raftsim.raft.log import COMMAND
 from raftsim.server.faults.link_model import NetworkModel
-from raftsim.sim.clients import Clients, Load, Mix
+from raftsim.sim.clients import Clients, Load
+from raftsim.sim.workload import Mix
 from raftsim.sim.world import World
 from raftsim.trace.events import APPLY, COMMIT
 from raftsim.trace.file import Record, TraceWriter
-from raftsim.trace.sentences import Names, sentence
+from raftsim.trace.sentences import sentence
+from raftsim.trace.server_names import Names
 from tests.trace import runs
 from tests.web.node import page_output
 

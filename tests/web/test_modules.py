@@ -17,11 +17,14 @@ from raftsim.scenario.language.load import load
 from raftsim.scenario.record_replay import play_traced
 from raftsim.server.faults.link_model import LossReason
 from raftsim.server.requests import Command
-from raftsim.trace.events import DELIVER, DROP, FAULT, REQUEST, ROLE, Event, compact
-from raftsim.trace.file import TraceReader, TraceWriter, first_difference
+from raftsim.trace.active_faults import ActiveFaults
+from raftsim.trace.comparison import first_difference
+from raftsim.trace.event_json import compact
+from raftsim.trace.events import DELIVER, DROP, FAULT, REQUEST, ROLE, Event
+from raftsim.trace.file import TraceReader, TraceWriter
 from raftsim.trace.highlights import highlights
-from raftsim.trace.sentences import WORDS, Names, printable, sentence
-from raftsim.trace.state_so_far import ActiveFaults
+from raftsim.trace.sentences import WORDS, printable, sentence
+from raftsim.trace.server_names import Names
 from raftsim.web.assets import STATIC
 from tests.trace import runs
 from tests.trace.test_sentences import TOLD

@@ -16,7 +16,7 @@ from raftsim.cli.page import background_commands
 from raftsim.cli.page.background_commands import BackgroundCommands
 from raftsim.scenario.language.load import load
 from raftsim.scenario.record_replay import play_traced
-from raftsim.trace import state_so_far
+from raftsim.trace import trace_parts
 from raftsim.trace.file import TraceReader
 from raftsim.web.page_server import PageServer
 from raftsim.web.trace_parts import TraceParts
@@ -91,8 +91,8 @@ PART = 1000  # events; the page keeps the events of its runs in such portions
 
 
 def play(path: Path, monkeypatch: pytest.MonkeyPatch, long: int = 100) -> Path:
-    monkeypatch.setattr(state_so_far, "LONG_EVENTS", long)
-    monkeypatch.setattr(state_so_far, "PART_EVENTS", PART)
+    monkeypatch.setattr(trace_parts, "LONG_EVENTS", long)
+    monkeypatch.setattr(trace_parts, "PART_EVENTS", PART)
     play_traced(load(str(SCENARIO)), 7, lambda _: None, str(path))
     return path
 
@@ -118,7 +118,7 @@ def test_a_part_shows_the_same_as_the_whole_run(tmp_path: Path, monkeypatch: pyt
 
 def test_an_earlier_part_tells_how_the_run_ends(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     trace = play(tmp_path / "run.jsonl.gz", monkeypatch)
-    file = state_so_far.parts_file(trace)
+    file = trace_parts.parts_file(trace)
     head, *lines = gzip.decompress(file.read_bytes()).splitlines()
     violated = json.dumps({**json.loads(head), "verdict": "violated", "reason": "invariant x"}).encode()
     file.write_bytes(gzip.compress(b"\n".join([violated, *lines])))
@@ -131,10 +131,10 @@ def test_an_earlier_part_tells_how_the_run_ends(tmp_path: Path, monkeypatch: pyt
 def test_the_file_with_the_parts_must_fit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Those of another trace, or damaged ones, are not used. A short trace removes them."""
     trace = play(tmp_path / "run.jsonl.gz", monkeypatch)
-    file = state_so_far.parts_file(trace)
+    file = trace_parts.parts_file(trace)
     kept, other = file.read_bytes(), tmp_path / "other.jsonl"
     other.write_bytes(gzip.decompress(trace.read_bytes()))
-    state_so_far.parts_file(other).write_bytes(kept)
+    trace_parts.parts_file(other).write_bytes(kept)
     assert TraceParts.find(other) is None
     for damaged in (b"", kept[:-9], gzip.compress(b"{}"), gzip.compress(b"[]\n[]"), b"no gzip"):
         file.write_bytes(damaged)
@@ -154,7 +154,7 @@ def test_the_file_with_the_parts_must_fit(tmp_path: Path, monkeypatch: pytest.Mo
 def test_another_file_of_that_name_stays(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, own: bytes, long: int
 ) -> None:
-    file = state_so_far.parts_file(tmp_path / "run.jsonl")
+    file = trace_parts.parts_file(tmp_path / "run.jsonl")
     file.write_bytes(own)
     trace = play(tmp_path / "run.jsonl", monkeypatch, long)
     assert file.read_bytes() == own
@@ -162,9 +162,9 @@ def test_another_file_of_that_name_stays(
 
 
 def test_many_parts_are_thinned_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(state_so_far, "MAX_PARTS", 4)
-    monkeypatch.setattr(state_so_far, "LONG_EVENTS", 1)
-    monkeypatch.setattr(state_so_far, "PART_EVENTS", 10)
+    monkeypatch.setattr(trace_parts, "MAX_PARTS", 4)
+    monkeypatch.setattr(trace_parts, "LONG_EVENTS", 1)
+    monkeypatch.setattr(trace_parts, "PART_EVENTS", 10)
     trace = tmp_path / "run.jsonl"
     play_traced(load(str(SCENARIO)), 7, lambda _: None, str(trace))
     found = TraceParts.find(trace)

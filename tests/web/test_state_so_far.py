@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.trace.events import compact
+from raftsim.trace.event_json import compact
 from raftsim.trace.file import Ending
 from raftsim.trace.state_so_far import StateSoFar
 from tests.web.node import page_output

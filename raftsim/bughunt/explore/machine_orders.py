@@ -12,7 +12,7 @@ from itertools import islice, product
 from typing import Any
 
 from raftsim.machine.base import Machine, at_once
-from raftsim.sim.reference_machine import ANY_MACHINE, Samples, plain_answer, request_text
+from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, request_text
 
 
 @dataclass(frozen=True, slots=True)

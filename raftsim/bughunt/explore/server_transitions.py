@@ -8,61 +8,17 @@ messages and before its write is durable. Other crashes have the same effect as 
 from __future__ import annotations
 
 import pickle
-import struct
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from itertools import permutations
 from typing import Final
 
-from raftsim.bughunt.explore import state_hash
+from raftsim.bughunt.explore import irrelevant_fields, state_hash
+from raftsim.bughunt.explore.symmetry import Prints
 from raftsim.raft.config import Config
 from raftsim.raft.log import HardState, Restored, bootstrapped
 from raftsim.raft.messages import LEADER, Committed, Message, Output
 from raftsim.raft.raft import Raft
 from raftsim.raft.settings import Settings
-
-
-class Prints:
-    """Symmetry reduction: states that differ only in the names of the servers get the same number.
-
-    Every component of a state (a server, a message on its way, the history) is hashed to 64 bits for each renaming of
-    the servers. The print of a state is the exclusive-or of these hashes, with all renamings side by side in one
-    integer. So a step only hashes the components that it changes. The number of a state is the lowest of the hashes in
-    its print. Among a million states, two get the same number with a probability of one in thirty million.
-    """
-
-    def __init__(self, names: Sequence[str]) -> None:
-        self._orders = list(permutations(range(len(names))))
-        self._renamings = [{names[old]: names[new] for old, new in enumerate(order)} for order in self._orders]
-        self._unpack = struct.Struct(f"<{len(self._orders)}Q").unpack
-        self._bytes = 8 * len(self._orders)
-
-    def least(self, print: int) -> int:
-        """The number of the state with this print."""
-        numbers: tuple[int, ...] = self._unpack(print.to_bytes(self._bytes, "little"))
-        return min(numbers)
-
-    def server(self, place: int, state: state_hash.Frozen) -> int:
-        return self._joined(("server", order[place], state_hash.rename(state, names)) for order, names in self._pairs())
-
-    def message(self, message: state_hash.Frozen) -> int:
-        return self._joined(("message", state_hash.rename(message, names)) for names in self._renamings)
-
-    def history(self, leaders: tuple[tuple[int, int], ...], rest: state_hash.Frozen) -> int:
-        """`leaders`: (term, place) pairs."""
-        return self._joined(
-            ("history", tuple((term, order[place]) for term, place in leaders), rest) for order in self._orders
-        )
-
-    def _pairs(self) -> list[tuple[tuple[int, ...], dict[str, str]]]:
-        return list(zip(self._orders, self._renamings, strict=True))
-
-    def _joined(self, forms: Iterable[state_hash.Frozen]) -> int:
-        total = 0
-        for shift, form in enumerate(forms):
-            total |= state_hash.digest(form) << (64 * shift)
-        return total
-
 
 # All rules that use the clock are off. Each follower gets one Append at a time: windows would multiply the states.
 UNTIMED: Final = Settings(
@@ -198,7 +154,7 @@ class Servers:
         return (old.log, old.commit) != (new.log, new.commit)
 
     def _start(self, name: str, restored: Restored) -> Raft:
-        raft = Raft(name, restored, UNTIMED, state_hash.ConstantTimeouts(), 0.0)
+        raft = Raft(name, restored, UNTIMED, irrelevant_fields.ConstantTimeouts(), 0.0)
         raft.drain(0.0)  # discards the output of the start
         return raft
 
@@ -211,9 +167,9 @@ class Servers:
         return pickle.loads(self._pickled[state])  # type: ignore[no-any-return]
 
     def _intern(self, raft: Raft) -> int:
-        state_hash.forget_time(raft)
+        irrelevant_fields.forget_time(raft)
         if self._reduced:
-            state_hash.forget_unread(raft)
+            irrelevant_fields.forget_unread(raft)
         frozen = state_hash.freeze(raft)
         number = self._numbers.get(frozen)
         if number is None:
@@ -229,7 +185,7 @@ class Servers:
         return tuple([self._message(message) for message in messages])
 
     def _message(self, message: Message) -> int:
-        state_hash.erase_round(message)
+        irrelevant_fields.erase_round(message)
         frozen = state_hash.freeze(message)
         number = self._message_numbers.get(frozen)
         if number is None:

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import Final
 
-from raftsim.bughunt.explore.cluster_states import LEADER, Action, Bounds, Seen, Violation, World, Worlds, notice
-from raftsim.bughunt.explore.server_transitions import View
+from raftsim.bughunt.explore.bounds import Bounds
+from raftsim.bughunt.explore.cluster_states import Action, World, Worlds
+from raftsim.bughunt.explore.invariants import Seen, Violation, notice
 
 Report = Callable[[int, int, int], None]
 
@@ -143,122 +143,3 @@ def _covered(bounds: Bounds, *, covering: bool) -> list[int]:
         sum(1 << place for place, less in enumerate(lefts) if less[0] <= left[0] and less[1] <= left[1])
         for left in lefts
     ]
-
-
-# Finds dead ends: states from which no run reaches a goal any more, such as electing a leader.
-#
-# A goal need not be reached in every run: a run in which no message is delivered reaches none. But from every state,
-# some run must reach it. The search records all steps between states and follows them backwards from the states in
-# which the goal is reached. The states that it does not mark are dead ends.
-#
-# Only states in which every server may still start an election count. Otherwise the bounds would make dead ends. A
-# recorded step takes about 12 bytes and a state 250 bytes; the states themselves are not kept.
-
-
-@dataclass(frozen=True, slots=True)
-class Goal:
-    """`holds`: whether a state has reached the goal. `condition`: the same as a condition of a scenario."""
-
-    name: str
-    holds: Callable[[Sequence[View]], bool]
-    condition: str
-
-
-def _led(views: Sequence[View]) -> bool:
-    return any(view.role == LEADER for view in views)
-
-
-def _settled(views: Sequence[View]) -> bool:
-    """All servers have committed the same log, and the leader has committed an entry of its own term."""
-    first = views[0]
-    same = all(view.log == first.log and view.commit == len(first.log) for view in views)
-    return same and any(view.role == LEADER and view.log[-1] == view.term for view in views)
-
-
-GOALS: Final = (
-    Goal("a leader can still be elected", _led, "{leader: one}"),
-    Goal("all logs can still be committed everywhere", _settled, "{converged: true}"),
-)
-
-
-class Mapper(Explorer):
-    """An exploration that records every step and looks for dead ends at the end."""
-
-    def __init__(self, bounds: Bounds, *, reduced: bool = True) -> None:
-        # A state with more crashes left does not cover one with fewer: a crash may be the only way to the goal.
-        super().__init__(bounds, reduced=reduced, covering=False)
-        self.goal: Goal | None = None  # the goal that cannot be reached from the end of the story
-
-    def _begin(self) -> None:
-        super()._begin()
-        self._numbers: dict[int, int] = {}
-        self._sources, self._targets = array("I"), array("I")
-        self._reached = [bytearray() for _ in GOALS]
-        self._asked = bytearray()
-
-    def run(self, report: Report | None = None) -> Result:
-        result = super().run(report)
-        if result.violation is None:
-            self._look_for_dead_ends(result)
-        return result
-
-    def _meet(
-        self, world: World, choice: int, action: Action, after: World, following: list[World], result: Result
-    ) -> None:
-        super()._meet(world, choice, action, after, following, result)
-        self._sources.append(world.number)
-        self._targets.append(self._numbers[self._key(after)])
-
-    def _is_new(self, world: World) -> bool:
-        key = self._key(world)
-        if key in self._numbers:
-            return False
-        self._numbers[key] = len(self._numbers)
-        views = self.worlds.views(world)
-        for goal, reached in zip(GOALS, self._reached, strict=True):
-            reached.append(goal.holds(views))
-        self._asked.append(max(view.term for view in views) < self.bounds.terms)
-        return True
-
-    def _key(self, world: World) -> int:
-        lefts = (self.bounds.crashes + 1) * (self.bounds.entries + 1)
-        return self.worlds.prints.least(world.print) * lefts + self._left(world)
-
-    def _look_for_dead_ends(self, result: Result) -> None:
-        """Report the first dead end. States that were not explored count as reaching the goal."""
-        back = _Backwards(self._sources, self._targets, len(self._numbers))
-        for goal, reached in zip(GOALS, self._reached, strict=True):
-            for world in self.unexplored:
-                reached[world.number] = True
-            back.mark(reached)
-            dead_end = next((number for number, asked in enumerate(self._asked) if asked > reached[number]), None)
-            if dead_end is not None:
-                result.complete, self.goal = False, goal
-                result.violation = Violation(goal.name, "not from here, whatever happens")
-                result.story = self._story(dead_end)
-                return
-
-
-class _Backwards:
-    """The steps by target: the steps to state `n` come from `_sources[_first[n]:_first[n + 1]]`."""
-
-    def __init__(self, sources: array[int], targets: array[int], states: int) -> None:
-        self._first = array("Q", bytes(8 * (states + 2)))
-        for target in targets:
-            self._first[target + 2] += 1
-        for state in range(2, states + 2):
-            self._first[state] += self._first[state - 1]
-        self._sources = array("I", bytes(4 * len(sources)))
-        for source, target in zip(sources, targets, strict=True):
-            self._sources[self._first[target + 1]] = source
-            self._first[target + 1] += 1
-
-    def mark(self, reached: bytearray) -> None:
-        """Mark all states from which a run leads to a marked state."""
-        waiting = [number for number, mark in enumerate(reached) if mark]
-        while waiting:
-            number = waiting.pop()
-            for source in self._sources[self._first[number] : self._first[number + 1]]:
-                if not reached[source]:
-                    reached[source] = True
-                    waiting.append(source)

@@ -2,23 +2,9 @@
 
 from __future__ import annotations
 
-from random import Random
-from typing import Any
-
-from raftsim.bughunt.mutants.durability import write
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace
-from raftsim.bughunt.swarm.final_repair import converged, elected, put, settle
-from raftsim.check import Map
-from raftsim.check.client_history.client_guarantees import exactly_once
-from raftsim.check.violation import InvariantViolated
-from raftsim.machine.sessions import register_command, session_command
-from raftsim.machine.variables import delete_command, put_command
 from raftsim.raft.raft import Raft
-from raftsim.server.ports import NodeSettings
 from raftsim.server.request_router import RequestRouter
-from raftsim.server.requests import OK, Command, Query
-from raftsim.sim.clients import Mix, Script
-from raftsim.sim.world import World
 
 
 @mutant("B70", "a client answered by index alone", needs=("partition",), judge="durability")
@@ -53,69 +39,3 @@ def command_too_large() -> None:
     Source: etcd --max-request-bytes, Consul kv_max_value_size (both limit requests)
     """
     edit(RequestRouter, "_refusal", ("if size > most:", "if False:"))
-
-
-# Traps for bugs of deletions and sessions, as functions that run a simulation.
-
-OFTEN = NodeSettings(snapshot_threshold_entries=10, trailing_entries=0)
-
-
-def a_variable_is_deleted(seed: int) -> None:
-    """A follower is isolated while a variable is deleted. Then it receives a snapshot without the variable."""
-    world = World(3, seed=seed, node_settings=OFTEN)
-    _ask(world, put("doomed", "here"))
-    _cut_off_one(world)
-    _ask(world, Command(delete_command("default", "doomed", None)))
-    _bring_back_with_a_snapshot(world)
-    write(world, 20)  # and now all of them take one
-    settle(world)
-
-
-def a_session_outlives_a_snapshot(seed: int) -> None:
-    """A client goes on with a session that one follower only knows from a snapshot."""
-    world = World(3, seed=seed, node_settings=OFTEN)
-    _cut_off_one(world)
-    session = _ask(world, Command(register_command(0)))["value"]
-    _bring_back_with_a_snapshot(world)
-    command = put_command("default", "key/session", {"value": "in a session"}, None, 0)
-    _ask(world, Command(session_command(session, 1, command)))
-    write(world, 20)  # and now all of them take one
-    settle(world)
-
-
-def a_command_comes_again(seed: int) -> None:
-    """The response to alice's write is lost. Bob reads the value and overwrites it, then alice repeats her write."""
-    world = World(3, seed=seed)
-    alice, bob = (Script(name, Mix(), Random(seed)) for name in ("alice", "bob"))
-    session = _ask(world, Command(register_command(0)))["value"]
-    written, alone = alice.put("key", world.now)
-    command = Command(session_command(session, 1, alone.data))
-    _ask(world, command)
-    history = []
-    for step in (bob.get, bob.put):
-        operation, request = step("key", world.now)
-        bob.answered(operation, _ask(world, request), world.now)
-        history.append(operation)
-    alice.answered(written, _ask(world, command)["value"], world.now)
-    for violation in exactly_once([*history, written], Map()):
-        raise InvariantViolated(violation)
-    settle(world)
-
-
-def _cut_off_one(world: World) -> None:
-    leader = elected(world)
-    assert world.run_until(lambda: converged(world), 10)
-    world.isolate(next(name for name in world.names if name != leader))
-
-
-def _bring_back_with_a_snapshot(world: World) -> None:
-    write(world, 20)
-    world.run(0.1)  # until the snapshot is saved
-    world.heal()
-    assert world.run_until(lambda: converged(world), 10)
-
-
-def _ask(world: World, request: Command | Query) -> Any:
-    outcome = world.ask(elected(world), request)
-    assert outcome.kind == OK, outcome
-    return outcome.value

@@ -3,20 +3,14 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Final
 
-from raftsim.bughunt.mutants.membership import one_voter_left
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
-from raftsim.bughunt.swarm.final_repair import demand
+from raftsim.bughunt.mutants.trap_functions.change_faults import one_voter_left
 from raftsim.raft import config, election
 from raftsim.raft.log import Log
 from raftsim.raft.messages import Vote
 from raftsim.raft.raft import Raft
-from raftsim.raft.settings import Settings
 from raftsim.raft.state import RaftState
-from raftsim.scenario.steps.run_report import LIVENESS
-from raftsim.server.faults.link_model import NetworkModel, Uniform
-from raftsim.sim.world import World
 
 
 @mutant("B03", "replies counted, not voters", needs=("duplicate", "hold"), judge="election safety")
@@ -170,20 +164,3 @@ def single_voter_without_patience() -> None:
     Source: Raft dissertation section 6.4.1 (no other leader is elected until the lease ends)
     """
     edit(election, "begin", ("raft.settings.election_timeout_min_s if raft.settings.lease_reads else 0", "0"))
-
-
-# Traps for bugs of elections, as functions that run a simulation.
-
-CLUSTERS: Final = 12
-PATIENCE_S: Final = 60.0
-
-
-def ties(seed: int) -> None:
-    """Clusters of two servers, whose timeouts often differ by less than the delay of a message. Each must elect a
-    leader: after a tie, the next elections have new timeouts.
-    """
-    settings = Settings(election_timeout_max_s=0.51, pre_vote=False)
-    for cluster in range(CLUSTERS):
-        world = World(2, seed=seed * CLUSTERS + cluster, settings=settings, network=NetworkModel(Uniform(0.004, 0.004)))
-        elected = world.run_until(lambda world=world: world.leader() is not None, PATIENCE_S)  # type: ignore[misc]
-        demand(world, elected, LIVENESS, f"two servers have elected nobody in {PATIENCE_S:.0f} s")

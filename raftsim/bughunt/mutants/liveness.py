@@ -2,20 +2,15 @@
 
 from __future__ import annotations
 
-from random import Random
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from raftsim.bughunt.mutants.elections import ties
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
-from raftsim.bughunt.swarm.final_repair import converge
-from raftsim.bughunt.swarm.slow_network import fail_over_on_slow_network
+from raftsim.bughunt.mutants.trap_functions.elections import slow_failovers, ties
 from raftsim.raft import election, fast_failover, replication
 from raftsim.raft.log import Durable, Log
 from raftsim.raft.messages import Append, Vote
 from raftsim.raft.raft import Raft
-from raftsim.raft.settings import Settings
-from raftsim.sim.world import World
 
 
 @mutant("B07", "a log must be newer in both term and length", needs=("crash", "hold"), judge="liveness")
@@ -52,14 +47,6 @@ def timeout_drawn_once() -> None:
         raft.election_deadline = raft.timeout_deadline
 
     replace(election, "reset_election_timer", reset)
-
-
-def slow_failovers(seed: int) -> None:
-    """Kill the leader of five servers repeatedly, on slow networks."""
-    world, rng = World(5, seed=seed), Random(seed)
-    converge(world)
-    for _ in range(40):
-        fail_over_on_slow_network(world, Settings(), rng)
 
 
 @with_trap(slow_failovers)

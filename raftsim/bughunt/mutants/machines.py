@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from raftsim.bughunt.mutants import clients
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.bughunt.mutants.trap_functions import clients
 from raftsim.machine.base import Slices
 from raftsim.machine.sessions import Session, Sessions
 from raftsim.machine.variable_records import unpack_state

@@ -2,193 +2,31 @@
 
 from __future__ import annotations
 
-from random import Random
-from typing import Final
-
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
-from raftsim.bughunt.swarm.change_faults import ChangeFaults, remove_peer
-from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, demand, elected, leading, put
-from raftsim.bughunt.swarm.losses import Losses
+from raftsim.bughunt.mutants.trap_functions.membership import (
+    a_change_is_cut_off_again,
+    a_change_is_replaced_by_a_snapshot,
+    a_snapshot_before_a_change,
+    learners_alone_follow,
+    one_of_two_removes_itself,
+    removal_repeated,
+    removal_waits_through_a_partition,
+    stall_during_a_removal,
+    the_new_half_alone_elects,
+    the_new_half_alone_follows,
+    transfer_during_a_removal,
+    two_at_once,
+)
 from raftsim.raft import commitment, config, election, membership, replication
-from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.progress import Progress
-from raftsim.raft.settings import Settings
 from raftsim.raft.state import RaftState
-from raftsim.scenario.steps.run_report import LIVENESS
 from raftsim.server.compaction import Compaction
-from raftsim.server.faults.link_model import Match
 from raftsim.server.membership import MembershipRequests
-from raftsim.server.ports import NodeSettings
-from raftsim.server.requests import OK, ChangeMembership, RemovePeer, TransferLeadership
-from raftsim.sim.network import Hold
-from raftsim.sim.simulation import PendingOutcome
-from raftsim.sim.world import World
-
-# Traps for bugs of membership changes, as functions that run a simulation.
-
-SOON_S: Final = 20.0
-
-
-def learners_alone_follow(seed: int) -> None:
-    """The non-voters n4 and n5 hold an entry that no voter except the leader holds. It is not committed."""
-    world, leader, old = with_two_learners(seed)
-    unsent = appends(world, leader, old)
-    pending = world.submit(leader, put("key", "value"))
-    world.run(0.1)
-    assert unsent.caught
-    assert pending.outcome is None
-    unsent.deliver()
-    converge(world)
-
-
-def two_at_once(seed: int) -> None:
-    """An operator requests two removals at the same time. The second waits until the first is committed."""
-    world = World(5, seed=seed)
-    leader = elected(world)
-    converge(world)
-    gone = others(world, leader)[:2]
-    asked = [submit(world, leader, **{name: REMOVE}) for name in gone]
-    world.run(2)
-    assert [pending.outcome and pending.outcome.kind for pending in asked] == [OK, OK]
-    converge(world)
-
-
-def the_new_half_alone_follows(seed: int) -> None:
-    """A change replaces the followers of a leader by n4 and n5, and the old followers do not receive its entry."""
-    world, leader, old = with_two_learners(seed)
-    unsent = appends(world, leader, old)
-    exchange(world, leader, old)
-    world.run(0.1)
-    assert unsent.caught
-    assert leading(world).config.joint
-    unsent.deliver()
-    world.run(1)
-    converge(world)
-
-
-def the_new_half_alone_elects(seed: int) -> None:
-    """The same; then the leader crashes. n4 and n5 are a majority of the new half and have no vote in the old one."""
-    world, leader, old = with_two_learners(seed)
-    world.partition([[leader, "n4", "n5"], *([name] for name in old)])
-    exchange(world, leader, old)
-    world.run(0.1)
-    assert leading(world).config.joint
-    world.crash(leader)
-    world.run(5)
-    world.heal()
-    world.restart(leader)
-    world.run(1)
-    converge(world)
-
-
-def one_of_two_removes_itself(seed: int) -> None:
-    """The leader of two servers is removed, and crashes before the other server has the entry. Only the removed server
-    can be elected, since its log is longer. It sends the entry to the other one and leaves."""
-    world = World(2, seed=seed)
-    leader = elected(world)
-    converge(world)
-    (other,) = others(world, leader)
-    unsent = appends(world, leader, [other])
-    submit(world, leader, **{leader: REMOVE})
-    world.run(0.05)
-    assert unsent.caught
-    world.crash(leader)
-    unsent.drop()
-    world.restart(leader)
-    left = world.run_until(lambda: world.leader() == other, SOON_S)
-    demand(world, left, LIVENESS, f"{other} is not elected within {SOON_S:.0f} s")
-
-
-def a_change_is_cut_off_again(seed: int) -> None:
-    """An isolated leader begins a change. When it is reachable again, another leader replaces that entry."""
-    world, old = change_in_vain(World(3, seed=seed))
-    world.heal()
-    world.run(1)
-    converge(world)
-    assert old in world.alive
-
-
-def a_change_is_replaced_by_a_snapshot(seed: int) -> None:
-    """The same, but the entries that it lacks are compacted, so a snapshot replaces its log."""
-    few = NodeSettings(snapshot_threshold_entries=5, trailing_entries=0)
-    world, old = change_in_vain(World(3, seed=seed, node_settings=few))
-    for number in range(20):
-        assert world.ask(elected(world), put("key", str(number))).kind == OK
-    world.run(0.2)
-    assert leading(world).log.base_index > 5
-    world.heal()
-    world.run(1)
-    converge(world)
-    assert old in world.alive
-
-
-def a_snapshot_before_a_change(seed: int) -> None:
-    """A snapshot is due at entry 4. The leader's log has a membership change after it, which no other server has."""
-    few = NodeSettings(snapshot_threshold_entries=4)
-    world = World(3, seed=seed, settings=Settings(max_append_entries=1), node_settings=few)
-    leader = elected(world)
-    assert world.ask(leader, put("key", "third")).kind == OK
-    change = world.hold(Match(kinds={"append"}, src={world.ids[leader]}, index=lambda index: index > 4))
-    world.submit(leader, put("key", "fourth"))
-    submit(world, leader, **{others(world, leader)[0]: REMOVE})
-    world.run(0.1)
-    assert change.caught
-    assert leading(world).snapshot is not None
-    change.deliver()
-    converge(world)
-
-
-# helpers
-
-
-def with_two_learners(seed: int) -> tuple[World, str, list[str]]:
-    """Three voters and the non-voters n4 and n5. Returns the world, the leader and its voting followers."""
-    world = World(3, seed=seed)
-    leader = elected(world)
-    old = others(world, leader)
-    for name in ("n4", "n5"):
-        world.add(name)
-        pending = submit(world, leader, **{name: LEARNER})
-        assert world.run_until(lambda pending=pending: pending.outcome is not None, 5)  # type: ignore[misc]
-    world.run(2)  # they catch up
-    converge(world)
-    return world, leader, old
-
-
-def change_in_vain(world: World) -> tuple[World, str]:
-    """An isolated leader begins to remove a server, and another one is elected. Returns the first one too."""
-    old = elected(world)
-    converge(world)
-    world.isolate(old)
-    submit(world, old, **{others(world, old)[0]: REMOVE})
-    assert world.run_until(lambda: world.leader() not in {None, old}, 10)
-    return world, old
-
-
-def exchange(world: World, leader: str, old: list[str]) -> None:
-    """Replace the followers `old` by n4 and n5, which takes joint consensus."""
-    submit(world, leader, **dict.fromkeys(old, REMOVE), n4=VOTER, n5=VOTER)
-
-
-def submit(world: World, leader: str, **ops: str) -> PendingOutcome:
-    """Request these changes together, by name of the server."""
-    changes = [(op, world.ids[name], world.hosts[name].info.address) for name, op in ops.items()]
-    return world.submit(leader, ChangeMembership(tuple(changes)))
-
-
-def appends(world: World, leader: str, followers: list[str]) -> Hold:
-    """Hold all Appends with entries from the leader to these followers."""
-    ids = {world.ids[name] for name in followers}
-    return world.hold(Match(kinds={"append"}, src={world.ids[leader]}, dst=ids))
 
 
 def _queue_changes_only_if(condition: str) -> None:
     """Weaken the server's check, which keeps a membership request from the protocol until a change may start."""
     edit(MembershipRequests, "change", ("not self._raft.open_to_change", f"self._raft.transfer_target or {condition}"))
-
-
-def others(world: World, leader: str) -> list[str]:
-    return [name for name in world.names if name != leader]
 
 
 @with_trap(learners_alone_follow)
@@ -359,26 +197,6 @@ def unheard_is_lost() -> None:
     edit(Progress, "__post_init__", ("self.contact)", 'self.contact)\n    self.contact = float("-inf")'))
 
 
-def removal_waits_through_a_partition(seed: int) -> None:
-    """A removal waits for a dead follower. The leader is isolated, and crashes if it has started the change."""
-    world = World(3, seed=seed, settings=Settings(check_quorum=False))
-    leader = elected(world)
-    dead, healthy = others(world, leader)
-    world.run(1)
-    world.crash(dead)
-    world.run(3)
-    config_index = leading(world).config_index
-    world.submit(leader, RemovePeer(id=world.ids[healthy]))
-    world.isolate(leader)
-    if world.run_until(lambda: leading(world).config_index > config_index, 3):
-        world.run(0.02)  # the entry becomes durable
-    world.crash(leader)
-    world.heal()
-    world.restart(leader)
-    has_leader = world.run_until(lambda: world.leader() is not None, SOON_S)
-    demand(world, has_leader, CONVERGENCE, f"{leader} and {healthy} elect no leader without {dead}")
-
-
 @with_trap(removal_waits_through_a_partition)
 @mutant(
     "B65", "no check of a removal without a quorum", needs=("membership", "crash", "partition"), judge="convergence"
@@ -393,19 +211,6 @@ def removal_unchecked_without_quorum() -> None:
     edit(membership, "_check_quorum", ("silent = ", skip_check))
 
 
-def transfer_during_a_removal(seed: int) -> None:
-    """A follower has just crashed. The leader starts its own removal and is asked to hand over."""
-    world = World(3, seed=seed)
-    leader = elected(world)
-    dead, healthy = others(world, leader)
-    world.run(1)
-    world.crash(dead)
-    submit(world, leader, **{leader: REMOVE})
-    world.submit(leader, TransferLeadership(id=world.ids[healthy]))
-    world.run(SOON_S)
-    demand(world, world.leader() is not None, CONVERGENCE, f"{leader} and {healthy} elect no leader without {dead}")
-
-
 @with_trap(transfer_during_a_removal)
 @mutant(
     "B21", "a transfer before a change is committed", needs=("membership", "crash", "transfer"), judge="convergence"
@@ -417,21 +222,6 @@ def transfer_before_rollback() -> None:
     Source: Raft dissertation sections 3.10 and 4.1
     """
     edit(membership, "send_timeout_now", (" or _may_need_rollback(raft)", ""))
-
-
-def stall_during_a_removal(seed: int) -> None:
-    """The leader's disk stalls for a while. A follower crashes, and the leader starts to remove the other one."""
-    world = World(3, seed=seed)
-    leader = elected(world)
-    dead, healthy = others(world, leader)
-    world.run(1)
-    world.disk(leader).stall(1.5)
-    world.submit(leader, put("key", "value"))
-    world.run(0.5)
-    world.crash(dead)
-    submit(world, leader, **{healthy: REMOVE})
-    world.run(SOON_S)
-    demand(world, world.leader() is not None, CONVERGENCE, f"{leader} and {healthy} elect no leader without {dead}")
 
 
 @with_trap(stall_during_a_removal)
@@ -450,19 +240,6 @@ def stall_without_rollback() -> None:
     edit(membership, "roll_back_change", ("election.disk_is_stalled(raft, now)", "False"))
 
 
-def removal_repeated(seed: int) -> None:
-    """A follower has just crashed. The removal of the other one is repeated before it is rolled back."""
-    world = World(3, seed=seed)
-    leader = elected(world)
-    dead, healthy = others(world, leader)
-    world.run(1)
-    world.crash(dead)
-    for _ in range(2):
-        remove_peer(world, leader, healthy)
-        world.run(0.25)
-    world.run(10)
-
-
 @with_trap(removal_repeated)
 @mutant("B60", '"not found" from an uncommitted configuration', needs=("membership", "crash"), judge="service")
 def not_found_before_commit() -> None:
@@ -478,44 +255,3 @@ def not_found_before_commit() -> None:
         ("if not self._raft.open_to_change:", f"if not self._raft.open_to_change and not ({is_absent}):"),
         ("self._confirm(job)", "self._jobs.finish(job, changes)"),
     )
-
-
-# Traps that bring about the swarm's faults during membership changes (swarm/change_faults.py).
-
-
-def one_voter_left(seed: int) -> None:
-    """The leader has a lease from the last voter, which restarts."""
-    faults, leader = _faults(seed, 2, Settings(lease_reads=True, fast_failover=False))
-    faults.leave_one_voter(leader)
-
-
-def disk_lost(seed: int) -> None:
-    """A follower loses its disk while the leader takes the vote of the other one away."""
-    faults, leader = _faults(seed, 3, Settings())
-    faults.change_after_loss(leader, isolated=False)
-
-
-def disk_lost_while_isolated(seed: int) -> None:
-    """The same, but the leader is isolated, so it sees neither the lost disk nor the healthy follower."""
-    faults, leader = _faults(seed, 3, Settings())
-    faults.change_after_loss(leader, isolated=True)
-
-
-def majority_lost(seed: int) -> None:
-    """Both followers lose their disks. The leader does not need them to stay in office."""
-    faults, _ = _faults(seed, 3, Settings(check_quorum=False))
-    faults.lose_majority()
-
-
-def handed_over_twice(seed: int) -> None:
-    """Two leaders in a row fail to hand over while the configuration is joint."""
-    faults, leader = _faults(seed, 5, Settings(check_quorum=False))
-    faults.hand_over_twice(leader)
-
-
-def _faults(seed: int, nodes: int, settings: Settings) -> tuple[ChangeFaults, str]:
-    world = World(nodes, seed=seed, settings=settings)
-    leader = elected(world)
-    world.run(1)
-    losses = Losses(world, Random(seed), settings.election_timeout_max_s)
-    return ChangeFaults(world, settings, losses, seed), leader

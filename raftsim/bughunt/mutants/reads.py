@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
-from raftsim.bughunt.mutants.transfer import reads_after_handing_over
+from raftsim.bughunt.mutants.trap_functions.transfer import reads_after_handing_over
 from raftsim.raft import commitment, reads
 from raftsim.raft.messages import LEADER, AppendReply
 from raftsim.raft.raft import Raft

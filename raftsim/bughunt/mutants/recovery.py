@@ -1,19 +1,20 @@
-"""Planted bugs of recovery: a server misreads its disk when it starts."""
+"""Recovery mutants: a server misreads its disk when it starts, or has lost its disk and kept its name."""
 
 from __future__ import annotations
 
-from raftsim.bughunt.mutants.durability import a_sync_fails, a_write_is_torn
-from raftsim.bughunt.mutants.membership import disk_lost, disk_lost_while_isolated, majority_lost
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
-from raftsim.bughunt.swarm.final_repair import SERVICE, demand, get, put
+from raftsim.bughunt.mutants.trap_functions.change_faults import disk_lost, disk_lost_while_isolated, majority_lost
+from raftsim.bughunt.mutants.trap_functions.durability import a_sync_fails, a_write_is_torn
+from raftsim.bughunt.mutants.trap_functions.recovery import stale_data_returns
 from raftsim.raft import membership
 from raftsim.raft.config import Config
 from raftsim.raft.state import Founding
 from raftsim.server import cluster_id
-from raftsim.server.requests import OK
 from raftsim.server.storage import log_recovery
 from raftsim.server.storage.segment import Image
-from raftsim.sim.world import World
+
+# Shared by the mutants about lost disks
+SOURCE = "Raft Figure 2 (persistent state); etcd#3504, braft#292, openraft#2002, nexus#3939"
 
 
 @mutant(
@@ -54,11 +55,6 @@ def page_cache_trusted() -> None:
     Source: Rebello et al., USENIX ATC 2020
     """
     edit(log_recovery, "settle", ("file.pwrite(image.data[image.last : image.offset], image.last)", ""))
-
-
-# Planted bugs of servers that lost their disk and kept their name.
-
-SOURCE = "Raft Figure 2 (persistent state); etcd#3504, braft#292, openraft#2002, nexus#3939"
 
 
 @mutant(
@@ -125,16 +121,6 @@ def refused_demotion_raises() -> None:
     Source: Raft dissertation section 6.2 (check-quorum): without it a leader stays in office when most disks are lost
     """
     edit(membership, "replace_wiped_voters", ("continue  # too many", "raise  # too many"))
-
-
-def stale_data_returns(seed: int) -> None:
-    """A server restarts with the data of an earlier cluster on the same addresses, and a client reads from it."""
-    world = World(3, seed=seed, judges=False)  # the checkers would stop the run before the read
-    world.ask("n1", put("x", "new"))
-    world.restart_with_stale_data("n3", [put("x", "old")])
-    world.run(3)
-    outcome = world.ask("n3", get("x"))
-    demand(world, outcome.kind != OK, SERVICE, "n3 served a read with data from an earlier cluster")
 
 
 @with_trap(stale_data_returns)

@@ -1,12 +1,12 @@
-"""Planted bugs of replication: how followers accept and acknowledge entries, and how a leader sends them."""
+"""Replication mutants: how followers accept entries, how leaders track and commit them, and mixed-version clusters."""
 
 from __future__ import annotations
 
 from typing import Final
 from weakref import WeakKeyDictionary
 
-from raftsim.bughunt.mutants.durability import a_follower_of_release_0_1_0_loses_entries
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.bughunt.mutants.trap_functions.durability import a_follower_of_release_0_1_0_loses_entries
 from raftsim.raft import commitment, config, membership, replication
 from raftsim.raft.config import committed_index
 from raftsim.raft.log import COMMAND, Durable, Entry, Log
@@ -178,9 +178,6 @@ def loss_told_without_end() -> None:
     edit(Progress, "has_lost_entries", ("= self.match, next_round", "= self.match, round if proven else next_round"))
 
 
-# Planted bugs of commitment: a leader counts copies of entries wrongly.
-
-
 @mutant("B24", "an entry of an older term committed by counting", needs=("crash", "hold"), judge="commit quorum")
 def commit_prior_term() -> None:
     """A leader treats an entry of an earlier term as committed because it is on a majority of the servers. A server
@@ -272,9 +269,6 @@ def no_opening_entry() -> None:
     Source: Raft section 8; redisraft#22, adjoint-io/raft#41
     """
     edit(RaftState, "lead", ("self.append_own(Entry(self.term, NOOP))", "self.log.last_index"))
-
-
-# Planted bugs of clusters in which servers of two versions work together.
 
 
 @mutant("B73", "a new kind of entry before all servers know it", needs=("crash",), judge="expectation")

@@ -14,9 +14,9 @@ from dataclasses import dataclass
 from math import inf
 
 from raftsim.bughunt.swarm.change_history import expected_state
-from raftsim.bughunt.swarm.final_repair import raft_of
+from raftsim.bughunt.swarm.cluster_queries import raft_of
 from raftsim.bughunt.swarm.losses import Losses, has_quorum
-from raftsim.check.expected_state import ReferenceLog
+from raftsim.check.reference_log import ReferenceLog
 from raftsim.raft.raft import Raft
 from raftsim.sim.world import World
 

@@ -7,21 +7,9 @@ from random import Random
 from typing import Final
 
 from raftsim.bughunt.swarm.change_history import expected_state
-from raftsim.bughunt.swarm.final_repair import (
-    CONVERGENCE,
-    ELECT_S,
-    SERVICE,
-    STUCK_S,
-    converged,
-    demand,
-    leading,
-    mend,
-    raft_of,
-    read,
-    remember,
-    settled,
-    write,
-)
+from raftsim.bughunt.swarm.client_requests import read, write
+from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, converged, leading, raft_of, settled
+from raftsim.bughunt.swarm.final_repair import CONVERGENCE, ELECT_S, SERVICE, STUCK_S, demand, mend
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.check.violation import Violation
 from raftsim.raft.config import LEARNER, REMOVE
@@ -54,7 +42,7 @@ class ChangeFaults:
         """Clear other faults, wait until lost votes are back, and call `fault` with the leader if there is one."""
         world, dead = self._world, self._losses.dead
         mend(world, dead)
-        world.run_until(lambda: remember(world, dead), ELECT_S)
+        world.run_until(lambda: all_voters_have_their_disks(world, dead), ELECT_S)
         if settled(world):
             fault(world.leader() or "")
 
@@ -125,7 +113,7 @@ class ChangeFaults:
         if not (self._settings.stickiness and self._settings.pre_vote):
             return False
         dead = self._losses.dead
-        if not world.run_until(lambda: remember(world, dead) and converged(world, dead), ELECT_S):
+        if not world.run_until(lambda: all_voters_have_their_disks(world, dead) and converged(world, dead), ELECT_S):
             return False
         world.run(2 * self._settings.election_timeout_max_s)
         terms = [raft.term for name in world.names if (raft := raft_of(world, name))]

@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from math import inf
 
-from raftsim.check.expected_state import LEADER, ExpectedState, ReferenceLog
+from raftsim.check.expected_state import LEADER, ExpectedState
+from raftsim.check.reference_log import ReferenceLog
 from raftsim.raft.config import Config
 from raftsim.raft.messages import TimeoutNow
 from raftsim.sim.world import World

@@ -10,170 +10,20 @@ from random import Random
 from typing import Final
 
 from raftsim.bughunt.swarm.change_faults import remove_peer
+from raftsim.bughunt.swarm.client_requests import write
 from raftsim.bughunt.swarm.coverage import ROTTEN, TORN, Coverage
-from raftsim.bughunt.swarm.final_repair import read, write
+from raftsim.bughunt.swarm.fault_mix import Weather
+from raftsim.bughunt.swarm.leader_faults import LeaderFaults
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.machine.base import Machine
 from raftsim.machine.standard import standard_machine
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
-from raftsim.raft.settings import Settings
-from raftsim.server.faults.link_model import Delay, Exponential, NetworkModel, Normal, Uniform
 from raftsim.server.ports import NodeSettings
 from raftsim.server.requests import ChangeMembership, TransferLeadership
-from raftsim.sim.disk import FORMS, RECORDS, DiskModel, Form
-from raftsim.sim.disk_content import ByteStore
+from raftsim.sim.byte_store import ByteStore
+from raftsim.sim.disk import FORMS, RECORDS, Form
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
-from raftsim.trace.events import CONFIG, Event
-
-# The random mix of faults and settings of one run.
-
-LITTLE_ROOM_BYTES: Final = 600  # a dozen writes
-
-
-@dataclass(frozen=True)
-class Weather:
-    """The probability of each fault in a step, and the settings of the world."""
-
-    crash: float
-    cut: float
-    pause: float
-    change: float
-    transfer: float
-    burst: float
-    wipe: float
-    network: NetworkModel
-    disk: DiskModel
-    settings: Settings
-    node_settings: NodeSettings
-
-    @property
-    def protected(self) -> bool:
-        """Whether a server that does not know of its removal cannot disturb the others (dissertation 4.2.3)."""
-        return self.settings.stickiness and (self.settings.pre_vote or self.settings.check_quorum)
-
-    def with_leases(self, drift: float) -> Weather:
-        """The same mix, with lease reads and the settings that they require."""
-        settings = replace(self.settings, lease_reads=True, max_clock_drift=drift, stickiness=True, fast_failover=False)
-        return replace(self, settings=settings)
-
-    def with_little_room(self) -> Weather:
-        """The same mix, with leaders that soon refuse writes that they cannot commit."""
-        return replace(self, settings=replace(self.settings, max_uncommitted_bytes=LITTLE_ROOM_BYTES))
-
-    def with_sizes(self, apply_batch_entries: int, max_command_bytes: int) -> Weather:
-        """The same mix, with servers that apply so many entries in a turn and take no larger commands."""
-        settings = replace(
-            self.node_settings, apply_batch_entries=apply_batch_entries, max_command_bytes=max_command_bytes
-        )
-        return replace(self, node_settings=settings)
-
-    @staticmethod
-    def draw(rng: Random) -> Weather:
-        delays: list[Delay] = [Uniform(0.0005, 0.002), Normal(0.01, 0.005), Exponential(0.005), Exponential(0.05)]
-        return Weather(
-            crash=rng.choice([0, 0.05, 0.15]),
-            cut=rng.choice([0, 0.05, 0.1]),
-            pause=rng.choice([0, 0.05]),
-            change=rng.choice([0, 0.05, 0.2]),
-            transfer=rng.choice([0, 0.05]),
-            burst=rng.choice([0, 0.03]),
-            wipe=rng.choice([0, 0.05]),
-            network=NetworkModel(
-                rng.choice(delays),
-                loss=rng.choice([0, 0.02, 0.2]),
-                duplicate=rng.choice([0, 0.1]),
-                fifo=rng.random() < 0.2,
-            ),
-            disk=DiskModel(0.0001, rng.choice([0.0005, 0.02]), 0.0001, rng.choice([0.001, 0.5])),
-            settings=Settings(
-                pre_vote=rng.random() < 0.7,
-                check_quorum=rng.random() < 0.7,
-                stickiness=rng.random() < 0.7,
-                fast_failover=rng.random() < 0.7,
-                max_append_entries=rng.choice([1, 3, 1024]),
-                max_inflight_appends=rng.choice([1, 64]),
-            ).scaled(rng.choice([0.2, 0.4, 1])),
-            node_settings=NodeSettings(
-                snapshot_threshold_entries=rng.choice([2, 10, 30, 1000]),
-                trailing_entries=rng.choice([0, 2, 15]),
-                snapshot_chunk_bytes=rng.choice([50, 150, 10_000]),
-            ),
-        )
-
-
-# Faults against the leader. Faults against random servers would seldom hit the leader at the right moment.
-
-DOUBTS: Final = 60  # reads of a leader that is cut off
-KEY: Final = "doubt"
-
-
-class LeaderFaults:
-    """`odds`: the probability of a fault in each step of the storm. `timeout_s`: the longest election timeout.
-
-    `change` asks a server for a random change of the membership, and `crash` kills it, if the run has such faults.
-    """
-
-    def __init__(
-        self, world: World, timeout_s: float, change: Callable[[str], None], crash: Callable[[str], None], seed: int
-    ) -> None:
-        self._crash = crash
-        self._world = world
-        self._timeout_s = timeout_s
-        self._change = change
-        self._rng = Random(f"{seed}/aimed")
-        self._striking = True
-        self.odds = self._rng.choice([0, 0.03, 0.1])
-        world.listeners[CONFIG].append(self._interrupt_change)
-
-    def strike(self) -> None:
-        leader = self._world.leader()
-        if self._rng.random() < self.odds and leader is not None and len(self._world.names) > 1:
-            self._rng.choice([self._delay, self._doubt])(leader)
-
-    def end(self) -> None:
-        """Cancel the later steps of all faults."""
-        self._striking = False
-
-    def _interrupt_change(self, event: Event) -> None:
-        """Sometimes kill a leader right after it has appended a configuration, so that it can't roll it back."""
-        if self._striking and event.node == self._world.leader() and self._rng.random() < self.odds:
-            self._after(self._rng.uniform(0, self._timeout_s / 10), partial(self._crash, event.node))
-
-    def _delay(self, leader: str) -> None:
-        """Clog one direction of a link of the leader: messages arrive late, maybe in another term."""
-        link = leader, self._rng.choice([name for name in self._world.names if name != leader])
-        src, dst = link if self._rng.random() < 0.5 else reversed(link)
-        self._world.clog(src, dst, self._timeout_s * self._rng.uniform(0.2, 3))
-
-    def _doubt(self, leader: str) -> None:
-        """Cut the leader off, perhaps during a transfer or a membership change, and send it many reads.
-
-        Its new entries are never committed, while the other servers commit writes that it cannot know.
-        """
-        world, rng = self._world, self._rng
-        luck = rng.random()
-        if luck < 0.4:
-            world.submit(leader, TransferLeadership())
-        elif luck < 0.7:
-            self._change(leader)
-        self._after(rng.uniform(0, 0.02), lambda: world.isolate(leader))
-        for number in range(DOUBTS):
-            moment_s = 3 * self._timeout_s * number / DOUBTS
-            self._after(moment_s, lambda: world.submit(leader, read(world, KEY)))
-            if number % 4 == 0:
-                self._after(moment_s, partial(self._write, rng.choice(world.names)))
-
-    def _write(self, name: str) -> None:
-        self._world.submit(name, write(self._world, KEY, repr(self._world.now)))
-
-    def _after(self, delay_s: float, act: Callable[[], object]) -> None:
-        def strike() -> None:
-            if self._striking:
-                act()
-
-        self._world.after(delay_s, strike)
-
 
 MAX_SERVERS: Final = 7
 SIZES: Final = (3, 4, 5)

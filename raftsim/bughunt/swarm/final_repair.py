@@ -8,53 +8,12 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
+from raftsim.bughunt.swarm.client_requests import index_of, read, write
+from raftsim.bughunt.swarm.cluster_queries import converged, members, settled
 from raftsim.check.violation import InvariantViolated, Violation
-from raftsim.machine.variables import put_command
-from raftsim.raft.raft import Raft
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import OK, REFUSED, Command, Outcome, Query
 from raftsim.sim.world import World
-
-
-def raft_of(world: World, name: str) -> Raft | None:
-    node = world.hosts[name].node
-    return node.raft if node is not None else None
-
-
-def wipeable(world: World) -> bool:
-    """Return whether at least three voters agree on the configuration, with all members up and no disk lost."""
-    assert world.judges is not None
-    committed = world.judges.expected.committed
-    _, config = committed.config_at(committed.last)
-    if config is None or config.joint or config.returning or len(config.voters) < 3:
-        return False
-    for id in config.members():
-        raft = raft_of(world, world.name_of(id))
-        if raft is None or raft.config != config:
-            return False
-        if config.is_voter(id) and not config.has_vote(id, raft.founding.incarnation):
-            return False
-    return True
-
-
-def remember(world: World, dead: Collection[str] = ()) -> bool:
-    """Return whether the leader knows that every voter, except the `dead` servers, has a disk with a valid vote."""
-    leader = world.leader()
-    raft = raft_of(world, leader) if leader else None
-    if raft is None or not raft.open_to_change:
-        return False
-    for id in raft.config.members():
-        name = world.name_of(id)
-        if name in dead:
-            continue
-        # The leader may take a vote away even if the server has proved since then that it is a founder.
-        if id in raft.config.returning or (id in raft.progress and raft.progress[id].lost_disk):
-            return False
-        server = raft_of(world, name)
-        if raft.config.is_voter(id) and (server is None or not raft.config.has_vote(id, server.founding.incarnation)):
-            return False
-    return True
-
 
 CALM_S: Final = 6.0  # requests that waited for a leader (up to 5 s) are done or given up, removals too
 AGREE_S: Final = 20.0
@@ -66,24 +25,6 @@ ELECT_S: Final = 10.0
 CONVERGENCE: Final = "convergence"
 SERVICE: Final = "service"
 DURABILITY: Final = "durability"
-
-
-def put(path: str, value: str) -> Command:
-    return Command(put_command("default", path, {"value": value}, None, 0))
-
-
-def get(path: str) -> Query:
-    return Query(("get", "default", path))
-
-
-def write(world: World, path: str, value: str) -> Command:
-    """Write the variable, or send the next sample command to an own machine."""
-    return put(path, value) if world.samples is None else world.samples.command()
-
-
-def read(world: World, path: str) -> Query:
-    """Read the variable, or send the next sample query to an own machine."""
-    return get(path) if world.samples is None else world.samples.query()
 
 
 def settle(world: World, *, retire: bool = False, dead: Collection[str] = (), corrupt: Collection[str] = ()) -> None:
@@ -210,37 +151,6 @@ def elected(world: World) -> str:
     leader = world.leader()
     assert leader is not None
     return leader
-
-
-def leading(world: World) -> Raft:
-    """The Raft state of the leader."""
-    raft = raft_of(world, leader) if (leader := world.leader()) else None
-    assert raft is not None, "no leader"
-    return raft
-
-
-def members(world: World) -> list[str]:
-    """The members of the cluster, as its leader sees them."""
-    return [world.name_of(id) for id in leading(world).config.members()]
-
-
-def settled(world: World) -> bool:
-    """Whether one leader is ready and no change of the membership is under way."""
-    return world.leader() is not None and leading(world).open_to_change
-
-
-def converged(world: World, broken: Collection[str] = ()) -> bool:
-    """Whether the cluster is settled and every member except the `broken` ones has applied the whole log."""
-    if not settled(world):
-        return False
-    others = [world.hosts[name].node for name in members(world) if name not in broken]
-    return {other and other.applied_index for other in others} == {leading(world).log.last_index}
-
-
-def index_of(outcome: Outcome) -> int:
-    """The log index of the value that was written or read; 0 if there is no value."""
-    variable = outcome.value["variable"]
-    return 0 if variable is None else int(variable["ModifyIndex"])
 
 
 def _answer(world: World, name: str, request: Command | Query, broken: Collection[str]) -> Outcome:

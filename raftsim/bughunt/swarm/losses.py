@@ -13,7 +13,7 @@ from math import inf
 from random import Random
 
 from raftsim.bughunt.swarm.change_history import ChangeHistory, expected_state
-from raftsim.bughunt.swarm.final_repair import raft_of, remember
+from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, raft_of
 from raftsim.raft.config import Config, vote_result
 from raftsim.sim.world import World
 
@@ -136,7 +136,7 @@ class Losses:
 
     def _is_founded(self) -> bool:
         """Return whether there has been a time when all voters had their votes on disk."""
-        if not self._founded and remember(self._world):
+        if not self._founded and all_voters_have_their_disks(self._world):
             rafts = [raft_of(self._world, name) for name in self._initial]
             self._founded = all(raft is not None and raft.durable.hard == raft.hard for raft in rafts)
         return self._founded
@@ -148,7 +148,7 @@ class Losses:
         that has lost a disk before counts only while every voter has its vote.
         """
         world = self._world
-        all_votes_back = remember(world)
+        all_votes_back = all_voters_have_their_disks(world)
         for name in self._initial:
             knows_a_term = expected_state(world).node(name).durable_hard[0] > 0
             intact = name not in self.corrupt and (all_votes_back or (name, 0) not in self._lost_disks)

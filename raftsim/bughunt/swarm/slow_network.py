@@ -6,7 +6,8 @@ from collections.abc import Collection
 from random import Random
 from typing import Final
 
-from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, demand, leading, members
+from raftsim.bughunt.swarm.cluster_queries import leading, members
+from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, demand
 from raftsim.bughunt.swarm.losses import has_quorum
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import NetworkModel, Uniform

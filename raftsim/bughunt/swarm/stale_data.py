@@ -6,8 +6,9 @@ from collections.abc import Collection
 from random import Random
 from typing import Final
 
-from raftsim.bughunt.swarm import final_repair
-from raftsim.bughunt.swarm.final_repair import demand, read, write
+from raftsim.bughunt.swarm import cluster_queries, final_repair
+from raftsim.bughunt.swarm.client_requests import read, write
+from raftsim.bughunt.swarm.final_repair import demand
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.server.requests import OK, Request, TransferLeadership
 from raftsim.sim.simulation import PendingOutcome
@@ -53,6 +54,8 @@ def _inject_and_repair(world: World, name: str, rng: Random, dead: Collection[st
     world.restart(name)
     world.run(final_repair.CALM_S)
     final_repair.converge(world, dead)
-    has_vote_again = world.run_until(lambda: final_repair.remember(world, dead), final_repair.STUCK_S)
+    has_vote_again = world.run_until(
+        lambda: cluster_queries.all_voters_have_their_disks(world, dead), final_repair.STUCK_S
+    )
     demand(world, has_vote_again, final_repair.CONVERGENCE, f"{name} didn't regain its vote after its data was removed")
     final_repair.serve(world, dead)

@@ -14,12 +14,13 @@ from random import Random
 from typing import Any, Final, Literal
 
 from raftsim import __version__
-from raftsim.bughunt.swarm import final_repair
+from raftsim.bughunt.swarm import client_requests, final_repair
 from raftsim.bughunt.swarm.blocks import Block, find_block, holds_committed_log
 from raftsim.bughunt.swarm.change_faults import ChangeFaults
+from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks
 from raftsim.bughunt.swarm.coverage import KILLED_FOR_GOOD, SLOW_FAILOVER
 from raftsim.bughunt.swarm.fault_schedule import Steadiness, Storm
-from raftsim.bughunt.swarm.final_repair import demand, remember
+from raftsim.bughunt.swarm.final_repair import demand
 from raftsim.bughunt.swarm.slow_network import fail_over_on_slow_network
 from raftsim.bughunt.swarm.stale_data import maybe_restart_with_stale_data
 from raftsim.check import UNKNOWN, Map, linearizable
@@ -27,9 +28,11 @@ from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exac
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.machine.base import Machine
 from raftsim.server.requests import OK, TransferLeadership
-from raftsim.sim.clients import ITEM, Clients, Load, Mix
+from raftsim.sim.clients import Clients, Load
 from raftsim.sim.server_config import Observer
-from raftsim.trace.events import Event, plain
+from raftsim.sim.workload import ITEM, Mix
+from raftsim.trace.event_json import plain
+from raftsim.trace.events import Event
 from raftsim.trace.file import Header, TraceWriter
 
 STORM_S: Final = 60.0
@@ -210,7 +213,7 @@ class Run:
         # A wiped server has heard of no leader yet, so a removed one can disturb the others through it.
         through_wiped = weather.wipe > 0 and not weather.settings.pre_vote
         final_repair.recover(world, retire=not weather.protected or through_wiped, dead=losses.dead)
-        returned = world.run_until(lambda: remember(world, losses.dead), RETURN_S)
+        returned = world.run_until(lambda: all_voters_have_their_disks(world, losses.dead), RETURN_S)
         demand(world, returned, final_repair.CONVERGENCE, "a lost vote is not given back")
         return None
 
@@ -224,7 +227,7 @@ class Run:
         self._hand_over_to_the_broken()
         well = next(name for name in world.names if name not in broken)
         # This write shows a leader that its disk hangs. It may be lost.
-        world.ask(well, final_repair.write(world, "first", ""))
+        world.ask(well, client_requests.write(world, "first", ""))
         final_repair.converge(world, broken)
         final_repair.serve(world, broken)
 
@@ -263,7 +266,7 @@ class Run:
         """The last value of every key of the clients."""
         final = {}
         for key in self.load.mix.names():
-            outcome = self.world.ask(final_repair.elected(self.world), final_repair.get(key))
+            outcome = self.world.ask(final_repair.elected(self.world), client_requests.get(key))
             demand(
                 self.world, outcome.kind == OK, final_repair.SERVICE, f"a last read: {outcome.kind}, {outcome.reason}"
             )

@@ -7,9 +7,11 @@ import click
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments.file_arguments import bad_traces
 from raftsim.cli.arguments.go_style_options import command
-from raftsim.trace.file import Record, TraceReader, first_difference
-from raftsim.trace.highlights import Chain, pick
-from raftsim.trace.sentences import Names, event_line
+from raftsim.trace.cause_chain import Chain, pick
+from raftsim.trace.comparison import first_difference
+from raftsim.trace.file import Record, TraceReader
+from raftsim.trace.sentences import event_line
+from raftsim.trace.server_names import Names
 
 SAME, DIFFERENT = 0, 1
 BEFORE = 3  # events shown before the first that differs

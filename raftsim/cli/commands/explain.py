@@ -11,9 +11,11 @@ from raftsim.cli.arguments.file_arguments import bad_traces, check_writable, wri
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.tables import Form, document_options
 from raftsim.cli.runs.explain_logs import are_logs, explain_logs
+from raftsim.trace.cause_chain import Chain, pick
 from raftsim.trace.file import TraceReader
-from raftsim.trace.highlights import Chain, highlights, pick
-from raftsim.trace.sentences import Names, event_line, printable, root
+from raftsim.trace.highlights import highlights
+from raftsim.trace.sentences import event_line, printable, root
+from raftsim.trace.server_names import Names
 
 
 @command(

@@ -19,14 +19,14 @@ from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.machine.variables import decode_command
 from raftsim.trace.export.histories import NoRegister
 from raftsim.trace.file import Record, TraceReader
-from raftsim.trace.sentences import Names
+from raftsim.trace.server_names import Names
 
 _FORMATS: Final = {
-    "shiviz": "raftsim.trace.export.viewers:shiviz",
-    "perfetto": "raftsim.trace.export.viewers:perfetto",
-    "edn": "raftsim.trace.export.histories:edn",
-    "elle": "raftsim.trace.export.histories:transactions",
-    "porcupine": "raftsim.trace.export.histories:porcupine",
+    "shiviz": "raftsim.trace.export.shiviz_log:shiviz",
+    "perfetto": "raftsim.trace.export.perfetto_json:perfetto",
+    "edn": "raftsim.trace.export.jepsen_history:edn",
+    "elle": "raftsim.trace.export.jepsen_history:transactions",
+    "porcupine": "raftsim.trace.export.porcupine_history:porcupine",
     "etcd-tla": "raftsim.trace.export.etcd_tla:lines",
 }
 _OF_CLIENTS: Final = ("edn", "elle", "porcupine")

@@ -57,7 +57,7 @@ def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
     if loaded.file.endswith(PROGRAM):
         raise Failure(f"{scenario}: a program has no steps that could be left out", code=BAD_INPUT)
     with failing(DoesNotFail, scenario, code=NOTHING), Progress() as progress:
-        play = package(mutant).module("bughunt.shrink.inevitable").play
+        play = package(mutant).module("bughunt.shrink.other_future").play
         search = Search(text_from_here(loaded.text, loaded.file), seed, play, progress.show)
         moments = search.run()
     if as_json:
@@ -87,8 +87,9 @@ def _told(scenario: Scenario, seed: int, mutant: str, last: Moment, without: Mom
     from raftsim.bughunt.mutants.run_with_mutant import player
     from raftsim.bughunt.shrink.inevitable import NOTHING_MORE
     from raftsim.scenario.record_replay import play_traced
-    from raftsim.trace.highlights import pick
-    from raftsim.trace.sentences import Names, event_line
+    from raftsim.trace.cause_chain import pick
+    from raftsim.trace.sentences import event_line
+    from raftsim.trace.server_names import Names
 
     with TemporaryDirectory(prefix="raftsim-inevitable-") as directory:
         trace = str(Path(directory) / "run.jsonl")

@@ -11,9 +11,11 @@ import click
 
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.check.all_checkers import INVARIANTS
-from raftsim.check.client_history.history_files import BadHistory, read_jepsen, read_porcupine
+from raftsim.check.client_history.history_files import BadHistory
+from raftsim.check.client_history.jepsen_reader import read_jepsen
 from raftsim.check.client_history.linearizable import linearizable
 from raftsim.check.client_history.models import Map
+from raftsim.check.client_history.porcupine_reader import read_porcupine
 from raftsim.check.expected_state import Limits
 from raftsim.check.recorded_events import WITHOUT_PAST, RecordedRun
 from raftsim.cli.arguments.file_arguments import bad_traces

@@ -19,7 +19,7 @@ from raftsim.cli.runs.scenario_arguments import check_mutant, seconds_of
 
 if TYPE_CHECKING:
     from raftsim.bughunt.mutants.mutant import Mutant
-    from raftsim.bughunt.sweep.subjects import Hunt
+    from raftsim.bughunt.sweep.mutant_hunt import Hunt
 
 FOUND, MISSED, INTERRUPTED = 0, 1, 130
 CORRECT: Final = ""  # stands for the program without a mutant
@@ -135,7 +135,7 @@ def _spring(chosen: Sequence[Mutant], seeds: range, jobs: int) -> list[Row]:
 
 def _hunt(chosen: Sequence[Mutant], seeds: range, wanted: int, storm_s: float, correct: int, jobs: int) -> list[Row]:
     """Measure how soon each mutant is found. The last row is for runs without one, which must find nothing."""
-    from raftsim.bughunt.sweep.subjects import hunt
+    from raftsim.bughunt.sweep.mutant_hunt import hunt
 
     tasks = {mutant.id: (hunt, mutant.id, seeds, wanted, storm_s) for mutant in chosen}
     if correct:

@@ -27,7 +27,8 @@ def replay(*, file: str, machine: str) -> int:
     from raftsim.scenario.language.problems import BadScenario
     from raftsim.scenario.record_replay import replay
     from raftsim.trace.file import TraceReader
-    from raftsim.trace.sentences import Names, event_line, printable
+    from raftsim.trace.sentences import event_line, printable
+    from raftsim.trace.server_names import Names
 
     try:
         with bad_traces():

@@ -24,7 +24,8 @@ from raftsim.cli.runs.compiled_form import use_compiled_form
 from raftsim.cli.runs.scenario_arguments import MAX_SEED, machine_option, mutant_option, text_from_here
 
 if TYPE_CHECKING:
-    from raftsim.bughunt.shrink.shrinker import Budget, Result, Shrinker
+    from raftsim.bughunt.shrink.shrinker import Budget, Shrinker
+    from raftsim.bughunt.shrink.shrunk_file import Result
     from raftsim.bughunt.sweep.subjects import Story, Swarm
 
 SHRUNK, NOTHING, INTERRUPTED = 0, 3, 130
@@ -69,7 +70,8 @@ def shrink(
     """
     use_compiled_form([subject], mutant)
     from raftsim.bughunt.shrink.shrink_swarm import NoScenario
-    from raftsim.bughunt.shrink.shrinker import SEEDS, Budget, DoesNotFail, Spent, result_of
+    from raftsim.bughunt.shrink.shrinker import Budget, DoesNotFail, Spent
+    from raftsim.bughunt.shrink.shrunk_file import SEEDS, result_of
     from raftsim.scenario.language.load import PROGRAM
 
     scenario_arguments.check_mutant(mutant)
@@ -95,8 +97,9 @@ def shrink(
 
 def _shrink(subject: Swarm | Story, seed: int, runs: Budget, progress: Progress) -> tuple[Shrinker, int]:
     """Search for the smallest scenario. Returns the shrinker, which has the result, and the exit code."""
+    from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
     from raftsim.bughunt.shrink.shrink_swarm import first_that_replays, restart_scenario
-    from raftsim.bughunt.shrink.shrinker import CandidateRunner, DoesNotFail, Shrinker
+    from raftsim.bughunt.shrink.shrinker import DoesNotFail, Shrinker
     from raftsim.bughunt.sweep.subjects import Swarm
     from raftsim.sim.reference_machine import EQUAL_ANSWERS
 
@@ -137,7 +140,7 @@ def _summary(result: Result, steps: int, runs: Budget, ended: int) -> str:
         f"{'':{len(word)}}  {result.judge}: {result.reason}",
     ]
     if result.failing is not None:
-        from raftsim.bughunt.shrink.shrinker import SEEDS
+        from raftsim.bughunt.shrink.shrunk_file import SEEDS
 
         lines.append(f"{'':{len(word)}}  {result.failing} of {SEEDS} seeds fail so")
     return "\n".join([*lines, f"Replay: {result.replay}"])

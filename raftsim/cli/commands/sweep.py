@@ -25,9 +25,10 @@ from raftsim.cli.runs.scenario_arguments import MAX_SEED, load_all, machine_opti
 if TYPE_CHECKING:
     from concurrent.futures import Executor
 
-    from raftsim.bughunt.sweep.seed_result import Result, Tally
+    from raftsim.bughunt.sweep.saved_state import Folder
+    from raftsim.bughunt.sweep.seed_result import Result
     from raftsim.bughunt.sweep.subjects import Story, Subject, Swarm
-    from raftsim.bughunt.sweep.sweep_output import Folder
+    from raftsim.bughunt.sweep.tally import Tally
 
 PASS, VIOLATED, VACUOUS, BROKEN, INTERRUPTED = 0, 1, 3, 4, 130
 MAX_SEEDS: Final = 1_000_000  # in one sweep
@@ -114,7 +115,7 @@ def sweep(
     but some runs prove nothing, 4 when the workers fail, 130 after Ctrl-C, which prints the results so far.
     """
     is_slow = use_compiled_form([subject], mutant)
-    from raftsim.bughunt.sweep import sweep_output
+    from raftsim.bughunt.sweep import saved_state, sweep_output
     from raftsim.local_cluster.state_folder import state_folder
 
     scenario_arguments.check_mutant(mutant)
@@ -125,7 +126,7 @@ def sweep(
     if junit:
         check_writable("junit", junit)
     chosen, numbers = subject_of(subject, storm, mutant, machine), seeds_of(seeds)
-    files = sweep_output.Folder(Path(folder) if folder else state_folder() / "sweeps" / chosen.name, chosen, numbers)
+    files = saved_state.Folder(Path(folder) if folder else state_folder() / "sweeps" / chosen.name, chosen, numbers)
     job = _Sweep(chosen, numbers, files, keep, f" -executor={executor}" if executor else "")
     job.hint = COMPILE if is_slow else ""
     began = time.perf_counter()
@@ -152,7 +153,7 @@ class _Sweep:
     """One sweep: its subject, its seeds, the results so far, and their folder."""
 
     def __init__(self, subject: Subject, seeds: range, folder: Folder, keep: str, how: str) -> None:
-        from raftsim.bughunt.sweep.seed_result import Tally
+        from raftsim.bughunt.sweep.tally import Tally
 
         self.subject = subject
         self.seeds = seeds
@@ -166,7 +167,7 @@ class _Sweep:
         self.hint = ""  # printed if the sweep takes long
 
     def prepare(self, *, resume: bool) -> None:
-        from raftsim.bughunt.sweep.sweep_output import BadState
+        from raftsim.bughunt.sweep.saved_state import BadState
 
         if not resume:
             try:
@@ -265,7 +266,8 @@ def seeds_of(text: str) -> range:
 
 @contextmanager
 def _executor(name: str, workers: int) -> Iterator[Executor]:
-    from raftsim.bughunt.sweep.process_pool import BadExecutor, Inline, executor_of, processes
+    from raftsim.bughunt.sweep.named_executors import BadExecutor, executor_of
+    from raftsim.bughunt.sweep.process_pool import Inline, processes
 
     if not name:
         with Inline() if workers == 1 else processes(workers) as executor:

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Final, NamedTuple, TextIO
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
+from raftsim.bughunt.sweep.junit_xml import ERROR, FAILURE, Case, document
 from raftsim.bughunt.sweep.seed_result import FAILED, PASS, VACUOUS
-from raftsim.bughunt.sweep.sweep_output import ERROR, FAILURE, Case, document
 from raftsim.cli.runs import play_scenarios
 from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.judgement import Judgement

@@ -37,9 +37,10 @@ from raftsim.scenario.steps.run_context import Line, Look
 from raftsim.scenario.steps.run_report import Report
 from raftsim.sim.server_config import Observer
 from raftsim.trace import events
-from raftsim.trace.events import Event, plain
+from raftsim.trace.event_json import plain
+from raftsim.trace.events import Event
 from raftsim.trace.file import Record
-from raftsim.trace.sentences import Names
+from raftsim.trace.server_names import Names
 
 if TYPE_CHECKING:
     from raftsim.bughunt.swarm.swarm_run import Ending

@@ -29,7 +29,7 @@ from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.change_events import ANY, AT_ONCE, Batch, Gap, Wanted
 from raftsim.server.known_servers import LEFT
 from raftsim.server.requests import REFUSED, UNREACHABLE, Outcome
-from raftsim.trace.events import compact
+from raftsim.trace.event_json import compact
 from raftsim.trace.file import Header
 from raftsim.trace.server_event_buffer import Missed
 

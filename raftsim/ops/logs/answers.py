@@ -18,7 +18,8 @@ from raftsim.ops.why.status_verdict import SENTENCES
 from raftsim.products.facts import PRODUCTS
 from raftsim.report.formatting import count, lasted
 from raftsim.scenario.language import yaml_output
-from raftsim.trace.sentences import Names, phrase, printable
+from raftsim.trace.sentences import phrase, printable
+from raftsim.trace.server_names import Names
 
 SHOWN: Final = 30  # answers, as text and on the page
 PROOF_LINES: Final = 4

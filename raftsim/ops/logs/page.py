@@ -16,7 +16,8 @@ from raftsim.ops.logs.incidents import STANDS, STEPS_DOWN
 from raftsim.report.formatting import count
 from raftsim.report.html import Html, join, tag
 from raftsim.report.html_document import frame
-from raftsim.trace.sentences import Names, phrase
+from raftsim.trace.sentences import phrase
+from raftsim.trace.server_names import Names
 
 MARKS: Final = 120  # lines of one incident: the first and the last ones, and the proof
 GAP_S: Final = 3  # after so long without a line, the state of a server is not known

@@ -14,7 +14,7 @@ from raftsim.network.peer_streams import cannot_listen
 from raftsim.scenario.interactive.input_log import InputLog
 from raftsim.scenario.interactive.virtual_agent import Life, VirtualAgent
 from raftsim.server.change_events import Events
-from raftsim.sim.virtual_time import EPOCH_NS
+from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.world import World
 from raftsim.trace.events import Event
 

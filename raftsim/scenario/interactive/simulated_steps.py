@@ -22,7 +22,7 @@ from raftsim.scenario.model.scenario_model import Cluster, Scenario
 from raftsim.scenario.model.target import InvariantBroken
 from raftsim.scenario.steps.run_context import RunContext
 from raftsim.server.faults.link_model import kind_of
-from raftsim.trace.events import recorded_name
+from raftsim.trace.event_json import recorded_name
 
 MAX_WAITING: Final = 16  # steps that may wait, while another takes time or time stands still
 AGAIN_S: Final = 0.3  # a step that was not possible is tried again after this time

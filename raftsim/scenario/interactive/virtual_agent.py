@@ -19,7 +19,7 @@ from raftsim.scenario.interactive.input_log import InputLog
 from raftsim.scenario.simulated.sim_api import SimAcl, SimAgent
 from raftsim.server.change_events import Events
 from raftsim.server.requests import Outcome, Request
-from raftsim.sim.virtual_time import EPOCH_NS
+from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.world import World
 from raftsim.trace.server_event_buffer import ServerEventBuffer
 

@@ -26,9 +26,10 @@ from raftsim.scenario.steps.run_report import VIOLATED, Report
 from raftsim.server.secret_filter import SecretFilter
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
-from raftsim.trace.events import FAULT, PAUSE, Event, plain
-from raftsim.trace.kept_events import SimulationBuffer
-from raftsim.trace.state_so_far import ActiveFaults
+from raftsim.trace.active_faults import ActiveFaults
+from raftsim.trace.event_json import plain
+from raftsim.trace.events import FAULT, PAUSE, Event
+from raftsim.trace.simulation_buffer import SimulationBuffer
 
 REST_S: Final = 0.01  # between two turns
 

@@ -14,7 +14,7 @@ from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.client_group import MAX_CLIENTS, PREFIX, ClientGroup
 from raftsim.scenario.model.conditions import Acked, Clause, Elections, Latency, Unavailable
 from raftsim.server.faults.fault_json import Comparison
-from raftsim.sim.clients import Mix
+from raftsim.sim.workload import Mix
 
 MAX_GROUPS: Final = 16
 MAX_KEYS: Final = 1000

@@ -18,7 +18,7 @@ from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Field
 from raftsim.scenario.model import selectors
 from raftsim.scenario.model.scenario_model import Cluster
 from raftsim.server.ports import OLDEST_PROTOCOL, PEER_PROTOCOL, NodeSettings
-from raftsim.sim.server_config import Identity
+from raftsim.sim.server_identities import Identity
 
 SNAPSHOT: Final = ("snapshot_threshold_entries", "trailing_entries")
 EARLY_ENTRIES: Final = 10  # between two snapshots of an own machine

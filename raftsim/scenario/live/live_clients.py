@@ -18,7 +18,7 @@ from raftsim.scenario.model.client_group import ClientGroup, ServerDirectory
 from raftsim.scenario.model.variable_requests import ITEM
 from raftsim.server.requests import INVALID, LINK_LOST, OK, REFUSED, UNKNOWN, UNREACHABLE, Command, Outcome, Query
 from raftsim.sim.clients import Clients
-from raftsim.sim.reference_machine import Samples
+from raftsim.sim.sample_requests import Samples
 
 # longer than the server's own limit, so that the server decides the outcome
 SETTINGS: Final = ClientSettings(answer_timeout_s=40.0)

@@ -29,7 +29,7 @@ from raftsim.scenario.model.operator_calls import Call, Reply
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import ClientRun, Pairs, Status, TargetError
 from raftsim.scenario.model.variable_requests import Ask, request_of
-from raftsim.sim.reference_machine import Samples
+from raftsim.sim.sample_requests import Samples
 
 POLL_S = 0.02
 PRODUCT_POLL_S = 0.1  # a status costs the products some milliseconds

@@ -7,7 +7,8 @@ from dataclasses import dataclass, field
 from random import Random
 from typing import Final, Protocol
 
-from raftsim.sim.clients import Choose, Load, Mix
+from raftsim.sim.clients import Choose, Load
+from raftsim.sim.workload import Mix
 
 MAX_CLIENTS: Final = 64  # in one group
 PREFIX: Final = "clients/"  # of the variables that clients read and write

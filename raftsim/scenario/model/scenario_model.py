@@ -17,7 +17,7 @@ from raftsim.scenario.model.target import Action
 from raftsim.server.faults.link_model import Delay, NetworkModel
 from raftsim.server.ports import PEER_PROTOCOL, NodeSettings
 from raftsim.sim.disk import DiskModel
-from raftsim.sim.server_config import Identity
+from raftsim.sim.server_identities import Identity
 
 
 @dataclass(frozen=True, slots=True)

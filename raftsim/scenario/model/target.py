@@ -12,7 +12,7 @@ from raftsim.scenario.model.operator_calls import Call, Reply
 from raftsim.scenario.model.variable_requests import Ask
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import Outcome
-from raftsim.sim.reference_machine import Samples
+from raftsim.sim.sample_requests import Samples
 from raftsim.sim.world import World
 
 EffectCount = Callable[[], int]  # how often a fault had an effect since; True where effects are not counted

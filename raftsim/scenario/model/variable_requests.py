@@ -7,7 +7,7 @@ from typing import Final
 
 from raftsim.machine.variables import put_command
 from raftsim.server.requests import Command, Query
-from raftsim.sim.reference_machine import Samples
+from raftsim.sim.sample_requests import Samples
 
 NAMESPACE: Final = "default"
 ITEM: Final = "value"  # the only item of every variable that a scenario writes

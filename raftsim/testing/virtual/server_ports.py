@@ -18,8 +18,8 @@ from raftsim.raft.errors import ProtocolViolation
 from raftsim.scenario.interactive.virtual_agent import Life, VirtualAgent
 from raftsim.server.change_events import Events
 from raftsim.server.ports import PeerInfo
+from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.server_config import Observer
-from raftsim.sim.virtual_time import EPOCH_NS
 from raftsim.sim.world import World
 from raftsim.testing.virtual.event_loop import VirtualLoop
 from raftsim.trace.events import CRASH, FAULT, START, Event

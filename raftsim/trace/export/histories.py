@@ -1,4 +1,4 @@
-"""Exports the operations of clients for other checkers: reads and writes of variables, as registers.
+"""Extracts the client history from a trace, for other checkers: reads and writes of variables, as registers.
 
 As in Jepsen, a process has one operation at a time. After an unknown outcome it has no further ones, because the
 operation may still take effect; the next operation belongs to a new process.
@@ -6,17 +6,15 @@ operation may still take effect; the next operation belongs to a new process.
 
 from __future__ import annotations
 
-import json
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from difflib import get_close_matches
 from heapq import heappop, heappush
 from itertools import count
 from typing import Any, Final
 
-from raftsim.trace.events import CRASH, OUTCOME, REQUEST, compact
+from raftsim.trace.command_text import inner
+from raftsim.trace.events import CRASH, OUTCOME, REQUEST
 from raftsim.trace.file import Record
-from raftsim.trace.sentences import inner
 
 READ: Final = "read"
 WRITE: Final = "write"
@@ -145,101 +143,3 @@ def items_in(value: Any) -> dict[str, str] | None:
     variable = value.get("variable") if isinstance(value, dict) else None
     items = variable.get("Items") if isinstance(variable, dict) else None
     return items if isinstance(items, dict) else None
-
-
-# Exports a history for Jepsen's checkers: one EDN map a line.
-#
-# `edn` writes independent registers, with values `[key value]` as in `jepsen.independent`, or for Knossos a single
-# register with plain values. `transactions` writes a transaction of one operation for each, as Elle needs it. The value
-# of a variable is the map of its items, or nil.
-
-_TYPES: Final = {"ok": ":ok", "refused": ":fail", "unknown": ":info"}
-
-
-def edn(records: Iterable[Record], decode: Decode, key: str = "") -> Iterator[str]:
-    """Invocations and completions in order; with `key`, only those of that variable. Raises NoRegister."""
-    history = operations(records, decode)
-    if not key:
-        return _history(history, lambda one, value: f":f :{one.function}, :value [{_string(one.key)} {value}]")
-    chosen = [one for one in history if one.key == key]
-    if not chosen:
-        near = get_close_matches(key, {one.key for one in history}, n=1, cutoff=0)
-        raise NoRegister(f"no client read or wrote {key!r}" + "".join(f" (did you mean {other!r}?)" for other in near))
-    return _history(chosen, lambda one, value: f":f :{one.function}, :value {value}")
-
-
-def transactions(records: Iterable[Record], decode: Decode) -> Iterator[str]:
-    """Invocations and completions in order. Raises NoRegister, also for values that are not unique for their key."""
-    history = operations(records, decode)
-    written = set()
-    for one in history:
-        value = one.key, _value(one)
-        if one.function == WRITE and (one.value is None or value in written):
-            raise NoRegister(
-                f"event {one.called.seq} deletes {one.key}, or writes a value again: Elle needs unique ones"
-            )
-        written.add(value)
-    return _history(history, lambda one, value: f":f :txn, :value [[:{one.function[0]} {_string(one.key)} {value}]]")
-
-
-def _history(calls: Iterable[Operation], describe: Callable[[Operation, str], str]) -> Iterator[str]:
-    """`told` gives the function and the value of an operation."""
-    history: list[tuple[int, Operation, str]] = []
-    for operation in calls:
-        history.append((operation.called.seq, operation, ":invoke"))
-        if operation.returned is not None:
-            history.append((operation.returned.seq, operation, _TYPES.get(operation.ended, ":info")))
-    # A crash ends several operations at once. The sort is stable, so they stay in the order of their calls.
-    for index, (_, operation, type) in enumerate(sorted(history, key=lambda step: step[0])):
-        record = operation.called if type == ":invoke" else operation.returned
-        assert record is not None
-        value = "nil" if operation.function != WRITE and type != ":ok" else _value(operation)
-        yield (
-            f"{{:index {index}, :type {type}, :process {operation.process}, {describe(operation, value)}, "
-            f":time {round(record.time * 1e9)}}}"
-        )
-
-
-def _value(operation: Operation) -> str:
-    if operation.value is None:
-        return "nil"
-    return "{" + ", ".join(f"{_string(key)} {_string(value)}" for key, value in sorted(operation.value.items())) + "}"
-
-
-def _string(text: object) -> str:
-    return json.dumps(str(text))
-
-
-# Exports a history for Porcupine: one JSON object a line, with the fields of its `Operation`.
-#
-# Input is {"Op": "read" or "write", "Key", "Value"}, Output {"Value", "Unknown"}; a value is the object with a
-# variable's items, or null. Refused operations are left out, because they had no effect. Operations with an unknown
-# outcome return after all others, and their output must match any value.
-
-
-def porcupine(records: Iterable[Record], decode: Decode) -> Iterator[str]:
-    """The operations in the order of their calls. Raises NoRegister.
-
-    Times are nanoseconds. Events at the same instant get different times, because their order is known and matters.
-    """
-    history = [operation for operation in operations(records, decode) if operation.ended != "refused"]
-    moments = {
-        record.seq: record.time for operation in history for record in (operation.called, operation.returned) if record
-    }
-    times: dict[int, int] = {}
-    last = -1
-    for seq, time in sorted(moments.items()):
-        last = times[seq] = max(last + 1, round(time * 1e9))
-    for operation in history:
-        known = operation.ended == "ok" and operation.returned is not None
-        wrote = operation.value if operation.function == "write" else None
-        read = operation.value if operation.function == "read" and known else None
-        yield compact(
-            {
-                "ClientId": operation.process,
-                "Input": {"Op": operation.function, "Key": operation.key, "Value": wrote},
-                "Call": times[operation.called.seq],
-                "Output": {"Value": read, "Unknown": not known},
-                "Return": times[operation.returned.seq] if known and operation.returned else last + 1,
-            }
-        )

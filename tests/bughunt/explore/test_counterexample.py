@@ -6,10 +6,13 @@ from typing import Any
 
 import pytest
 
-from raftsim.bughunt.explore.cluster_states import DELIVER, Action, Bounds, Violation, World, Worlds
+from raftsim.bughunt.explore.bounds import Bounds
+from raftsim.bughunt.explore.cluster_states import DELIVER, Action, World, Worlds
 from raftsim.bughunt.explore.counterexample import CannotBeTold, as_scenario
+from raftsim.bughunt.explore.dead_ends import Mapper
+from raftsim.bughunt.explore.invariants import Violation
 from raftsim.bughunt.explore.server_transitions import TIMEOUT
-from raftsim.bughunt.explore.state_search import Explorer, Mapper
+from raftsim.bughunt.explore.state_search import Explorer
 from raftsim.check.all_checkers import Judges
 from raftsim.check.commitment import CommitQuorum, Durability
 from raftsim.check.elections import ElectionSafety, LeaderCompleteness

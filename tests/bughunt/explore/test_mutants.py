@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from raftsim.bughunt.explore.cluster_states import Bounds
-from raftsim.bughunt.explore.state_search import GOALS, Mapper
+from raftsim.bughunt.explore.bounds import Bounds
+from raftsim.bughunt.explore.dead_ends import GOALS, Mapper
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.bughunt.mutants.run_with_mutant import Copy, Planted
 
@@ -70,7 +70,7 @@ OTHERS = {
 
 
 def explore(package: Any, bounds: dict[str, Any], explorer: str = "Explorer") -> Any:
-    there = package.module("bughunt.explore.state_search")  # has both classes
+    there = package.module("bughunt.explore.dead_ends")  # has or imports all three classes
     return getattr(there, explorer)(there.Bounds(**bounds)).run()
 
 

@@ -4,7 +4,8 @@ from typing import Any
 
 import pytest
 
-from raftsim.bughunt.explore.cluster_states import Bounds, World
+from raftsim.bughunt.explore.bounds import Bounds
+from raftsim.bughunt.explore.cluster_states import World
 from raftsim.bughunt.explore.server_transitions import View
 from raftsim.bughunt.explore.state_search import Explorer, Result
 from tests.bughunt.explore.planted import PLANTED, Plant

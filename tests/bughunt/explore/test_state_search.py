@@ -8,9 +8,11 @@ from typing import Any
 
 import pytest
 
-from raftsim.bughunt.explore.cluster_states import COMMITTED, OLD_COMMITTED, SOMETIMES, TWO_LEADERS, Bounds
-from raftsim.bughunt.explore.counterexample import sentence
-from raftsim.bughunt.explore.state_search import GOALS, Explorer, Mapper, Result
+from raftsim.bughunt.explore.action_text import sentence
+from raftsim.bughunt.explore.bounds import Bounds
+from raftsim.bughunt.explore.dead_ends import GOALS, Mapper
+from raftsim.bughunt.explore.invariants import COMMITTED, OLD_COMMITTED, SOMETIMES, TWO_LEADERS
+from raftsim.bughunt.explore.state_search import Explorer, Result
 from tests.bughunt.explore.planted import PLANTED, Plant, figure_8, refusals_ignored, vote_kept_into_later_terms
 
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.bughunt.sweep.subjects import hunt
+from raftsim.bughunt.sweep.mutant_hunt import hunt
 
 SEEDS = 40
 STORM_S = 10.0

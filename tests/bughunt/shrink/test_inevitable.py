@@ -8,15 +8,8 @@ from hypothesis import strategies as st
 
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.bughunt.mutants.run_with_mutant import package, trap_file
-from raftsim.bughunt.shrink.inevitable import (
-    CHANCES,
-    OTHER_CHANCES,
-    Course,
-    Moment,
-    Otherwise,
-    Search,
-    Turn,
-)
+from raftsim.bughunt.shrink.inevitable import CHANCES, OTHER_CHANCES, Moment, Search
+from raftsim.bughunt.shrink.other_future import Course, Otherwise, Turn
 
 EVENTS = 1000
 
@@ -41,7 +34,7 @@ def test_the_last_moment_with_a_good_future_and_the_next_one(lost: int) -> None:
 
 
 def play_with(mutant: str) -> Otherwise:
-    otherwise: Otherwise = package(mutant).module("bughunt.shrink.inevitable").play
+    otherwise: Otherwise = package(mutant).module("bughunt.shrink.other_future").play
     return otherwise
 
 

@@ -6,10 +6,12 @@ from dataclasses import replace
 
 import pytest
 
+from raftsim.bughunt.shrink.acts_to_scenario import scenario_of
+from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
 from raftsim.bughunt.shrink.play_candidate import play
-from raftsim.bughunt.shrink.shrink_swarm import NoScenario, SwarmShrinker, first_that_replays, scenario_of
-from raftsim.bughunt.shrink.shrinker import Budget, CandidateRunner, DoesNotFail, Shrinker
-from raftsim.bughunt.shrink.swarm_replay import Act, Recording
+from raftsim.bughunt.shrink.shrink_swarm import NoScenario, SwarmShrinker, first_that_replays
+from raftsim.bughunt.shrink.shrinker import Budget, DoesNotFail, Shrinker
+from raftsim.bughunt.shrink.swarm_recording import Act, Recording
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import verb_of, write
 from raftsim.scenario.steps.run_report import DURABILITY, LIVENESS

@@ -2,9 +2,10 @@
 
 import pytest
 
-from raftsim.bughunt.shrink.shrink_swarm import scenario_of
-from raftsim.bughunt.shrink.shrinker import CandidateRunner
-from raftsim.bughunt.shrink.swarm_replay import Act, record, replay
+from raftsim.bughunt.shrink.acts_to_scenario import scenario_of
+from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
+from raftsim.bughunt.shrink.swarm_recording import Act, record
+from raftsim.bughunt.shrink.swarm_replay import replay
 from raftsim.bughunt.swarm import swarm_run as swarm
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import write

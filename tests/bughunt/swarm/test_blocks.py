@@ -7,11 +7,12 @@ import pytest
 
 from raftsim.bughunt.swarm import swarm_run
 from raftsim.bughunt.swarm.blocks import Block, find_block
-from raftsim.bughunt.swarm.final_repair import converged, elected, repair
+from raftsim.bughunt.swarm.cluster_queries import converged
+from raftsim.bughunt.swarm.final_repair import elected, repair
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.bughunt.sweep import sweep_output
-from raftsim.bughunt.sweep.seed_result import Tally
 from raftsim.bughunt.sweep.subjects import Swarm
+from raftsim.bughunt.sweep.tally import Tally
 from raftsim.raft import membership
 from raftsim.raft.config import REMOVE
 from raftsim.raft.settings import Settings

@@ -4,9 +4,9 @@ from itertools import permutations
 
 import pytest
 
-from raftsim.bughunt.swarm import final_repair
+from raftsim.bughunt.swarm import client_requests, final_repair
+from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.coverage import WIPED
-from raftsim.bughunt.swarm.final_repair import put
 from raftsim.bughunt.swarm.swarm_run import play
 from raftsim.check.violation import InvariantViolated
 from raftsim.raft.config import REMOVE
@@ -108,7 +108,7 @@ def test_a_slow_cluster_with_progress_is_waited_for(monkeypatch: pytest.MonkeyPa
     late = next(name for name in world.names if name != leader)
     world.cut(leader, late)
     for number in range(100):
-        assert world.ask(leader, final_repair.put(f"key/{number}", "")).kind == "ok"
+        assert world.ask(leader, client_requests.put(f"key/{number}", "")).kind == "ok"
     world.heal()
     began = world.now
     final_repair.converge(world)

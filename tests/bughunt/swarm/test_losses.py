@@ -4,9 +4,10 @@ from random import Random
 
 import pytest
 
+from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, converged
 from raftsim.bughunt.swarm.coverage import KILLED_FOR_GOOD, ROTTEN
 from raftsim.bughunt.swarm.fault_schedule import Storm
-from raftsim.bughunt.swarm.final_repair import converged, elected, remember, settle
+from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.bughunt.swarm.swarm_run import play
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
@@ -38,7 +39,7 @@ def test_only_a_minority_is_lost_until_its_votes_are_back(servers, most):
     assert not any(losses.tolerates([name]) for name in world.names if name not in lost)
     for name in lost:
         world.restart(name)
-    assert world.run_until(lambda: remember(world) and converged(world), 20)
+    assert world.run_until(lambda: all_voters_have_their_disks(world) and converged(world), 20)
     assert all(losses.tolerates([name]) for name in world.names)
     assert not losses.beyond
 
@@ -100,7 +101,7 @@ def test_nothing_is_lost_before_all_initial_servers_are_founders():
     world = World(3, seed=1, founded=False)
     losses = Losses(world, Random(1), TIMEOUT_S, founded=False)
     assert losses.choose_disks() == []
-    assert world.run_until(lambda: remember(world) and converged(world), 20)
+    assert world.run_until(lambda: all_voters_have_their_disks(world) and converged(world), 20)
     assert losses.choose_disks()
 
 
@@ -121,7 +122,7 @@ def test_a_server_with_a_corrupt_log_comes_back_on_an_empty_disk():
             break
     assert storm.seen[ROTTEN]
     settle(storm.world, retire=True, corrupt=storm.losses.corrupt)
-    assert storm.world.run_until(lambda: remember(storm.world), 20)
+    assert storm.world.run_until(lambda: all_voters_have_their_disks(storm.world), 20)
 
 
 def test_servers_crash_for_good_in_runs_with_membership_changes():

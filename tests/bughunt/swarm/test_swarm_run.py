@@ -13,7 +13,7 @@ from raftsim.bughunt.swarm import swarm_run as swarm
 from raftsim.bughunt.swarm.coverage import FACTS
 from raftsim.bughunt.swarm.swarm_run import Ending, play
 from raftsim.machine.sessions import Sessions
-from raftsim.sim.clients import Script
+from raftsim.sim.workload import Script
 from tests import hashseeds
 
 SEEDS = range(20)

@@ -14,10 +14,12 @@ from pathlib import Path
 import pytest
 
 from raftsim.agent.process import ProcessId
-from raftsim.bughunt.sweep.process_pool import BadExecutor, Inline, executor_of, processes, spread
-from raftsim.bughunt.sweep.seed_result import FAILED, PASS, Result, Tally
+from raftsim.bughunt.sweep.named_executors import BadExecutor, executor_of
+from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
+from raftsim.bughunt.sweep.saved_state import BadState, Folder
+from raftsim.bughunt.sweep.seed_result import FAILED, PASS, Result
 from raftsim.bughunt.sweep.subjects import Story, Subject, Swarm
-from raftsim.bughunt.sweep.sweep_output import BadState, Folder
+from raftsim.bughunt.sweep.tally import Tally
 from tests.bughunt.sweep import planted
 
 SCENARIOS = Path(__file__).parents[3] / "scenarios"

@@ -4,7 +4,8 @@ import random
 
 import pytest
 
-from raftsim.bughunt.sweep.seed_result import FAILED, MAX_GROUPS, OTHERS, Result, Tally, ranges, signature
+from raftsim.bughunt.sweep.seed_result import FAILED, Result, signature
+from raftsim.bughunt.sweep.tally import MAX_GROUPS, OTHERS, Tally, ranges
 from tests.bughunt.sweep.test_process_pool import _plain
 
 

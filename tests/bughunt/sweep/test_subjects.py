@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from raftsim.bughunt.sweep.subjects import Hunt, at_most, hunt
+from raftsim.bughunt.sweep.mutant_hunt import Hunt, at_most, hunt
 
 ID = "any-log-gets-the-vote"
 

@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 
 from raftsim.check import OK, VIOLATED, Map, linearizable
-from raftsim.check.client_history import history_files
-from raftsim.check.client_history.history_files import BadHistory, forms, shown
+from raftsim.check.client_history import jepsen_reader, porcupine_reader
+from raftsim.check.client_history.edn_parser import forms, shown
+from raftsim.check.client_history.history_files import BadHistory
 
 STALE = """\
 {:process 0, :type :invoke, :f :write, :value 1}
@@ -27,11 +28,11 @@ def test_a_register_of_knossos(ended: str, verdict: str) -> None:
         f"; a comment\n({text})",
         text.replace("{:process", "#jepsen.history.Op{:process"),
     ):
-        assert linearizable(history_files.read_jepsen(whole).operations, Map()).verdict == verdict
+        assert linearizable(jepsen_reader.read_jepsen(whole).operations, Map()).verdict == verdict
 
 
 def test_check_and_set_keys_and_the_nemesis() -> None:
-    history = history_files.read_jepsen(
+    history = jepsen_reader.read_jepsen(
         """
 {:process :nemesis :type :info :f :start :value nil}
 {:process 0 :type :invoke :f :write :value [:x 1] :time 1000000000}
@@ -77,7 +78,7 @@ def test_check_and_set_keys_and_the_nemesis() -> None:
 )
 def test_mistakes_are_told_with_their_line(text: str, message: str) -> None:
     with pytest.raises(BadHistory) as bad:
-        history_files.read_jepsen(text)
+        jepsen_reader.read_jepsen(text)
     assert f"{bad.value.line}: {bad.value}".startswith(message)
 
 
@@ -94,13 +95,13 @@ def test_porcupine() -> None:
     line = '{"ClientId":0,"Input":{"Op":"%s","Key":"k","Value":%s},"Call":%d,"Output":%s,"Return":%d}\n'
     done, unknown = '{"Value":null,"Unknown":false}', '{"Value":null,"Unknown":true}'
     text = line % ("write", '{"a":"1"}', 0, done, 1) + "\n" + line % ("read", "null", 2, done, 3)
-    assert linearizable(history_files.read_porcupine(text).operations, Map()).verdict == VIOLATED
+    assert linearizable(porcupine_reader.read_porcupine(text).operations, Map()).verdict == VIOLATED
     text += line % ("write", "null", 0, unknown, 9)
-    assert linearizable(history_files.read_porcupine(text).operations, Map()).verdict == OK
+    assert linearizable(porcupine_reader.read_porcupine(text).operations, Map()).verdict == OK
     with pytest.raises(BadHistory) as bad:
-        history_files.read_porcupine(text + '{"ClientId":0}')
+        porcupine_reader.read_porcupine(text + '{"ClientId":0}')
     assert (bad.value.line, str(bad.value)) == (5, "not an operation of Porcupine: 'Input' is missing")
     with pytest.raises(BadHistory, match="a register has the Op read and write, got 'append'"):
-        history_files.read_porcupine(line % ("append", "null", 0, done, 1))
+        porcupine_reader.read_porcupine(line % ("append", "null", 0, done, 1))
     with pytest.raises(BadHistory, match="Return 1 is before Call 5"):
-        history_files.read_porcupine(line % ("write", "null", 5, done, 1))
+        porcupine_reader.read_porcupine(line % ("write", "null", 5, done, 1))

@@ -9,7 +9,7 @@ from random import Random
 import pytest
 
 from raftsim.check import OK, SOME, UNKNOWN, VIOLATED, Budget, Counterexample, Map, Operation, Register, linearizable
-from raftsim.check.client_history.decision_procedures import Limits
+from raftsim.check.client_history.state_sweep import Limits
 from tests.check.client_history.histories import Mix, brute_force, disturb, generate, mutations, registers, scramble
 
 NO_SWEEP = Budget(sweep=Limits(steps=0))

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.trace.export import viewers
+from raftsim.trace.export import shiviz_log
 from raftsim.trace.file import TraceReader
-from raftsim.trace.sentences import Names
+from raftsim.trace.server_names import Names
 
 FORMATS = ("shiviz", "perfetto", "edn", "elle", "porcupine", "etcd-tla")
 
@@ -57,4 +57,4 @@ def test_a_server_that_is_added_has_its_name_from_the_beginning(
     assert "127.0.0.1" not in capsys.readouterr().out
     assert main(["export", "shiviz", trace]) == 0
     with TraceReader(trace) as records:
-        assert capsys.readouterr().out.splitlines() == list(viewers.shiviz(records, Names.of(trace)))
+        assert capsys.readouterr().out.splitlines() == list(shiviz_log.shiviz(records, Names.of(trace)))

@@ -8,8 +8,9 @@ from pathlib import Path
 import pytest
 
 from raftsim.bughunt.sweep import sweep_output
-from raftsim.bughunt.sweep.seed_result import FAILED, VACUOUS, Result, Tally
+from raftsim.bughunt.sweep.seed_result import FAILED, VACUOUS, Result
 from raftsim.bughunt.sweep.subjects import Swarm
+from raftsim.bughunt.sweep.tally import Tally
 from raftsim.cli.main import main
 from raftsim.cli.runs import play_scenarios
 from tests.bughunt.sweep.test_process_pool import CRASH, SHORT

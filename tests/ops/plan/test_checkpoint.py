@@ -15,7 +15,7 @@ import pytest
 from raftsim.ops.plan import rehearsal
 from raftsim.ops.plan.rehearsal import checkpoint, rehearse
 from raftsim.scenario.simulated.sim_target import SimTarget
-from raftsim.trace.events import Digest
+from raftsim.trace.digest import Digest
 from tests.ops.plan.plans import PLANS, plan
 
 

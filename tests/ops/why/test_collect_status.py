@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from raftsim.bughunt.swarm.final_repair import elected, put
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.ops.why import collect_status
 from raftsim.raft.vote_refusals import HAS_NEWER_LOG, LOST_ITS_MEMORY
 from raftsim.sim.world import World

@@ -10,7 +10,8 @@ from typing import Any
 import pytest
 
 from raftsim.agent import process
-from raftsim.bughunt.swarm.final_repair import elected, put
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.ops.why.status_verdict import DEAD, MUTE, PAUSED, Facts, LocalProcesses, Verdict, facts_of_all, verdict
 from raftsim.raft.config import LEARNER
 from raftsim.server.ports import NodeSettings

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.bughunt.shrink.shrinker import fewer_servers, places
+from raftsim.bughunt.shrink.simplifications import fewer_servers, places
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.yaml_fields import DURATION, SECONDS

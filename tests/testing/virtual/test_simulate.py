@@ -15,7 +15,8 @@ from raftsim.trace.events import DELIVER
 from raftsim.trace.export.histories import operations
 from raftsim.trace.file import Record, TraceReader
 from raftsim.trace.highlights import highlights
-from raftsim.trace.sentences import Names, sentence
+from raftsim.trace.sentences import sentence
+from raftsim.trace.server_names import Names
 from tests.web.node import page_output
 
 BRIEF = aiohttp.ClientTimeout(total=2)

@@ -10,7 +10,7 @@ from playwright.async_api import expect
 
 from raftsim.scenario.language.load import load
 from raftsim.scenario.record_replay import play_traced
-from raftsim.trace import state_so_far
+from raftsim.trace import trace_parts
 from raftsim.web.page_server import PageServer
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
@@ -26,8 +26,8 @@ HOME = """() => {
 @pytest.fixture
 def trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A trace of more than 2,000 events, in parts of 1,000."""
-    monkeypatch.setattr(state_so_far, "LONG_EVENTS", 100)
-    monkeypatch.setattr(state_so_far, "PART_EVENTS", 1000)
+    monkeypatch.setattr(trace_parts, "LONG_EVENTS", 100)
+    monkeypatch.setattr(trace_parts, "PART_EVENTS", 1000)
     path = tmp_path / "run.jsonl.gz"
     play_traced(load(str(SCENARIO)), 7, lambda _: None, str(path))
     return path

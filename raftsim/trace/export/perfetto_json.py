@@ -1,4 +1,4 @@
-"""Exports a trace for viewers.
+"""Exports a trace for Perfetto.
 
 Perfetto (ui.perfetto.dev) and chrome://tracing get one JSON object in the Trace Event Format. Each server is a process
 with a track for its roles and one for its messages, which arrows connect. Disk writes and requests are spans. All other
@@ -7,14 +7,14 @@ events are instants with their description.
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from raftsim.trace import events
-from raftsim.trace.events import compact
+from raftsim.trace.event_json import compact
 from raftsim.trace.file import Record
-from raftsim.trace.sentences import Names, printable, sentence
+from raftsim.trace.sentences import sentence
+from raftsim.trace.server_names import Names
 
 _ROLES: Final = 1
 _MESSAGES: Final = 2
@@ -109,30 +109,3 @@ def _args(what: str) -> dict[str, Any]:
 
 def _named(name: str) -> dict[str, Any]:
     return {"args": {"name": name}}
-
-
-# Exports a trace for ShiViz, which draws the causal order: two lines an event, `host {vector clock}` and the event.
-#
-# A file that ShiViz opens begins with the expression for its parser, and a line for the delimiter of several
-# executions.
-
-PARSER: Final = r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)"
-_HEARD_ELSEWHERE: Final = {events.SEND, events.REQUEST, events.OUTCOME, events.FAULT}  # can cause events elsewhere
-
-
-def shiviz(records: Iterable[Record], names: Names) -> Iterator[str]:
-    """All events, with the vector clocks that follow from the delivered messages."""
-    yield PARSER
-    yield ""
-    clocks: defaultdict[str, dict[str, int]] = defaultdict(dict)
-    clock_at: dict[int, dict[str, int]] = {}
-    for record in records:
-        host = "_".join(printable(record.node).split()) or _WORLD
-        clock = clocks[host]
-        for other, count in clock_at.get(record.cause or 0, {}).items():
-            clock[other] = max(clock.get(other, 0), count)
-        clock[host] = clock.get(host, 0) + 1
-        if record.kind in _HEARD_ELSEWHERE:
-            clock_at[record.seq] = dict(clock)
-        yield f"{host} {compact(dict(sorted(clock.items())))}"
-        yield f"{record.seq} {sentence(record, names)}"

@@ -1,0 +1,116 @@
+"""The invariants that every explored state must satisfy. They're checked on the logs, and share no code with raft/.
+
+The history keeps the leader of each term and the committed entries. It is a part of the explored state, so that
+entries which a crash erased from the servers are still checked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from raftsim.bughunt.explore.server_transitions import Step, View
+
+LEADER: Final = "leader"
+
+
+@dataclass(frozen=True, slots=True)
+class History:
+    """`leaders`: (term, position of the server), ascending. `committed`: the terms of the committed entries.
+    `committed_in`: for each of them, the term of the leader that committed it."""
+
+    leaders: tuple[tuple[int, int], ...] = ()
+    committed: tuple[int, ...] = ()
+    committed_in: tuple[int, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Violation:
+    """`invariant`: the name of the broken invariant. `text`: how the state breaks it."""
+
+    invariant: str
+    text: str
+
+
+# The events of SOMETIMES that were seen, with the depth of the first. Bounds that exclude them prove little.
+Seen = dict[str, int]
+
+ELECTED: Final = "a leader is elected"
+COMMITTED: Final = "an entry is committed"
+REELECTED: Final = "leadership moves to another server"
+TWO_LEADERS: Final = "two servers lead, in different terms"
+OLD_COMMITTED: Final = "an entry of an older term is committed with one of the present term"
+TRUNCATED: Final = "entries are cut off"
+SOMETIMES: Final = (ELECTED, COMMITTED, REELECTED, TWO_LEADERS, OLD_COMMITTED, TRUNCATED)
+
+
+def judge(history: History, views: Sequence[View], place: int, step: Step, old: View) -> History | Violation:
+    """Check the state after a step of the server at `place`, whose state was `old`. Returns the new history, or the
+    broken invariant.
+    """
+    view = views[place]
+    if step.error:
+        return Violation("no exception", step.error)
+    if view.commit < old.commit and not step.crashed:
+        return Violation("ordering", f"it went back from commit index {old.commit} to {view.commit}")
+    leaders, committed, committed_in = history.leaders, history.committed, history.committed_in
+    if step.led:
+        before = dict(leaders).get(view.term)
+        if before is not None and before != place:
+            return Violation("election safety", f"term {view.term} had another leader before")
+        kept = sum(term < view.term for term in history.committed_in)
+        if view.log[:kept] != committed[:kept]:
+            return Violation("leader completeness", f"its log {view.log} lacks what is committed: {committed}")
+        leaders = tuple(sorted({*leaders, (view.term, place)}))
+    if step.committed:
+        violation = _judge_commit(views, view, step.committed)
+        if violation is not None:
+            return violation
+    if view.commit:
+        known = min(view.commit, len(committed))
+        if view.log[:known] != committed[:known]:
+            return Violation("state machine safety", f"{view.log[:known]} here, {committed[:known]} elsewhere")
+        if view.commit > known:
+            committed = view.log[: view.commit]
+            committed_in += (view.term,) * (view.commit - known)
+    for other in views:
+        if other is not view and not _match(view.log, other.log):
+            return Violation("log matching", f"{view.log} and {other.log}")
+    after = History(leaders, committed, committed_in)
+    return history if after == history else after
+
+
+def _judge_commit(views: Sequence[View], leader: View, index: int) -> Violation | None:
+    """A leader may only commit entries of its own term that a majority holds (paper 5.4.2). All logs are durable."""
+    if leader.log[index - 1] != leader.term:
+        return Violation("commit of the own term", f"index {index} is of term {leader.log[index - 1]}")
+    copies = sum(view.log[:index] == leader.log[:index] for view in views)
+    if 2 * copies <= len(views):
+        return Violation("commit on a quorum", f"index {index} is on {copies} of {len(views)} servers")
+    return None
+
+
+def _match(one: tuple[int, ...], other: tuple[int, ...]) -> bool:
+    """Log Matching: two logs with the same term at an index are equal up to that index (paper 5.3)."""
+    for index in range(min(len(one), len(other)), 0, -1):
+        if one[index - 1] == other[index - 1]:
+            return one[:index] == other[:index]
+    return True
+
+
+def notice(seen: Seen, history: History, before: Sequence[View], after: Sequence[View], place: int, depth: int) -> None:
+    """Note the events of SOMETIMES in a new state. `place`: the position of the server that acted."""
+    old, new = before[place], after[place]
+    if new.role == LEADER != old.role:
+        seen.setdefault(ELECTED, depth)
+        if len({leader for _, leader in history.leaders}) > 1:
+            seen.setdefault(REELECTED, depth)
+    if new.role == LEADER and new.commit > old.commit:
+        seen.setdefault(COMMITTED, depth)
+        if any(0 < term < new.term for term in new.log[old.commit : new.commit]):
+            seen.setdefault(OLD_COMMITTED, depth)
+    if new.log[: len(old.log)] != old.log:
+        seen.setdefault(TRUNCATED, depth)
+    if new.role == LEADER and sum(view.role == LEADER for view in after) > 1:
+        seen.setdefault(TWO_LEADERS, depth)

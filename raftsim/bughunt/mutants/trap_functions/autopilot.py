@@ -1,0 +1,51 @@
+"""Traps for autopilot bugs."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.cluster_queries import leading
+from raftsim.bughunt.swarm.final_repair import demand, elected
+from raftsim.machine.replicated_config import AutopilotConfig, set_command
+from raftsim.raft.settings import Settings
+from raftsim.scenario.steps.run_report import LIVENESS
+from raftsim.server.autopilot import EVERY_S
+from raftsim.server.ports import NodeSettings
+from raftsim.server.requests import OK, Command
+from raftsim.sim.world import World
+
+QUORUM_MARGIN: Final = "quorum margin"  # invariant: the autopilot keeps min_quorum voters
+
+_ACTS: Final = NodeSettings(autopilot=True, dead_after_s=5.0)
+_SEEN_S: Final = _ACTS.dead_after_s + 3 * EVERY_S  # the autopilot removes a dead server within this time
+
+
+def one_of_two_dead_comes_back(seed: int) -> None:
+    """Two of three servers crash and stay down, while the third goes on leading. Then it restarts with one of them."""
+    world = World(3, seed=seed, settings=Settings(check_quorum=False), node_settings=_ACTS)
+    leader = elected(world)
+    world.run(1)
+    dead = [name for name in world.names if name != leader]
+    for name in dead:
+        world.crash(name)
+    world.run(_SEEN_S)
+    world.crash(leader)
+    world.restart(leader)
+    world.restart(dead[0])
+    world.run(5)
+    written = world.ask(elected(world), put("key", "later"))
+    demand(world, written.kind == OK, LIVENESS, f"two of three take no write: {written.kind}, {written.reason}")
+
+
+def servers_die_one_by_one(seed: int) -> None:
+    """Two of five servers crash, one after the other. The operator has set min_quorum to four."""
+    world = World(5, seed=seed, node_settings=_ACTS)
+    least = AutopilotConfig(min_quorum=4)
+    assert world.ask(elected(world), Command(set_command(least, None))).value["applied"]
+    for _ in range(2):
+        leader = elected(world)
+        world.crash(next(name for name in world.alive if name != leader))
+        world.run(_SEEN_S)
+    kept = len(leading(world).config.voters)
+    demand(world, kept >= least.min_quorum, QUORUM_MARGIN, f"{kept} voters are left of {least.min_quorum} to be kept")

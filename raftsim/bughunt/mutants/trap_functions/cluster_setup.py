@@ -1,0 +1,57 @@
+"""Steps that several traps share: start a cluster with byte-level disks, write to it, and restart its servers."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.final_repair import CONVERGENCE, SERVICE, demand, elected
+from raftsim.server.ports import NodeSettings
+from raftsim.server.requests import OK
+from raftsim.sim.byte_store import ByteStore
+from raftsim.sim.disk import BYTES, DiskModel
+from raftsim.sim.server_config import Observer
+from raftsim.sim.world import World
+
+
+def real_log(
+    seed: int,
+    node_settings: NodeSettings | None = None,
+    *,
+    judges: bool = True,
+    observers: Iterable[Observer] = (),
+) -> tuple[World, str, str]:
+    """Three servers with the real log over simulated files. Returns the world, the leader and one of the followers."""
+    disk = DiskModel(form=BYTES)
+    world = World(3, seed=seed, disk=disk, node_settings=node_settings, judges=judges, observers=observers)
+    leader = elected(world)
+    return world, leader, next(name for name in world.names if name != leader)
+
+
+def write(world: World, count: int = 1) -> None:
+    """Write `count` values, one after another. Each write must be acknowledged."""
+    for number in range(count):
+        outcome = world.ask(elected(world), put(f"key/{number % 5}", f"at {world.now}"))
+        demand(world, outcome.kind == OK, SERVICE, f"a write was not acknowledged: {outcome.reason}")
+
+
+def starts(world: World, name: str) -> None:
+    """Restart a server, which must be able to start from its disk."""
+    world.restart(name)
+    halted = world.hosts[name].halted
+    demand(world, not halted, CONVERGENCE, f"{name} does not start: {halted}")
+
+
+def restart_after_power_cut(world: World, name: str) -> None:
+    """Crash a server and discard all its unsynced data. It must start again."""
+    store = store_of(world, name)
+    store.fate = "worst"
+    world.crash(name)
+    store.fate = "any"
+    starts(world, name)
+
+
+def store_of(world: World, name: str) -> ByteStore:
+    store = world.hosts[name].disk.store
+    assert isinstance(store, ByteStore)
+    return store

@@ -1,0 +1,35 @@
+"""Traps for election bugs."""
+
+from __future__ import annotations
+
+from random import Random
+from typing import Final
+
+from raftsim.bughunt.swarm.final_repair import converge, demand
+from raftsim.bughunt.swarm.slow_network import fail_over_on_slow_network
+from raftsim.raft.settings import Settings
+from raftsim.scenario.steps.run_report import LIVENESS
+from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.sim.world import World
+
+CLUSTERS: Final = 12
+PATIENCE_S: Final = 60.0
+
+
+def ties(seed: int) -> None:
+    """Clusters of two servers, whose timeouts often differ by less than the delay of a message. Each must elect a
+    leader: after a tie, the next elections have new timeouts.
+    """
+    settings = Settings(election_timeout_max_s=0.51, pre_vote=False)
+    for cluster in range(CLUSTERS):
+        world = World(2, seed=seed * CLUSTERS + cluster, settings=settings, network=NetworkModel(Uniform(0.004, 0.004)))
+        elected = world.run_until(lambda world=world: world.leader() is not None, PATIENCE_S)  # type: ignore[misc]
+        demand(world, elected, LIVENESS, f"two servers have elected nobody in {PATIENCE_S:.0f} s")
+
+
+def slow_failovers(seed: int) -> None:
+    """Kill the leader of five servers repeatedly, on slow networks."""
+    world, rng = World(5, seed=seed), Random(seed)
+    converge(world)
+    for _ in range(40):
+        fail_over_on_slow_network(world, Settings(), rng)

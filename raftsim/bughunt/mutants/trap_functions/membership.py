@@ -1,0 +1,236 @@
+"""Traps for bugs in membership changes."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from raftsim.bughunt.swarm.change_faults import remove_peer
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.cluster_queries import leading
+from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, demand, elected
+from raftsim.raft.config import LEARNER, REMOVE, VOTER
+from raftsim.raft.settings import Settings
+from raftsim.scenario.steps.run_report import LIVENESS
+from raftsim.server.faults.link_model import Match
+from raftsim.server.ports import NodeSettings
+from raftsim.server.requests import OK, ChangeMembership, RemovePeer, TransferLeadership
+from raftsim.sim.network import Hold
+from raftsim.sim.simulation import PendingOutcome
+from raftsim.sim.world import World
+
+SOON_S: Final = 20.0
+
+
+def learners_alone_follow(seed: int) -> None:
+    """The non-voters n4 and n5 hold an entry that no voter except the leader holds. It is not committed."""
+    world, leader, old = with_two_learners(seed)
+    unsent = appends(world, leader, old)
+    pending = world.submit(leader, put("key", "value"))
+    world.run(0.1)
+    assert unsent.caught
+    assert pending.outcome is None
+    unsent.deliver()
+    converge(world)
+
+
+def two_at_once(seed: int) -> None:
+    """An operator requests two removals at the same time. The second waits until the first is committed."""
+    world = World(5, seed=seed)
+    leader = elected(world)
+    converge(world)
+    gone = others(world, leader)[:2]
+    asked = [submit(world, leader, **{name: REMOVE}) for name in gone]
+    world.run(2)
+    assert [pending.outcome and pending.outcome.kind for pending in asked] == [OK, OK]
+    converge(world)
+
+
+def the_new_half_alone_follows(seed: int) -> None:
+    """A change replaces the followers of a leader by n4 and n5, and the old followers do not receive its entry."""
+    world, leader, old = with_two_learners(seed)
+    unsent = appends(world, leader, old)
+    exchange(world, leader, old)
+    world.run(0.1)
+    assert unsent.caught
+    assert leading(world).config.joint
+    unsent.deliver()
+    world.run(1)
+    converge(world)
+
+
+def the_new_half_alone_elects(seed: int) -> None:
+    """The same; then the leader crashes. n4 and n5 are a majority of the new half and have no vote in the old one."""
+    world, leader, old = with_two_learners(seed)
+    world.partition([[leader, "n4", "n5"], *([name] for name in old)])
+    exchange(world, leader, old)
+    world.run(0.1)
+    assert leading(world).config.joint
+    world.crash(leader)
+    world.run(5)
+    world.heal()
+    world.restart(leader)
+    world.run(1)
+    converge(world)
+
+
+def one_of_two_removes_itself(seed: int) -> None:
+    """The leader of two servers is removed, and crashes before the other server has the entry. Only the removed server
+    can be elected, since its log is longer. It sends the entry to the other one and leaves."""
+    world = World(2, seed=seed)
+    leader = elected(world)
+    converge(world)
+    (other,) = others(world, leader)
+    unsent = appends(world, leader, [other])
+    submit(world, leader, **{leader: REMOVE})
+    world.run(0.05)
+    assert unsent.caught
+    world.crash(leader)
+    unsent.drop()
+    world.restart(leader)
+    left = world.run_until(lambda: world.leader() == other, SOON_S)
+    demand(world, left, LIVENESS, f"{other} is not elected within {SOON_S:.0f} s")
+
+
+def a_change_is_cut_off_again(seed: int) -> None:
+    """An isolated leader begins a change. When it is reachable again, another leader replaces that entry."""
+    world, old = change_in_vain(World(3, seed=seed))
+    world.heal()
+    world.run(1)
+    converge(world)
+    assert old in world.alive
+
+
+def a_change_is_replaced_by_a_snapshot(seed: int) -> None:
+    """The same, but the entries that it lacks are compacted, so a snapshot replaces its log."""
+    few = NodeSettings(snapshot_threshold_entries=5, trailing_entries=0)
+    world, old = change_in_vain(World(3, seed=seed, node_settings=few))
+    for number in range(20):
+        assert world.ask(elected(world), put("key", str(number))).kind == OK
+    world.run(0.2)
+    assert leading(world).log.base_index > 5
+    world.heal()
+    world.run(1)
+    converge(world)
+    assert old in world.alive
+
+
+def a_snapshot_before_a_change(seed: int) -> None:
+    """A snapshot is due at entry 4. The leader's log has a membership change after it, which no other server has."""
+    few = NodeSettings(snapshot_threshold_entries=4)
+    world = World(3, seed=seed, settings=Settings(max_append_entries=1), node_settings=few)
+    leader = elected(world)
+    assert world.ask(leader, put("key", "third")).kind == OK
+    change = world.hold(Match(kinds={"append"}, src={world.ids[leader]}, index=lambda index: index > 4))
+    world.submit(leader, put("key", "fourth"))
+    submit(world, leader, **{others(world, leader)[0]: REMOVE})
+    world.run(0.1)
+    assert change.caught
+    assert leading(world).snapshot is not None
+    change.deliver()
+    converge(world)
+
+
+def removal_waits_through_a_partition(seed: int) -> None:
+    """A removal waits for a dead follower. The leader is isolated, and crashes if it has started the change."""
+    world = World(3, seed=seed, settings=Settings(check_quorum=False))
+    leader = elected(world)
+    dead, healthy = others(world, leader)
+    world.run(1)
+    world.crash(dead)
+    world.run(3)
+    config_index = leading(world).config_index
+    world.submit(leader, RemovePeer(id=world.ids[healthy]))
+    world.isolate(leader)
+    if world.run_until(lambda: leading(world).config_index > config_index, 3):
+        world.run(0.02)  # the entry becomes durable
+    world.crash(leader)
+    world.heal()
+    world.restart(leader)
+    has_leader = world.run_until(lambda: world.leader() is not None, SOON_S)
+    demand(world, has_leader, CONVERGENCE, f"{leader} and {healthy} elect no leader without {dead}")
+
+
+def transfer_during_a_removal(seed: int) -> None:
+    """A follower has just crashed. The leader starts its own removal and is asked to hand over."""
+    world = World(3, seed=seed)
+    leader = elected(world)
+    dead, healthy = others(world, leader)
+    world.run(1)
+    world.crash(dead)
+    submit(world, leader, **{leader: REMOVE})
+    world.submit(leader, TransferLeadership(id=world.ids[healthy]))
+    world.run(SOON_S)
+    demand(world, world.leader() is not None, CONVERGENCE, f"{leader} and {healthy} elect no leader without {dead}")
+
+
+def stall_during_a_removal(seed: int) -> None:
+    """The leader's disk stalls for a while. A follower crashes, and the leader starts to remove the other one."""
+    world = World(3, seed=seed)
+    leader = elected(world)
+    dead, healthy = others(world, leader)
+    world.run(1)
+    world.disk(leader).stall(1.5)
+    world.submit(leader, put("key", "value"))
+    world.run(0.5)
+    world.crash(dead)
+    submit(world, leader, **{healthy: REMOVE})
+    world.run(SOON_S)
+    demand(world, world.leader() is not None, CONVERGENCE, f"{leader} and {healthy} elect no leader without {dead}")
+
+
+def removal_repeated(seed: int) -> None:
+    """A follower has just crashed. The removal of the other one is repeated before it is rolled back."""
+    world = World(3, seed=seed)
+    leader = elected(world)
+    dead, healthy = others(world, leader)
+    world.run(1)
+    world.crash(dead)
+    for _ in range(2):
+        remove_peer(world, leader, healthy)
+        world.run(0.25)
+    world.run(10)
+
+
+def with_two_learners(seed: int) -> tuple[World, str, list[str]]:
+    """Three voters and the non-voters n4 and n5. Returns the world, the leader and its voting followers."""
+    world = World(3, seed=seed)
+    leader = elected(world)
+    old = others(world, leader)
+    for name in ("n4", "n5"):
+        world.add(name)
+        pending = submit(world, leader, **{name: LEARNER})
+        assert world.run_until(lambda pending=pending: pending.outcome is not None, 5)  # type: ignore[misc]
+    world.run(2)  # they catch up
+    converge(world)
+    return world, leader, old
+
+
+def change_in_vain(world: World) -> tuple[World, str]:
+    """An isolated leader begins to remove a server, and another one is elected. Returns the first one too."""
+    old = elected(world)
+    converge(world)
+    world.isolate(old)
+    submit(world, old, **{others(world, old)[0]: REMOVE})
+    assert world.run_until(lambda: world.leader() not in {None, old}, 10)
+    return world, old
+
+
+def exchange(world: World, leader: str, old: list[str]) -> None:
+    """Replace the followers `old` by n4 and n5, which takes joint consensus."""
+    submit(world, leader, **dict.fromkeys(old, REMOVE), n4=VOTER, n5=VOTER)
+
+
+def submit(world: World, leader: str, **ops: str) -> PendingOutcome:
+    """Request these changes together, by name of the server."""
+    changes = [(op, world.ids[name], world.hosts[name].info.address) for name, op in ops.items()]
+    return world.submit(leader, ChangeMembership(tuple(changes)))
+
+
+def appends(world: World, leader: str, followers: list[str]) -> Hold:
+    """Hold all Appends with entries from the leader to these followers."""
+    ids = {world.ids[name] for name in followers}
+    return world.hold(Match(kinds={"append"}, src={world.ids[leader]}, dst=ids))
+
+
+def others(world: World, leader: str) -> list[str]:
+    return [name for name in world.names if name != leader]

@@ -1,0 +1,18 @@
+"""A trap for bugs in the handling of data from an earlier cluster."""
+
+from __future__ import annotations
+
+from raftsim.bughunt.swarm.client_requests import get, put
+from raftsim.bughunt.swarm.final_repair import SERVICE, demand
+from raftsim.server.requests import OK
+from raftsim.sim.world import World
+
+
+def stale_data_returns(seed: int) -> None:
+    """A server restarts with the data of an earlier cluster on the same addresses, and a client reads from it."""
+    world = World(3, seed=seed, judges=False)  # the checkers would stop the run before the read
+    world.ask("n1", put("x", "new"))
+    world.restart_with_stale_data("n3", [put("x", "old")])
+    world.run(3)
+    outcome = world.ask("n3", get("x"))
+    demand(world, outcome.kind != OK, SERVICE, "n3 served a read with data from an earlier cluster")

@@ -1,0 +1,76 @@
+"""Traps for bugs in leadership transfer."""
+
+from __future__ import annotations
+
+from raftsim.bughunt.swarm.client_requests import get, put
+from raftsim.bughunt.swarm.final_repair import demand, elected
+from raftsim.raft.config import LEARNER
+from raftsim.raft.settings import Settings
+from raftsim.scenario.steps.run_report import LIVENESS
+from raftsim.server.faults.link_model import Match
+from raftsim.server.requests import OK, ChangeMembership, TransferLeadership
+from raftsim.sim.world import World
+
+
+def to_a_learner(seed: int) -> None:
+    """The leader must refuse a transfer to a fourth server, which is a non-voter."""
+    world, leader, *_ = _three(seed)
+    world.add("n4")
+    learner = world.ids["n4"]
+    added = world.ask(leader, ChangeMembership(((LEARNER, learner, world.hosts["n4"].info.address),)))
+    assert added.kind == OK
+    world.run(1)
+    world.ask(leader, TransferLeadership(id=learner))
+
+
+def writes_meanwhile(seed: int) -> None:
+    """A client writes while the TimeoutNow is on its way. The write must wait for the end of the transfer."""
+    world, leader, target, _ = _three(seed)
+    world.hold(Match({"timeout-now"}))
+    world.submit(leader, TransferLeadership(id=world.ids[target]))
+    world.run(0.05)
+    world.submit(leader, put("key", "meanwhile"))
+    world.run(5)
+
+
+def to_one_that_lags(seed: int) -> None:
+    """The target lacks an entry. The leader sends the TimeoutNow only when the target has it."""
+    world, leader, target, _ = _three(seed)
+    late = world.hold(Match({"append"}, dst={world.ids[target]}))
+    assert world.ask(leader, put("key", "new")).kind == OK
+    world.submit(leader, TransferLeadership(id=world.ids[target]))
+    world.run(0.2)
+    late.deliver()
+    demand(world, world.run_until(lambda: world.leader() == target, 5), LIVENESS, f"{target} does not take over")
+
+
+def to_one_that_died(seed: int) -> None:
+    """The target is down. The leader gives up the transfer and accepts writes again."""
+    world, leader, target, _ = _three(seed)
+    world.crash(target)
+    world.submit(leader, TransferLeadership(id=world.ids[target]))
+    world.run(0.05)
+    written = world.ask(leader, put("key", "later"))
+    demand(world, written.kind == OK, LIVENESS, f"a write was not taken: {written.kind}, {written.reason}")
+
+
+def reads_after_handing_over(seed: int) -> None:
+    """A leader with a lease transfers leadership and receives nothing any more. The new leader accepts a write."""
+    world, old, new, _ = _three(seed, Settings(lease_reads=True, fast_failover=False))
+    world.hold(Match(dst={world.ids[old]}))
+    world.submit(old, TransferLeadership(id=world.ids[new]))
+    assert world.run_until(lambda: world.leader() == new, 0.1)
+    written = world.submit(new, put("key", "after"))
+    assert world.run_until(lambda: written.outcome is not None, 0.1)
+    world.submit(old, get("key"))
+    world.run(0.1)
+
+
+def _three(seed: int, settings: Settings | None = None) -> tuple[World, str, str, str]:
+    """Three servers after an election and a write. Returns the world, the leader and the two others."""
+    world = World(3, seed=seed, settings=settings)
+    leader = elected(world)
+    assert world.ask(leader, put("key", "before")).kind == OK
+    world.run(1)
+    first, second = (name for name in world.names if name != leader)
+    return world, leader, first, second

@@ -1,0 +1,31 @@
+"""Runs candidates in this package, or in a copy that has a mutant. The results are plain data."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from raftsim.bughunt.mutants.run_with_mutant import package
+from raftsim.bughunt.shrink.play_candidate import Play, Played
+from raftsim.bughunt.shrink.swarm_recording import Record
+from raftsim.bughunt.shrink.swarm_replay import Replay, Replayed
+
+
+class CandidateRunner:
+    """The functions that play runs, from the package with that mutant, or from this one for an empty id."""
+
+    def __init__(self, mutant: str = "") -> None:
+        there = package(mutant)
+        self.mutant = mutant
+        self.record: Record = there.module("bughunt.shrink.swarm_recording").record
+        self.play: Play = there.module("bughunt.shrink.play_candidate").play
+        self.replay: Replay = there.module("bughunt.shrink.swarm_replay").replay
+
+    def is_to_blame(self, judge: str, run: Callable[[CandidateRunner], Played | Replayed | None]) -> bool:
+        """Whether the mutant causes this failure: the same `run` without it must not fail by `judge`.
+
+        Without a mutant this is always true, and no run is played.
+        """
+        if not self.mutant:
+            return True
+        healthy = run(CandidateRunner())
+        return healthy is None or healthy.judge != judge

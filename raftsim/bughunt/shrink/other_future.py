@@ -1,0 +1,147 @@
+"""Repeats a run up to a given point, and continues it from there with a different future."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import lru_cache
+from math import inf
+from typing import Final
+
+from raftsim.scenario import runner
+from raftsim.scenario.language.load import drawn, parse
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.model.target import InvariantBroken
+from raftsim.scenario.simulated.sim_target import SimTarget
+from raftsim.scenario.steps import run_phases
+from raftsim.scenario.steps.coroutines import run_until_complete
+from raftsim.scenario.steps.run_context import Ended, RunContext
+from raftsim.scenario.steps.run_report import PASS, VACUOUS, VIOLATED, Report
+from raftsim.trace.events import Event
+
+GRACE_S: Final = 2.0  # an invariant may be violated so much later than in the first run
+
+
+@dataclass(frozen=True, slots=True)
+class Course:
+    """The result of a run. `judge` and `reason`: the violation; empty if there was none. `passed`: the verdict was a
+    pass.
+
+    `time_s`: the time of the violation, or the time at which the file demanded this, in its `line`; None: a demand that
+    holds all the time. `events`: of its trace. `turned`: the number of events before the other future; 0: there was
+    none.
+    """
+
+    judge: str
+    reason: str
+    passed: bool
+    time_s: float
+    line: int | None
+    events: int
+    turned: int
+
+
+@dataclass(frozen=True, slots=True)
+class Turn:
+    """The moment of a run at which another future begins: after so many `events`, when the server has ended its turn.
+
+    `failed` is the first run. `chance` is a seed for the random numbers of the future. `alone`: no further step is
+    taken; only steps that have begun go on, and the demands of the scenario still hold.
+    """
+
+    failed: Course
+    events: int
+    chance: int
+    alone: bool
+
+
+Otherwise = Callable[[str, int, Turn | None], Course]
+
+
+class _Alone(BaseException):
+    """Ends the steps of a scenario. It is a BaseException, so that no step catches it."""
+
+
+def play(text: str, seed: int, turn: Turn | None) -> Course:
+    """Play the scenario in `text`, with another future if there is a `turn`."""
+    scenario = _scenario(text, seed)
+
+    def go_otherwise() -> None:
+        assert turn is not None
+        other = f"{seed}/{turn.chance}"
+        target.redraw(other)
+        stage.redraw(other)
+        if turn.alone:
+            raise _Alone
+
+    target = _Target(scenario, seed, turn.events if turn else inf, go_otherwise)
+    stage = RunContext(target, Report(scenario.name, "", seed), lambda _: None)
+    try:
+        report = run_until_complete(runner.play(scenario, stage, target.look))
+    except _Alone:
+        assert turn is not None
+        ends_well = run_until_complete(_ends_well(scenario, stage, turn.failed))
+        return Course("", "", ends_well, target.now(), None, target.count, target.turned)
+    judge, reason = (report.judge, report.reason) if report.verdict == VIOLATED else ("", "")
+    line, time_s = _asked(scenario, report, target.now())
+    return Course(judge, reason, report.verdict == PASS, time_s, line, target.count, target.turned)
+
+
+@lru_cache(maxsize=1)
+def _scenario(text: str, seed: int) -> Scenario:
+    return drawn(parse(text, ""), seed)
+
+
+class _Target(SimTarget):
+    """Calls `turn` once, between two events of the world or before a step, when its trace has so many `events`."""
+
+    def __init__(self, scenario: Scenario, seed: int, events: float, turn: Callable[[], None]) -> None:
+        self.count = 0
+        self.turned = 0
+        self._events = events
+        self._turn = turn
+        super().__init__(scenario, seed, [self._note])
+
+    def _note(self, _: Event) -> None:
+        self.count += 1
+
+    def look(self) -> None:
+        if self.count >= self._events:
+            self._events, self.turned = inf, self.count
+            self._turn()
+
+    def wait(self, predicate: Callable[[], bool], limit_s: float) -> bool:
+        def looked() -> bool:
+            self.look()
+            return predicate()
+
+        return super().wait(looked, limit_s)
+
+
+def _asked(scenario: Scenario, report: Report, now: float) -> tuple[int | None, float]:
+    """`line` and `time_s` of the course of a run that has just ended."""
+    if report.violation is not None or report.line in [condition.line for condition in scenario.always]:
+        return None, now
+    began = [time_s for line, time_s in report.taken if line == report.line]
+    return report.line, began[-1] if began else now
+
+
+async def _ends_well(scenario: Scenario, stage: RunContext, failed: Course) -> bool:
+    """Whether the run reaches the time of the first run's failure without a violation, while no steps are taken."""
+    wait_s = max(0.0, failed.time_s - stage.target.now())
+    try:
+        if failed.line is None:
+            await stage.spend(lambda _: False, wait_s + GRACE_S)
+            stage.view()
+            return True
+        await stage.spend(lambda _: False, wait_s)
+        asking = [step for step in scenario.steps if step.line == failed.line]
+        for step in asking:
+            await run_phases.take(stage, step)
+        if not asking:
+            await run_phases.finish(stage, scenario)
+    except Ended as end:
+        return end.verdict == VACUOUS  # a fault had no time to take effect
+    except InvariantBroken:
+        return False
+    return True

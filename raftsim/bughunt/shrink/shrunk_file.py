@@ -1,0 +1,77 @@
+"""The result of shrinking: a scenario file with a comment that describes its run."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from textwrap import wrap
+from typing import Any, Final
+
+from raftsim.agent.import_state_machine import relative_to
+from raftsim.bughunt.mutants.mutant import flag
+from raftsim.bughunt.shrink.shrinker import Shrinker
+from raftsim.scenario.language.read_scenario import folder_of
+from raftsim.scenario.language.yaml_output import write
+from raftsim.scenario.library import shell_word
+
+SEEDS: Final = 20  # the result is played with these
+ACCOUNT: Final = 24  # lines of the run, at most
+_WIDTH: Final = 118
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    """`text` is the whole file. `failing`: how many of the first SEEDS seeds fail the same way; None: not measured."""
+
+    file: str
+    text: str
+    judge: str
+    reason: str
+    seed: int
+    steps: int
+    failing: int | None
+    mutant: str  # the planted bug
+
+    @property
+    def replay(self) -> str:
+        return _replay(self.file, self.seed, self.mutant)
+
+    def plain(self) -> dict[str, Any]:
+        """The result for `-json`."""
+        return {
+            "schema": "raftsim.shrink/1",
+            "file": self.file,
+            "judge": self.judge,
+            "reason": self.reason,
+            "seed": self.seed,
+            "mutant": self.mutant,
+            "steps": self.steps,
+            "seeds": SEEDS,
+            "seeds_failing": self.failing,
+            "scenario": self.text,
+        }
+
+
+def result_of(shrinker: Shrinker, file: str, failing: int | None) -> Result:
+    """The best failure that was found, for a file of that name."""
+    best, mutant = shrinker.best, shrinker.mutant
+    played, document = best.played, best.document
+    account = played.account
+    planted = f" with the planted bug {mutant}" if mutant else ""
+    if len(account) > ACCOUNT:
+        account = (*account[: ACCOUNT // 2], f"{'…':>9}", *account[-ACCOUNT // 2 + 1 :])
+    comment = [
+        *wrap(f"Fails{planted} by the judge {played.judge!r}: {played.reason}", _WIDTH),
+        "",
+        *account,
+        "",
+        *([] if failing is None else [f"{failing} of the seeds 0 to {SEEDS - 1} fail so."]),
+        f"Replay: {_replay(file, played.seed, mutant)}",
+    ]
+    if "machine" in document:  # found from the working directory so far
+        document = {**document, "machine": relative_to(folder_of(file), document["machine"])}
+    text = write(document, comment)
+    return Result(file, text, played.judge, played.reason, played.seed, len(document["steps"]), failing, mutant)
+
+
+def _replay(file: str, seed: int, mutant: str) -> str:
+    return f"raftsim run {shell_word(file)} -seed={seed}{flag(mutant)}"

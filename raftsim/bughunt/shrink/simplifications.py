@@ -1,0 +1,122 @@
+"""Generates simpler variants of a scenario: one server, key, or item fewer, or a smaller number or duration."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import combinations
+from typing import Any, Final
+
+from raftsim.scenario.language.yaml_fields import DURATION, SECONDS
+from raftsim.scenario.language.yaml_output import ORDER, Document, Step, duration, verb_of, with_steps
+from raftsim.scenario.model.scenario_model import Cluster
+
+WORLD: Final = tuple(key for key in ORDER if key not in ("name", "about", "violates", "machine", "steps", "expect"))
+COUNTS: Final = ("put", "count", "keys", "clients", "limit", "fill", "cut_power", "slow")
+FEW: Final = 10
+TIMES_S: Final = (0.01, 0.1, 1.0)
+_GONE: Final = object()
+
+
+def places(document: Document) -> Iterator[Document]:
+    """The variants of the document with one item less, or a smaller one. Whole steps are not left out here."""
+    for key in WORLD:
+        if key in document:
+            rest = {name: value for name, value in document.items() if name != key}
+            if not (key == "cluster" and "nodes" in document[key]):
+                yield rest
+            for value in _simpler(document[key], key, times=False):
+                yield {**document, key: value} if value else rest
+    expect = document.get("expect")
+    if expect:
+        rest = {name: value for name, value in document.items() if name != "expect"}
+        yield rest
+        yield from ({**document, "expect": value} for value in _simpler(expect, "expect", times=False) if value)
+    for number, step in enumerate(document["steps"]):
+        for other in _simpler_steps(step):
+            yield {**document, "steps": [*document["steps"][:number], other, *document["steps"][number + 1 :]]}
+
+
+def fewer_servers(document: Document) -> Iterator[Document]:
+    """The variants with one or two servers less. The rest is renumbered, unless the file itself names the servers."""
+    nodes = document.get("cluster", {}).get("nodes", Cluster().nodes)
+    names = list(Cluster.numbered(nodes)) if isinstance(nodes, int) else [server["id"] for server in nodes]
+    for count in (1, 2):
+        for gone in combinations(reversed(names), count):
+            if len(gone) < len(names):
+                yield _without_servers(document, nodes, names, set(gone))
+
+
+def _without_servers(document: Document, nodes: Any, names: list[str], gone: set[str]) -> Document:
+    left = [name for name in names if name not in gone]
+    renamed = dict(zip(left, Cluster.numbered(len(left)), strict=True)) if isinstance(nodes, int) else {}
+    steps = [other for step in document["steps"] if (other := _without(step, gone)) is not _GONE]
+    smaller = with_steps(document, steps)
+    expect = _without(smaller.pop("expect", []), gone)
+    smaller |= {} if expect is _GONE or not expect else {"expect": expect}
+    smaller = _renamed(smaller, renamed)
+    less = len(left) if isinstance(nodes, int) else [server for server in nodes if server["id"] in left]
+    return {**smaller, "cluster": {**smaller.get("cluster", {}), "nodes": less}}
+
+
+def _without(value: Any, gone: set[str]) -> Any:
+    """The rest of a value when these servers are removed from it."""
+    if isinstance(value, list):
+        left = [item for item in (_without(item, gone) for item in value) if item is not _GONE]
+        return left if left or not value else _GONE
+    if isinstance(value, dict):
+        items = {key: _without(item, gone) for key, item in value.items() if key not in gone}
+        items = {key: item for key, item in items.items() if not (item is _GONE and key in ("via", "not"))}
+        return items if items and _GONE not in items.values() else _GONE
+    return _GONE if value in gone else value
+
+
+def _renamed(value: Any, names: dict[str, str]) -> Any:
+    if isinstance(value, list):
+        return [_renamed(item, names) for item in value]
+    if isinstance(value, dict):
+        return {names.get(key, key): _renamed(item, names) for key, item in value.items()}
+    return names.get(value, value) if isinstance(value, str) else value
+
+
+def _simpler_steps(step: Step) -> Iterator[Step]:
+    verb = verb_of(step)
+    for key in step:
+        if key != verb:
+            yield {name: value for name, value in step.items() if name != key}
+        yield from ({**step, key: value} for value in _simpler(step[key], key, times=True))
+
+
+def _simpler(value: Any, key: str, *, times: bool) -> Iterator[Any]:
+    """Simpler variants of the value at `key`. `times`: durations may become shorter, too."""
+    if isinstance(value, dict):
+        if key == "put" and value.keys() == {"count"}:
+            yield value["count"]
+        for name in value:
+            if name != "nodes":
+                yield {other: item for other, item in value.items() if other != name}
+        for name, item in value.items():
+            yield from ({**value, name: other} for other in _simpler(item, name, times=times))
+    elif isinstance(value, list):
+        for number, item in enumerate(value):
+            if len(value) > 1:
+                yield value[:number] + value[number + 1 :]
+            yield from ([*value[:number], other, *value[number + 1 :]] for other in _simpler(item, key, times=times))
+    elif isinstance(value, int) and not isinstance(value, bool) and key in COUNTS:
+        less = [1, int(_rounded(value / 2, 1)), value - 1 if value <= FEW else int(_rounded(value, 1))]
+        yield from dict.fromkeys(number for number in less if 0 < number < value)
+    elif times and isinstance(value, str) and (match := DURATION.fullmatch(value)) and match[2] in SECONDS:
+        yield from _shorter(float(match[1]) * SECONDS[match[2]], value)
+
+
+def _shorter(seconds: float, text: str) -> Iterator[str]:
+    """Shorter round times, the shortest first; then the same time, rounded, if that makes the text shorter."""
+    for time in [time for time in TIMES_S if time < seconds] + [seconds / 2]:
+        if (less := _rounded(time, 1)) < seconds:
+            yield duration(less)
+    for digits in (1, 2):
+        if len(other := duration(_rounded(seconds, digits))) < len(text):
+            yield other
+
+
+def _rounded(seconds: float, digits: int) -> float:
+    return float(f"{seconds:.{digits}g}")

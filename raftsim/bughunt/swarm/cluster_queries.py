@@ -1,0 +1,73 @@
+"""Read-only questions about a simulated cluster: its leader, its members, and whether it has converged."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from raftsim.raft.raft import Raft
+from raftsim.sim.world import World
+
+
+def raft_of(world: World, name: str) -> Raft | None:
+    node = world.hosts[name].node
+    return node.raft if node is not None else None
+
+
+def wipeable(world: World) -> bool:
+    """Return whether at least three voters agree on the configuration, with all members up and no disk lost."""
+    assert world.judges is not None
+    committed = world.judges.expected.committed
+    _, config = committed.config_at(committed.last)
+    if config is None or config.joint or config.returning or len(config.voters) < 3:
+        return False
+    for id in config.members():
+        raft = raft_of(world, world.name_of(id))
+        if raft is None or raft.config != config:
+            return False
+        if config.is_voter(id) and not config.has_vote(id, raft.founding.incarnation):
+            return False
+    return True
+
+
+def all_voters_have_their_disks(world: World, dead: Collection[str] = ()) -> bool:
+    """Return whether the leader knows that every voter, except the `dead` servers, has a disk with a valid vote."""
+    leader = world.leader()
+    raft = raft_of(world, leader) if leader else None
+    if raft is None or not raft.open_to_change:
+        return False
+    for id in raft.config.members():
+        name = world.name_of(id)
+        if name in dead:
+            continue
+        # The leader may take a vote away even if the server has proved since then that it is a founder.
+        if id in raft.config.returning or (id in raft.progress and raft.progress[id].lost_disk):
+            return False
+        server = raft_of(world, name)
+        if raft.config.is_voter(id) and (server is None or not raft.config.has_vote(id, server.founding.incarnation)):
+            return False
+    return True
+
+
+def leading(world: World) -> Raft:
+    """The Raft state of the leader."""
+    raft = raft_of(world, leader) if (leader := world.leader()) else None
+    assert raft is not None, "no leader"
+    return raft
+
+
+def members(world: World) -> list[str]:
+    """The members of the cluster, as its leader sees them."""
+    return [world.name_of(id) for id in leading(world).config.members()]
+
+
+def settled(world: World) -> bool:
+    """Whether one leader is ready and no change of the membership is under way."""
+    return world.leader() is not None and leading(world).open_to_change
+
+
+def converged(world: World, broken: Collection[str] = ()) -> bool:
+    """Whether the cluster is settled and every member except the `broken` ones has applied the whole log."""
+    if not settled(world):
+        return False
+    others = [world.hosts[name].node for name in members(world) if name not in broken]
+    return {other and other.applied_index for other in others} == {leading(world).log.last_index}

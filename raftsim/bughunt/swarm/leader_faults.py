@@ -1,0 +1,83 @@
+"""Faults aimed at the leader. Faults on random servers would seldom hit it at the right time."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from random import Random
+from typing import Final
+
+from raftsim.bughunt.swarm.client_requests import read, write
+from raftsim.server.requests import TransferLeadership
+from raftsim.sim.world import World
+from raftsim.trace.events import CONFIG, Event
+
+DOUBTS: Final = 60  # reads of a leader that is cut off
+KEY: Final = "doubt"
+
+
+class LeaderFaults:
+    """`odds`: the probability of a fault in each step of the storm. `timeout_s`: the longest election timeout.
+
+    `change` asks a server for a random change of the membership, and `crash` kills it, if the run has such faults.
+    """
+
+    def __init__(
+        self, world: World, timeout_s: float, change: Callable[[str], None], crash: Callable[[str], None], seed: int
+    ) -> None:
+        self._crash = crash
+        self._world = world
+        self._timeout_s = timeout_s
+        self._change = change
+        self._rng = Random(f"{seed}/aimed")
+        self._striking = True
+        self.odds = self._rng.choice([0, 0.03, 0.1])
+        world.listeners[CONFIG].append(self._interrupt_change)
+
+    def strike(self) -> None:
+        leader = self._world.leader()
+        if self._rng.random() < self.odds and leader is not None and len(self._world.names) > 1:
+            self._rng.choice([self._delay, self._doubt])(leader)
+
+    def end(self) -> None:
+        """Cancel the later steps of all faults."""
+        self._striking = False
+
+    def _interrupt_change(self, event: Event) -> None:
+        """Sometimes kill a leader right after it has appended a configuration, so that it can't roll it back."""
+        if self._striking and event.node == self._world.leader() and self._rng.random() < self.odds:
+            self._after(self._rng.uniform(0, self._timeout_s / 10), partial(self._crash, event.node))
+
+    def _delay(self, leader: str) -> None:
+        """Clog one direction of a link of the leader: messages arrive late, maybe in another term."""
+        link = leader, self._rng.choice([name for name in self._world.names if name != leader])
+        src, dst = link if self._rng.random() < 0.5 else reversed(link)
+        self._world.clog(src, dst, self._timeout_s * self._rng.uniform(0.2, 3))
+
+    def _doubt(self, leader: str) -> None:
+        """Cut the leader off, perhaps during a transfer or a membership change, and send it many reads.
+
+        Its new entries are never committed, while the other servers commit writes that it cannot know.
+        """
+        world, rng = self._world, self._rng
+        luck = rng.random()
+        if luck < 0.4:
+            world.submit(leader, TransferLeadership())
+        elif luck < 0.7:
+            self._change(leader)
+        self._after(rng.uniform(0, 0.02), lambda: world.isolate(leader))
+        for number in range(DOUBTS):
+            moment_s = 3 * self._timeout_s * number / DOUBTS
+            self._after(moment_s, lambda: world.submit(leader, read(world, KEY)))
+            if number % 4 == 0:
+                self._after(moment_s, partial(self._write, rng.choice(world.names)))
+
+    def _write(self, name: str) -> None:
+        self._world.submit(name, write(self._world, KEY, repr(self._world.now)))
+
+    def _after(self, delay_s: float, act: Callable[[], object]) -> None:
+        def strike() -> None:
+            if self._striking:
+                act()
+
+        self._world.after(delay_s, strike)

@@ -1,0 +1,47 @@
+"""Writes results as JUnit XML, which CI servers read."""
+
+from __future__ import annotations
+
+import re
+import xml.etree.ElementTree as ET
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+FAILURE: Final = "failure"
+ERROR: Final = "error"
+SKIPPED: Final = "skipped"
+_NO_XML: Final = re.compile("[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+
+
+class Case(NamedTuple):
+    """One run. `kind`: FAILURE, ERROR, SKIPPED, or empty for a pass. The last three fields give the reason."""
+
+    group: str
+    name: str
+    kind: str = ""
+    judge: str = ""
+    message: str = ""
+    text: str = ""
+
+
+def document(name: str, cases: Sequence[Case], wall_s: float) -> str:
+    """The whole file."""
+    kinds = [case.kind for case in cases]
+    totals = {"tests": str(len(cases)), "failures": str(kinds.count(FAILURE)), "errors": str(kinds.count(ERROR))}
+    if SKIPPED in kinds:
+        totals["skipped"] = str(kinds.count(SKIPPED))
+    suite = ET.Element("testsuite", {"name": name, **totals, "time": f"{wall_s:.3f}"})
+    for case in cases:
+        element = ET.SubElement(suite, "testcase", {"classname": case.group, "name": case.name})
+        if case.kind:
+            why = {"type": _printable(case.judge), "message": _printable(case.message)}
+            ET.SubElement(element, case.kind, why).text = _printable(case.text)
+    suites = ET.Element("testsuites")
+    suites.append(suite)
+    ET.indent(suites)
+    return '<?xml version="1.0" encoding="utf-8"?>\n' + ET.tostring(suites, encoding="unicode") + "\n"
+
+
+def _printable(text: str) -> str:
+    """The text without characters that XML does not allow."""
+    return _NO_XML.sub("�", text)

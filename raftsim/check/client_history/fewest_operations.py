@@ -1,0 +1,31 @@
+"""Reduces a history that isn't linearizable to the few operations that prove it, so that a person can check them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from raftsim.check.client_history.linearizable import linearizable
+from raftsim.check.client_history.models import Model
+from raftsim.check.client_history.operation import Operation
+from raftsim.check.client_history.verdict import VIOLATED, Counterexample
+from raftsim.check.ddmin import ddmin
+
+
+def fewest(counterexample: Counterexample, model: Model) -> list[Operation]:
+    """A part of the counterexample that is not linearizable by itself; its last operation is the impossible one.
+
+    A write may be left out only if no remaining operation found its value, or the rest would be wrong for another
+    reason. All writes are kept if a remaining operation reports a value that it did *not* find.
+    """
+    others = [operation for operation in counterexample.prefix if operation is not counterexample.last]
+    effects = {id(operation): model.effect(operation, counterexample.keys) for operation in counterexample.prefix}
+    written = {effects[id(operation)].sets for operation in others}
+
+    def shows(part: Sequence[Operation]) -> bool:
+        kept = [effects[id(operation)] for operation in (*part, counterexample.last)]
+        needed = written if any(one.misses for one in kept) else written & {fact for one in kept for fact in one.finds}
+        if not needed <= {one.sets for one in kept} | {None}:
+            return False
+        return linearizable([*part, counterexample.last], model).verdict == VIOLATED
+
+    return [*ddmin(others, shows), counterexample.last]

@@ -1,0 +1,125 @@
+"""Reads Jepsen histories in EDN: registers for Knossos, and single-operation transactions for Elle.
+
+An operation is two maps, its invocation and its completion, with `:process`, `:type`, `:f` and `:value`. Their order
+is the clock. The value is that of the only register, or `[key value]` as in `jepsen.independent`. A read of nil found
+nothing, where Knossos would accept any value.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Final
+
+from raftsim.check.client_history.edn_parser import Form, forms, shown
+from raftsim.check.client_history.history_files import BadHistory, History, read_or_write
+from raftsim.check.client_history.operation import Operation
+
+REGISTER: Final = "the register"  # the key in a history of a single one
+_NIL: Final = "nil"
+_READS: Final = (":read", ":r")
+_WRITES: Final = (":write", ":w")
+_PAIR: Final = 2
+_KINDS: Final = (":invoke", ":ok", ":fail", ":info")
+
+
+@dataclass(frozen=True, slots=True)
+class _Event:
+    """An invocation or a completion. `place`: its number in the file."""
+
+    line: int
+    place: int
+    process: str
+    kind: str
+    function: str
+    value: Form
+    time_s: float
+
+
+def read_jepsen(text: str) -> History:
+    """The history in `text`. Raises BadHistory."""
+    maps = [(line, one) for line, form in forms(text) for one in (form if isinstance(form, list) else [form])]
+    events = [_event(line, place, one) for place, (line, one) in enumerate(maps)]
+    events = [event for event in events if not event.process.startswith(":")]  # without the nemesis
+    keyed = all(_has_key(event) for event in events)
+    operations = [
+        _operation(asked, answer, keyed=keyed)
+        for asked, answer in _pairs(events)
+        if answer is None or answer.kind != ":fail"
+    ]
+    return History(operations, {event.place: event.time_s for event in events})
+
+
+def _event(line: int, place: int, form: Form) -> _Event:
+    if not isinstance(form, dict) or not {":type", ":process", ":f"} <= form.keys():
+        raise BadHistory(line, f"not an operation with :type, :process and :f: {shown(form):.60}")
+    time_s = float(place)
+    with suppress(ValueError):
+        time_s = float(shown(form.get(":time", ""))) / 1e9
+    process, kind, function = (shown(form[key]) for key in (":process", ":type", ":f"))
+    return _Event(line, place, process, kind, function, form.get(":value", _NIL), time_s)
+
+
+def _pairs(events: Sequence[_Event]) -> Iterator[tuple[_Event, _Event | None]]:
+    """Every invocation with its completion, in the order of the invocations."""
+    answers: dict[int, _Event] = {}
+    waiting: dict[str, _Event] = {}
+    for event in events:
+        if event.kind not in _KINDS:
+            raise BadHistory(event.line, f"the :type is one of {', '.join(_KINDS)}, got {event.kind:.40}")
+        if event.kind == ":invoke":
+            if event.process in waiting:
+                raise BadHistory(event.line, f"the last operation of process {event.process} has no completion yet")
+            waiting[event.process] = event
+        elif event.process in waiting:
+            asked = waiting.pop(event.process)
+            if event.function != asked.function:
+                differ = f"completes {event.function:.40}, but invoked {asked.function:.40} in line {asked.line}"
+                raise BadHistory(event.line, f"process {event.process} {differ}")
+            answers[asked.place] = event
+        else:
+            raise BadHistory(event.line, f"process {event.process} completes an operation that it did not invoke")
+    yield from ((event, answers.get(event.place)) for event in events if event.kind == ":invoke")
+
+
+def _operation(asked: _Event, answer: _Event | None, *, keyed: bool) -> Operation:
+    function, key, value = _parts(asked, keyed=keyed)
+    returned = answer.place if answer is not None and answer.kind == ":ok" else None
+    process = f"process {asked.process}"
+    if function == ":cas":
+        if not isinstance(value, list) or len(value) != _PAIR:
+            raise BadHistory(asked.line, f"the value of :cas is [expected new], got {shown(value):.60}")
+        expected, new = map(_found, value)
+        return Operation(process, "cas", key, (expected, new), returned is not None or None, asked.place, returned)
+    if function not in _READS + _WRITES:
+        raise BadHistory(asked.line, f"a register has :read, :write and :cas, got {function:.60}")
+    if answer is not None and function in _READS:
+        value = _parts(answer, keyed=keyed)[2]
+    return read_or_write(
+        process, key, wrote=function in _WRITES, value=_found(value), called=asked.place, returned=returned
+    )
+
+
+def _parts(event: _Event, *, keyed: bool) -> tuple[str, str, Form]:
+    """The function, the key and the value of an event."""
+    match event.function, event.value:
+        case ":txn", [[str(function), key, value]]:
+            return function, shown(key), value
+        case ":txn", _:
+            raise BadHistory(event.line, "a transaction of several operations is for Elle")
+        case _, [key, value] if keyed:
+            return event.function, shown(key), value
+    return event.function, REGISTER, event.value
+
+
+def _has_key(event: _Event) -> bool:
+    """Whether the value can be `[key value]`. That of :cas is a pair without a key, too."""
+    value = event.value
+    if not isinstance(value, list) or len(value) != _PAIR:
+        return False
+    return event.function != ":cas" or (isinstance(value[1], list) and len(value[1]) == _PAIR)
+
+
+def _found(form: Form) -> str | None:
+    return None if form == _NIL else shown(form)

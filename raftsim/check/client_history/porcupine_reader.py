@@ -1,0 +1,36 @@
+"""Reads a history as `raftsim export porcupine` writes it: one JSON object per operation."""
+
+from __future__ import annotations
+
+import json
+
+from raftsim.check.client_history.history_files import BadHistory, History, read_or_write
+
+
+def read_porcupine(text: str) -> History:
+    """The history in `text`. Raises BadHistory."""
+    operations = []
+    for number, line in enumerate(text.splitlines(), 1):
+        if not line.strip():
+            continue
+        try:
+            one = json.loads(line)
+            asked, answer = one["Input"], one["Output"]
+            if asked["Op"] not in ("read", "write"):
+                raise BadHistory(number, f"a register has the Op read and write, got {asked['Op']!r:.40}")
+            wrote = asked["Op"] == "write"
+            value = (asked if wrote else answer)["Value"]
+            called, returned = int(one["Call"]), None if answer["Unknown"] else int(one["Return"])
+            process, key = f"client {int(one['ClientId'])}", str(asked["Key"])
+        except BadHistory:
+            raise
+        except KeyError as error:
+            raise BadHistory(number, f"not an operation of Porcupine: {error} is missing") from None
+        except (ValueError, TypeError, RecursionError) as error:
+            raise BadHistory(number, f"not an operation of Porcupine: {error!s:.80}") from None
+        if returned is not None and returned < called:
+            raise BadHistory(number, f"Return {returned} is before Call {called}")
+        shown = None if value is None else json.dumps(value, ensure_ascii=False, sort_keys=True)
+        operations.append(read_or_write(process, key, wrote=wrote, value=shown, called=called, returned=returned))
+    times = {time for one in operations for time in (one.called, one.returned) if time is not None}
+    return History(operations, {time: time / 1e9 for time in times})

@@ -1,0 +1,216 @@
+"""Decides linearizability in one pass over the calls and returns of a part, tracking all possible states.
+
+A configuration is a state and the set of pending operations that have happened. At a return, every configuration in
+which that operation has not happened is followed through the pending ones until it has. The cost depends on the
+number of operations that are pending at the same time, not on the length. Three prunings keep the set small:
+
+- An operation that changes nothing happens as soon as it can: this excludes no order.
+- Equal open operations happen in the order of their calls.
+- Of two configurations with equal state and the same answered operations done, one that has used a subset of the
+  other's open operations makes that one redundant.
+
+And no configuration replaces a value that a remaining operation has found (independent_histories.py).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from typing import Final
+
+from raftsim.check.client_history.independent_histories import Partition, State, Step
+from raftsim.check.client_history.models import Fact
+from raftsim.check.client_history.simplify import finders
+
+_CALL: Final = 0
+_RETURN: Final = 1
+_INFERRED: Final = 2  # comes after the return from which it is inferred
+
+
+@dataclass(frozen=True, slots=True)
+class Limits:
+    """The limits of a sweep. Counts, not times: a verdict is the same on every machine."""
+
+    configurations: int = 2_000  # at one return
+    steps: int = 1_000_000  # operations tried in all
+
+
+class GaveUp(Exception):
+    """A limit is reached."""
+
+
+def linearizable_by_sweep(part: Partition, limits: Limits) -> bool | None:
+    """Whether a tidied part is linearizable; None if a limit was reached."""
+    try:
+        return Sweep(part, limits).run()
+    except GaveUp:
+        return None
+
+
+class Sweep:
+    """`returns`: the number of returns that were passed; up to there the part is linearizable.
+
+    Without `foresee` the sweep ignores later reads, and so comes as far as the part is linearizable.
+    """
+
+    def __init__(self, part: Partition, limits: Limits, *, foresee: bool = True) -> None:
+        self.returns = 0
+        self._part = part
+        self._limits = limits
+        self._steps = 0
+        self._configurations = Configurations()
+        self._configurations.add((part.initial, 0, 0))
+        self._bits: dict[int, int] = {}  # number of a pending answered step -> its bit
+        self._free: list[int] = []
+        self._readers: dict[int, Step] = {}  # by bit: pending steps that change nothing
+        self._writers: dict[int, Step] = {}
+        self._open: list[tuple[Step, int, int]] = []  # each with its bit, and the bit of the equal one before it
+        self._last_equal: dict[tuple[object, ...], int] = {}
+        readers = finders(part) if foresee else {}
+        self._future = {fact: len(steps) for fact, steps in readers.items()}  # not called yet
+        self._pending: dict[Fact, int] = dict.fromkeys(readers, 0)  # called, not returned: their bits
+
+    def run(self) -> bool:
+        """Whether the part is linearizable. Raises GaveUp."""
+        for kind, step in _events(self._part):
+            if kind == _CALL:
+                self._call(step)
+            elif not self._return(step):
+                return False
+            else:
+                self.returns += kind == _RETURN
+        return True
+
+    def states(self) -> frozenset[State]:
+        """After a run: all possible states at its end. Raises GaveUp."""
+        seen, _ = self._follow(bit=0)
+        return seen.states()
+
+    def _call(self, step: Step) -> None:
+        if step.open:
+            kind = (step.finds, step.misses, step.sets)
+            bit = 1 << len(self._open)
+            self._open.append((step, bit, self._last_equal.get(kind, 0)))
+            self._last_equal[kind] = bit
+            return
+        bit = self._free.pop() if self._free else 1 << len(self._bits)
+        self._bits[step.number] = bit
+        for fact in step.finds:
+            if fact in self._future:
+                self._future[fact] -= 1
+                self._pending[fact] |= bit
+        if step.sets is not None:
+            self._writers[bit] = step
+            return
+        self._readers[bit] = step
+        old, self._configurations = self._configurations, Configurations()
+        for state, forced, optional in old:
+            self._configurations.add((state, forced if step.after(state) is None else forced | bit, optional))
+
+    def _return(self, step: Step) -> bool:
+        """Follow all configurations until `step` has happened. Returns False if it cannot have."""
+        bit = self._bits.pop(step.number)
+        _, done = self._follow(bit)
+        self._free.append(bit)
+        (self._readers if step.sets is None else self._writers).pop(bit)
+        for fact in step.finds:
+            if fact in self._pending:
+                self._pending[fact] &= ~bit
+        self._configurations = Configurations()
+        for state, forced, optional in done:
+            self._configurations.add((state, forced & ~bit, optional))
+        return len(done) > 0
+
+    def _follow(self, bit: int) -> tuple[Configurations, list[Configuration]]:
+        """All configurations that can be reached before the operation `bit`, and those in which it just happened."""
+        seen, done = Configurations(), []
+        todo = list(self._configurations)
+        for configuration in todo:
+            seen.add(configuration)
+        while todo:
+            configuration = todo.pop()
+            if configuration[1] & bit:
+                done.append(configuration)
+            else:
+                todo.extend(after for after in self._successors(configuration) if seen.add(after))
+                if len(seen) > self._limits.configurations or self._steps > self._limits.steps:
+                    raise GaveUp
+        return seen, done
+
+    def _successors(self, configuration: Configuration) -> Iterable[Configuration]:
+        state, forced, optional = configuration
+        for bit, step in self._writers.items():
+            if not forced & bit:
+                after = step.after(state)
+                self._steps += 1
+                if after is not None and self._may_leave(state, step, forced | bit):
+                    yield after, self._absorb(after, forced | bit), optional
+        for step, bit, equal_before in self._open:
+            if not optional & bit and optional & equal_before == equal_before:
+                after = step.after(state)
+                self._steps += 1
+                if after is not None and after != state and self._may_leave(state, step, forced):
+                    yield after, self._absorb(after, forced), optional | bit
+
+    def _absorb(self, state: State, forced: int) -> int:
+        """Let every step happen that can and that changes nothing."""
+        for bit, step in self._readers.items():
+            if not forced & bit and step.after(state) is not None:
+                forced |= bit
+        return forced
+
+    def _may_leave(self, state: State, step: Step, forced: int) -> bool:
+        """Whether no remaining operation has found the value that `step` replaces."""
+        assert step.sets is not None
+        slot = step.sets[0]
+        fact = (slot, state[slot])
+        return not (self._future.get(fact) or self._pending.get(fact, 0) & ~forced)
+
+
+def _events(part: Partition) -> list[tuple[int, Step]]:
+    """Calls and returns in order; at the same time calls come first, because such operations are concurrent."""
+    events: list[tuple[float, int, int, Step]] = []
+    for step in part.steps:
+        events.append((step.called, _CALL, step.number, step))
+        if not step.open:
+            events.append((step.returned, _INFERRED if step.inferred else _RETURN, step.number, step))
+    events.sort(key=lambda event: event[:3])
+    return [(kind, step) for _, kind, _, step in events]
+
+
+Configuration = tuple[State, int, int]  # the state; bits of the answered, and of the open operations that have happened
+
+
+class Configurations:
+    """A set without redundant configurations: equal to another one, except that they have used more open operations."""
+
+    def __init__(self) -> None:
+        self._optional: dict[tuple[State, int], list[int]] = {}
+        self._count = 0
+
+    def __len__(self) -> int:
+        return self._count
+
+    def __iter__(self) -> Iterator[Configuration]:
+        for (state, forced), masks in self._optional.items():
+            for optional in masks:
+                yield state, forced, optional
+
+    def add(self, configuration: Configuration) -> bool:
+        """Returns False if the configuration is redundant."""
+        state, forced, optional = configuration
+        masks = self._optional.get((state, forced))
+        if masks is None:
+            self._optional[state, forced] = [optional]
+            self._count += 1
+            return True
+        if any(mask & ~optional == 0 for mask in masks):
+            return False
+        kept = [mask for mask in masks if optional & ~mask]
+        self._count += 1 + len(kept) - len(masks)
+        kept.append(optional)
+        self._optional[state, forced] = kept
+        return True
+
+    def states(self) -> frozenset[State]:
+        return frozenset(state for state, _ in self._optional)

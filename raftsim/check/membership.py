@@ -1,0 +1,86 @@
+"""The invariant of membership changes: the old and the new quorums always overlap."""
+
+from __future__ import annotations
+
+from typing import Any, ClassVar
+
+from raftsim.check.expected_state import LEADER, ExpectedServer, Invariant
+from raftsim.check.violation import HELD
+
+
+class ConfigurationSafety(Invariant):
+    """Membership changes (dissertation chapter 4): at every step, the old and the new majorities overlap.
+
+    A change alters one voter, or enters or leaves a joint configuration. The configuration in force is the last one in
+    the log. A leader begins a change only when the previous one and an entry of its own term are committed (the bug of
+    2015). Before that it may only roll the change back by appending the last committed configuration again. Only such a
+    rollback may go from a joint configuration to its old voters.
+    """
+
+    name: ClassVar[str] = "configuration safety"
+    says: ClassVar[str] = "at every membership change the old and the new majorities overlap"
+
+    def on_config(self, node: ExpectedServer, config: Any) -> str | None:
+        if node.role != LEADER:
+            return None
+        _, committed = node.log.config_at(node.commit)
+        rolls_back = committed is not None and _votes(config.config) == _votes(committed)
+        if committed is not None and _returns_to_old_voters(committed, config.config):
+            return f"{node.name} left a committed joint configuration for its old voters at index {config.index}"
+        if node.config_index > node.commit and not rolls_back:
+            return (
+                f"{node.name} began a change at index {config.index} "
+                f"while the one at index {node.config_index} is not committed"
+            )
+        if node.log.term_at(node.commit) != node.term:
+            return (
+                f"{node.name} began a change at index {config.index} "
+                f"before it had committed an entry of its term {node.term}"
+            )
+        return HELD
+
+    def on_write(self, node: ExpectedServer, _: Any) -> str | None:
+        change = self._expected.change
+        if not change.first_index:
+            return None
+        last, before = node.log.config_at(change.first_index - 1)
+        verdict = HELD if before is not None and change.configs else None
+        term_before = node.log.term_at(last)
+        for last, config in change.configs:
+            term = change.terms[last - change.first_index]
+            if before is not None and _returns_to_old_voters(before, config):
+                # A later leader commits the joint configuration with its first entry, so it can't roll it back.
+                if term != term_before:
+                    return f"{node.name} accepted a rollback at index {last} of a joint configuration of another term"
+            elif before is not None and not overlap(before, config):
+                return f"{node.name} took the configuration at index {last}; majorities of it and the last may not meet"
+            before, term_before = config, term
+        return self._last_in_force(node, last) or verdict
+
+    def on_restore(self, node: ExpectedServer, _: Any) -> str | None:
+        return self._last_in_force(node, node.log.config_at(node.log.last)[0])
+
+    def _last_in_force(self, node: ExpectedServer, last: int) -> str | None:
+        if last != node.config_index:
+            return f"{node.name} goes by the configuration at index {node.config_index}; its log has one at {last}"
+        return None
+
+
+def _votes(config: Any) -> tuple[Any, Any]:
+    return config.voters, config.outgoing
+
+
+def _returns_to_old_voters(old: Any, new: Any) -> bool:
+    """Return whether `new` has exactly the voters that the joint configuration `old` was about to replace."""
+    return bool(old.outgoing and not new.outgoing and new.voters == old.outgoing and new.voters != old.voters)
+
+
+def overlap(old: Any, new: Any) -> bool:
+    """Return whether `new` is a forward step from `old`, so that any two of their quorums share a voter."""
+    if old.outgoing and new.outgoing:
+        return bool(old.voters == new.voters and old.outgoing == new.outgoing)
+    if new.outgoing:
+        return bool(new.outgoing == old.voters)
+    if old.outgoing:
+        return bool(new.voters == old.voters)
+    return len(set(old.voters) ^ set(new.voters)) <= 1

@@ -1,0 +1,90 @@
+"""The invariant that queues are bounded: uncommitted entries, the size of a command, and pending requests."""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from dataclasses import dataclass, field
+from math import isinf
+from typing import Any, ClassVar
+
+from raftsim.check.expected_state import LEADER, ExpectedServer, ExpectedState, Invariant
+from raftsim.check.violation import HELD
+
+
+@dataclass(slots=True)
+class Queues:
+    """The queues of one server."""
+
+    requests: int = 0  # without an outcome
+    entries: deque[tuple[int, int]] = field(default_factory=deque)  # that are not committed: (index, bytes)
+    bytes: int = 0  # of these entries
+
+
+class BoundedQueues(Invariant):
+    name: ClassVar[str] = "bounded queues"
+    says: ClassVar[str] = (
+        "uncommitted entries, the size of a command and the pending requests of a server stay within their limits"
+    )
+
+    def __init__(self, expected: ExpectedState) -> None:
+        self._limits = expected.limits
+        self._queues: defaultdict[str, Queues] = defaultdict(Queues)  # by server
+
+    def on_start(self, node: ExpectedServer, restored: Any) -> str | None:
+        queues = self._queues[node.name] = Queues()
+        _take(queues, restored.base_index + 1, restored.entries)
+        if restored.snapshot is not None:
+            _commit(queues, restored.snapshot.index)
+        return None
+
+    def on_write(self, node: ExpectedServer, write: Any) -> str | None:
+        if not write.first_index:
+            return None
+        queues = self._queues[node.name]
+        grown = _take(queues, write.first_index, write.entries)
+        _commit(queues, node.commit)  # a follower's COMMIT event may come before the write
+        held, most = queues.bytes, self._limits.uncommitted_bytes
+        if not grown or node.role != LEADER or isinf(most):
+            return None
+        if held > most:
+            return f"{node.name} leads and has taken {held} bytes that are not committed, of {most} it may take"
+        largest = self._limits.command_bytes
+        if grown > largest and any(len(entry.data) > largest for entry in write.entries if type(entry.data) is bytes):
+            return f"{node.name} leads and has taken a command of more than {largest} bytes"
+        return HELD
+
+    def on_commit(self, node: ExpectedServer, commit: Any) -> str | None:
+        _commit(self._queues[node.name], commit.index)
+        return None
+
+    def on_request(self, node: ExpectedServer, _: Any) -> str | None:
+        queues = self._queues[node.name]
+        queues.requests += 1
+        most = self._limits.pending_requests
+        # The new request may be one too many: it is refused at once.
+        if queues.requests - 1 > most:
+            return f"{node.name} works on more than {most} requests"
+        return None if isinf(most) else HELD
+
+    def on_outcome(self, node: ExpectedServer, _: Any) -> str | None:
+        self._queues[node.name].requests -= 1
+        return None
+
+
+def _commit(queues: Queues, index: int) -> None:
+    """Remove the entries up to `index`."""
+    while queues.entries and queues.entries[0][0] <= index:
+        queues.bytes -= queues.entries.popleft()[1]
+
+
+def _take(queues: Queues, first_index: int, entries: Any) -> int:
+    """Add these entries to the uncommitted ones. Returns their size in bytes."""
+    while queues.entries and queues.entries[-1][0] >= first_index:
+        queues.bytes -= queues.entries.pop()[1]
+    grown = 0
+    for place, entry in enumerate(entries):
+        size = len(entry.data) if type(entry.data) is bytes else 0
+        queues.entries.append((first_index + place, size))
+        grown += size
+    queues.bytes += grown
+    return grown

@@ -1,0 +1,57 @@
+"""The invariant of linearizable reads."""
+
+from __future__ import annotations
+
+from typing import Any, ClassVar
+
+from raftsim.check.expected_state import ExpectedServer, ExpectedState, Invariant
+from raftsim.check.violation import HELD
+
+
+class ReadIndex(Invariant):
+    """Linearizable reads (dissertation 6.4): a read sees all entries that were committed on any server when it was
+    requested.
+    """
+
+    name: ClassVar[str] = "read index"
+    says: ClassVar[str] = "a read sees all that was committed anywhere when it was asked for"
+
+    def __init__(self, expected: ExpectedState) -> None:
+        super().__init__(expected)
+        self._floors: dict[str, dict[int, int]] = {}  # server -> request -> the last committed index at its arrival
+        self._indexes: dict[str, set[int]] = {}  # server -> requests of other servers for the index alone
+
+    def on_start(self, node: ExpectedServer, _: Any) -> str | None:
+        self._floors[node.name] = {}
+        self._indexes[node.name] = set()
+        return None
+
+    def on_request(self, node: ExpectedServer, asked: tuple[int, Any]) -> str | None:
+        number, request = asked
+        if getattr(request, "stale", True) is False:
+            self._floors.setdefault(node.name, {})[number] = self._expected.committed.last
+            if type(request).__name__ == "ReadIndex":
+                self._indexes.setdefault(node.name, set()).add(number)
+        return None
+
+    def on_read(self, node: ExpectedServer, confirmed: tuple[int, int]) -> str | None:
+        number, index = confirmed
+        floor = self._floors.get(node.name, {}).get(number, 0)
+        if index < floor:
+            return f"{node.name} confirmed a read at index {index}; index {floor} was committed when it was asked for"
+        return HELD
+
+    def on_outcome(self, node: ExpectedServer, answered: tuple[int, Any]) -> str | None:
+        number, outcome = answered
+        floor = self._floors.get(node.name, {}).pop(number, None)
+        if number in self._indexes.get(node.name, ()):
+            self._indexes[node.name].remove(number)
+            return None  # `on_read` has checked it, and the query's outcome is checked at the server that got the query
+        if floor is None or outcome.kind != "ok" or outcome.forwarded:
+            return None
+        if node.applied < floor:
+            return (
+                f"{node.name} answered a read from its state at index {node.applied}; "
+                f"index {floor} was committed when it was asked for"
+            )
+        return HELD

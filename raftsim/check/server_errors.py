@@ -1,0 +1,30 @@
+"""The invariant that no exception escapes a server."""
+
+from __future__ import annotations
+
+from typing import Any, ClassVar
+
+from raftsim.check.expected_state import ExpectedServer, ExpectedState, Invariant
+from raftsim.check.violation import HELD
+
+
+class NoException(Invariant):
+    """No exception ever escapes a server, and a server goes on without a snapshot for which there is no space.
+
+    Servers with equal disks take a snapshot at the same entry, so they would all stop together.
+    """
+
+    name: ClassVar[str] = "no exception"
+    says: ClassVar[str] = "no exception ever escapes a server, and none stops because a snapshot has no space"
+
+    def __init__(self, _: ExpectedState) -> None: ...
+
+    def on_start(self, _: ExpectedServer, __: Any) -> str | None:
+        return HELD  # as long as there is no error
+
+    def on_error(self, node: ExpectedServer, error: Any) -> str | None:
+        return f"{node.name} failed: {error}"
+
+    def on_halt(self, node: ExpectedServer, reason: Any) -> str | None:
+        of_snapshot = "/snapshots/" in reason and "the log takes no more writes" not in reason
+        return f"{node.name} stopped: {reason}" if of_snapshot and "No space left" in reason else None

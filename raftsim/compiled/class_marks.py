@@ -1,0 +1,39 @@
+"""Adds `mypyc_attr` decorators to classes in the sources that mypyc compiles."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+# The modules, in the package, whose objects `pickle` copies: an exploration copies servers, and reports have operations
+_PICKLED: Final = {
+    "check/client_history/operation.py",
+    "raft/log.py",
+    "raft/progress.py",
+    "raft/state.py",
+}
+# The modules of entries, messages, requests and records. No reference cycle contains such an object, so the garbage
+# collector does not have to visit it, and it is faster to create.
+_DATA: Final = {
+    "check/client_history/operation.py",
+    "check/expected_state.py",
+    "check/reference_log.py",
+    "machine/variable_records.py",
+    "raft/log.py",
+    "raft/messages.py",
+    "server/requests.py",
+    "trace/digest.py",
+    "trace/events.py",
+}
+_FIRST_IMPORT: Final = "from __future__ import annotations\n"
+_CLASS: Final = re.compile(r"^class \w+:", re.MULTILINE)
+
+
+def with_class_marks(path: str, source: str) -> str:
+    """The source of the module at `path` in the package, with the marks that its classes need."""
+    marks = ["serializable=True"] if path in _PICKLED else []
+    marks += ["acyclic=True", "free_list_len=1"] if path in _DATA else []
+    if not marks:
+        return source
+    marked = _CLASS.sub(rf"@mypyc_attr({', '.join(marks)})\n\g<0>", source)
+    return marked.replace(_FIRST_IMPORT, f"{_FIRST_IMPORT}from mypy_extensions import mypyc_attr\n", 1)

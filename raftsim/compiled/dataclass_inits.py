@@ -1,0 +1,73 @@
+"""Writes out the `__init__` of dataclasses in the sources that mypyc compiles.
+
+`dataclass` makes that method when the module is imported, so it stays interpreted, and is slower than in the pure
+form.
+"""
+
+from __future__ import annotations
+
+import ast
+from typing import Final, NamedTuple
+
+_EMPTY: Final = {"list": "[]", "dict": "{}"}
+
+
+class _Init(NamedTuple):
+    parameters: list[str]
+    body: list[str]
+
+
+def with_written_inits(source: str) -> str:
+    """The source of a module, with an `__init__` in each plain dataclass.
+
+    Left as they are: frozen ones, whose fields cannot be assigned, those with a base class, `__post_init__` or an
+    `__init__` of their own, and those that use `field` for more than a default.
+    """
+    lines = source.split("\n")
+    classes = [node for node in ast.parse(source).body if isinstance(node, ast.ClassDef) and _is_plain_dataclass(node)]
+    for definition in reversed(classes):
+        init = _init_of(definition)
+        if init is None or not init.parameters:
+            continue
+        end = max(node.end_lineno or 0 for node in definition.body if isinstance(node, ast.AnnAssign))
+        head = f"    def __init__(self, {', '.join(init.parameters)}) -> None:"
+        lines[end:end] = ["", head, *(f"        {line}" for line in init.body)]
+    return "\n".join(lines)
+
+
+def _is_plain_dataclass(definition: ast.ClassDef) -> bool:
+    if definition.bases or any(
+        isinstance(node, ast.FunctionDef) and node.name in ("__init__", "__post_init__") for node in definition.body
+    ):
+        return False
+    for decorator in definition.decorator_list:
+        call = decorator if isinstance(decorator, ast.Call) else None
+        name = call.func if call else decorator
+        if isinstance(name, ast.Name) and name.id == "dataclass":
+            options = {option.arg: getattr(option.value, "value", None) for option in (call.keywords if call else ())}
+            return not options.get("frozen") and options.get("init") is not False
+    return False
+
+
+def _init_of(definition: ast.ClassDef) -> _Init | None:
+    init = _Init([], [])
+    for node in definition.body:
+        if not isinstance(node, ast.AnnAssign) or not isinstance(node.target, ast.Name):
+            continue
+        name, kind, value = node.target.id, ast.unparse(node.annotation), node.value
+        if kind.startswith("ClassVar"):
+            continue
+        if isinstance(value, ast.Call) and getattr(value.func, "id", "") == "field":
+            options = {option.arg: option.value for option in value.keywords}
+            if len(options) != 1 or not options.keys() <= {"default", "default_factory"}:
+                return None
+            if "default_factory" in options:
+                factory = ast.unparse(options["default_factory"])
+                init.parameters.append(f"{name}: {kind} | None = None")
+                empty = _EMPTY.get(factory, f"({factory})()")
+                init.body.append(f"self.{name}: {kind} = {empty} if {name} is None else {name}")
+                continue
+            value = options["default"]
+        init.parameters.append(f"{name}: {kind}" + ("" if value is None else f" = {ast.unparse(value)}"))
+        init.body.append(f"self.{name} = {name}")
+    return init

@@ -1,0 +1,178 @@
+"""The content of a simulated disk as bytes: the real write-ahead log and snapshots, on simulated files.
+
+A crash in the middle of a write runs that write until the power goes out at some byte. Unsynced pages are then lost,
+torn or kept, one by one. The real recovery code decides which writes survived.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from random import Random
+from typing import Final, Literal
+
+from raftsim.raft.log import Restored, SnapshotMeta
+from raftsim.raft.messages import Write
+from raftsim.server.storage.data_dir import SNAPSHOTS, WAL, Identity, open_wal
+from raftsim.server.storage.files import StorageError, explained
+from raftsim.server.storage.log_records import Position
+from raftsim.server.storage.log_recovery import DiskContent, look
+from raftsim.server.storage.snapshots import Snapshots
+from raftsim.server.storage.wal import Wal, WalSettings
+from raftsim.sim.disk_content import Kept, Store, UnderWay
+from raftsim.sim.simulated_files import PowerCut, SimFiles
+
+# Small, so that short runs fill segments, remove some and split large writes.
+SETTINGS: Final = WalSettings(segment_bytes=2048, frame_bytes=512)
+BLOCK_BYTES: Final = 64
+CLUSTER: Final = "sim"
+
+Fate = Literal["any", "best", "worst"]
+
+
+class ByteStore(Store):
+    """`name` begins the paths in messages; `held` is the first content of the disk.
+
+    `files` can be made to fail. `fate` says how much of the unsynced data a power cut leaves: any part, all ("best") or
+    nothing ("worst").
+    """
+
+    def __init__(self, name: str, held: Restored, rng: Random, kept: Kept) -> None:
+        self.files = SimFiles()
+        self.fate: Fate = "any"
+        self._raft = self.files.directory(f"{name}/raft")
+        self._wal_files = self.files.directory(f"{name}/raft/{WAL}")
+        self._snapshot_files = self.files.directory(f"{name}/raft/{SNAPSHOTS}")
+        self._whose = Identity(CLUSTER, name, held.incarnation)
+        self._rng = rng
+        self._kept = kept
+        self._reported: SnapshotMeta | None = None  # the newest snapshot that was reported as durable
+        self._durable_seq = 0
+        self._position = Position()  # where the log stood after that write
+        self._wal = self._open()
+        if held.entries:
+            self._wal.append([Write(0, held.hard, 1, held.entries)])
+        self._wal.close()
+
+    def look(self) -> Restored:
+        restored = self._look().restored
+        restored.incarnation = self._whose.incarnation
+        return restored
+
+    def start(self) -> Restored:
+        self._wal = self._open()
+        restored, self._wal.restored = self._wal.restored, Restored()
+        self._durable_seq, self._position = 0, self._wal.position
+        self._reported = restored.snapshot
+        return restored
+
+    def append(self, writes: Sequence[Write]) -> None:
+        self._wal.append(writes)
+        self._durable_seq, self._position = writes[-1].seq, self._wal.position
+        for write in writes:
+            if write.chunk is not None and write.chunk.last:
+                self._tell_kept(write.chunk.meta)
+
+    def save(self, meta: SnapshotMeta, state: bytes) -> None:
+        with explained(self._snapshot_files.path):
+            self._wal.snapshots.save(meta, [state])
+        self._tell_kept(meta)
+
+    def read(self, index: int, offset: int, max_bytes: int) -> tuple[bytes | None, bool]:
+        with explained(self._snapshot_files.path):
+            return self._wal.snapshots.read_chunk(index, offset, max_bytes) or (None, False)
+
+    def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
+        with explained(self._snapshot_files.path):
+            yield from self._wal.snapshots.load(meta)
+
+    def compact(self, index: int, last_seq: int) -> None:
+        del last_seq  # a segment goes as a whole, and never the one that is written
+        with explained(self._wal.path):
+            self._wal.compact(index)
+
+    def refuse(self, reason: str) -> StorageError:
+        return self._wal.refuse(reason)
+
+    @property
+    def torn(self) -> bool:
+        """Whether the last start found a write that was not whole."""
+        return any("unfinished write" in note for note in self._wal.notes)
+
+    # the end of a life
+
+    def crash(self, under_way: UnderWay) -> int:
+        self._go_on_until_cut(under_way)
+        if self.fate == "best":
+            self.files.keep_all()
+        elif self.fate == "worst":
+            self.files.lose_unsynced()
+        elif self._rng.random() < 0.7:
+            self.files.crash(self._rng)
+        else:
+            self.files.restarted()  # only the process is gone
+        return self._survived(under_way.syncing)
+
+    def kill(self, under_way: UnderWay) -> int:
+        self.files.restarted()
+        return self._survived(under_way.syncing)
+
+    def flush(self, under_way: UnderWay) -> int:
+        try:
+            if writes := [*under_way.syncing, *under_way.queued]:
+                self.append(writes)
+            self._wal.close()
+        except (StorageError, PowerCut):
+            return self.crash(under_way)
+        return self._durable_seq
+
+    def _go_on_until_cut(self, under_way: UnderWay) -> None:
+        """Do a random part of the work that is under way, or all of it, until the power is cut."""
+        if self.files.power == 0:
+            return  # the power was cut in the middle of an operation
+        if under_way.saving is not None:
+            meta, state = under_way.saving
+            whole = b"".join(state)
+            self.files.power = self._rng.randrange(2 * len(whole) + 200)
+            with suppress(PowerCut, StorageError, OSError):
+                self._wal.snapshots.save(meta, [whole])
+        if under_way.syncing:
+            size = sum(100 + sum(entry.size for entry in write.entries) for write in under_way.syncing)
+            self.files.power = self._rng.randrange(2 * size)
+            with suppress(PowerCut, StorageError):
+                self._wal.append(under_way.syncing)
+
+    def _survived(self, syncing: list[Write]) -> int:
+        """The seq of the last write that the next start will find."""
+        try:
+            content = self._look()
+        except (StorageError, OSError):
+            return self._durable_seq  # it will not start
+        snapshot = content.restored.snapshot
+        if snapshot is not None and (self._reported is None or self._reported.index < snapshot.index):
+            self._tell_kept(snapshot)
+        if content.position == self._position:
+            return self._durable_seq
+        position = self._position.copy()
+        for write in syncing:
+            position.advance(write)
+            if write.chunk is not None and write.chunk.last:
+                position.offer(write.chunk.meta)
+            if position == content.position:
+                return write.seq
+        return self._durable_seq  # the disk lost writes that it had reported as durable
+
+    # the files
+
+    def _open(self) -> Wal:
+        with explained(self._raft.path):
+            return open_wal(self._raft, self._wal_files, self._snapshot_files, self._whose, SETTINGS, BLOCK_BYTES)
+
+    def _look(self) -> DiskContent:
+        return look(self._wal_files, Snapshots(self._snapshot_files, BLOCK_BYTES), SETTINGS.segment_bytes)
+
+    def _tell_kept(self, meta: SnapshotMeta) -> None:
+        with suppress(FileNotFoundError):  # newer snapshots were saved while it was received
+            state = b"".join(self._wal.snapshots.load(meta))
+            self._reported = meta
+            self._kept(meta, state)

@@ -1,0 +1,65 @@
+"""Simulates `server join`: a server contacts other servers by address and forms a cluster with them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+
+from raftsim.network.wire.frames import RPC_PORT, host_of
+from raftsim.server.requests import OK, ContactServers, Join, Outcome, Request, join_failure
+from raftsim.sim.host import Host
+from raftsim.sim.network import Network
+from raftsim.sim.simulation import PendingOutcome
+
+Submit = Callable[[str, Request, Callable[[Outcome], None]], object]
+
+
+class Contacts:
+    """Answers `ContactServers`, as agent/joining.py does. `submit` sends a request to the server with this name."""
+
+    def __init__(self, hosts: Mapping[str, Host], network: Network, submit: Submit) -> None:
+        self._hosts = hosts
+        self._network = network
+        self._submit = submit
+
+    def contact(self, pending: PendingOutcome) -> None:
+        """Contact the servers at the addresses of this request, one after another."""
+        host, request = self._hosts[pending.name], pending.request
+        assert isinstance(request, ContactServers)
+        if host.node is None:
+            host.ask(pending)
+            return
+        self._next(pending, host, list(request.addresses), [])
+
+    def _next(self, pending: PendingOutcome, host: Host, left: list[str], errors: list[str]) -> None:
+        if not left:
+            assert isinstance(pending.request, ContactServers)
+            joined = len(pending.request.addresses) - len(errors)
+            pending.answer(Outcome(OK, {"joined": joined, "errors": errors}))
+            return
+
+        def answered(error: str) -> None:
+            self._next(pending, host, left[1:], [*errors, error] if error else errors)
+
+        self._join(host, left[0], answered)
+
+    def _join(self, host: Host, given: str, done: Callable[[str], None]) -> None:
+        """Make the server at this address and `host` members of one cluster. `done` gets the error, "" for none."""
+        address = given
+        with suppress(ValueError):  # it has a port
+            address = f"{host_of(given)}:{RPC_PORT}"
+        peer = next((one for one in self._hosts.values() if one.info.address == address and one.node is not None), None)
+        if peer is None or peer.node is None:
+            done(f"failed to join {given}: Connection refused")
+        elif peer.id == host.id:
+            done("")
+        elif peer.paused or not self._network.cuts.isdisjoint(((host.id, peer.id), (peer.id, host.id))):
+            done(f"failed to join {given}: no answer in time")
+        else:
+            self._network.learn_addresses(host, {peer.id: address})
+            # A server in no cluster waits to be added, and the other one can do it.
+            asked, joining = (peer, host) if peer.node.raft.config.servers else (host, peer)
+            request = Join(joining.id, joining.info.address)
+            self._submit(
+                asked.name, request, lambda end: done("" if end.kind == OK else f"{given}: {join_failure(end)}")
+            )

@@ -1,0 +1,218 @@
+"""The content of a simulated disk as in-memory records. This is the default, and much faster than `ByteStore`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from random import Random
+from typing import Final
+
+from raftsim.raft.config import Config
+from raftsim.raft.log import CONFIG, Entry, Restored, SnapshotMeta
+from raftsim.raft.messages import Chunk, Write
+from raftsim.server.storage.files import LogRefused, StorageError
+from raftsim.sim.disk_content import Kept, Store, UnderWay
+
+KEPT: Final = 2
+PART_BYTES: Final = 97  # of a state that is read back: small and odd, because a machine must accept any cut
+
+
+class SimSnapshots:
+    """Every kept snapshot is durable. A crash loses a snapshot that is not complete."""
+
+    __slots__ = ("_kept", "_received", "_receiving")
+
+    def __init__(self) -> None:
+        self._kept: list[tuple[SnapshotMeta, bytes]] = []  # by index
+        self._receiving: SnapshotMeta | None = None
+        self._received = bytearray()
+
+    @property
+    def newest(self) -> SnapshotMeta | None:
+        return self._kept[-1][0] if self._kept else None
+
+    def keep(self, meta: SnapshotMeta, state: bytes) -> None:
+        others = [kept for kept in self._kept if kept[0].index != meta.index]
+        self._kept = sorted([*others, (meta, state)], key=lambda kept: kept[0].index)[-KEPT:]
+
+    def replace_members(self, members: Config) -> None:
+        """Replace the configuration in all kept snapshots."""
+        self._kept = [(replace(meta, config=members), state) for meta, state in self._kept]
+
+    def receive(self, chunk: Chunk) -> bytes | None:
+        """Add the bytes that follow the received ones, or begin anew. Returns the whole state with the last chunk."""
+        if chunk.offset == 0:
+            self._receiving = chunk.meta
+            self._received.clear()
+        place = (chunk.meta, chunk.offset)
+        assert place == (self._receiving, len(self._received)), f"a chunk that does not follow: {place}"
+        self._received += chunk.data
+        if not chunk.last:
+            return None
+        state = bytes(self._received)
+        self.keep(chunk.meta, state)
+        self.forget_unfinished()
+        return state
+
+    def forget_unfinished(self) -> None:
+        self._receiving = None
+        self._received.clear()
+
+    def read(self, index: int, offset: int, max_bytes: int) -> tuple[bytes | None, bool]:
+        """Bytes of the state at `index` from `offset` on, and whether they end it; (None, False) if it is not kept."""
+        for meta, state in self._kept:
+            if meta.index == index:
+                return state[offset : offset + max_bytes], offset + max_bytes >= len(state)
+        return None, False
+
+    def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
+        state = dict(self._kept)[meta]
+        return (state[place : place + PART_BYTES] for place in range(0, len(state), PART_BYTES))
+
+
+class RecordStore(Store):
+    """The content of a simulated disk as records: fast, with the rules of the real log in fewer words.
+
+    A crash keeps every synced write and a random prefix of the others: the log is one file, written in order. A restart
+    combines log and snapshot as the real disk does: the log is kept if it holds the last entry that the snapshot
+    covers; otherwise none of it can be trusted. `held` is the first content of the disk.
+    """
+
+    __slots__ = ("_bases", "_compacting", "_durable_seq", "_held", "_kept", "_refusal", "_rng", "_snapshots")
+
+    def __init__(self, held: Restored, rng: Random, kept: Kept) -> None:
+        self._held = held
+        self._rng = rng
+        self._kept = kept
+        self._refusal: StorageError | None = None
+        self._snapshots = SimSnapshots()
+        # The log may go on behind these snapshots, whatever entries it holds: the one that was received last, and the
+        # one before it, for writes that were under way when the last one came.
+        self._bases: tuple[SnapshotMeta, ...] = ()
+        self._compacting = (0, 0)  # (seq, index): forget the log up to this index once this write is durable
+        self._durable_seq = 0
+
+    def look(self) -> Restored:
+        held = self._held
+        return Restored(held.hard, list(held.entries), held.base_index, held.base_term, held.snapshot, held.incarnation)
+
+    def start(self) -> Restored:
+        if self._refusal is not None:
+            raise self._refusal
+        return self.look()
+
+    def refuse(self, reason: str) -> StorageError:
+        self._refusal = LogRefused("the log", reason)
+        return self._refusal
+
+    def append(self, writes: Sequence[Write]) -> None:
+        held = self._held
+        for write in writes:
+            assert write.seq > self._durable_seq, f"write {write.seq} after {self._durable_seq}"
+            self._durable_seq = write.seq
+            held.hard = write.hard or held.hard
+            if write.entries:
+                self._append(write.first_index, write.entries)
+            if write.chunk is not None:
+                state = self._snapshots.receive(write.chunk)
+                if state is not None:
+                    self._bases = (*self._bases[-1:], write.chunk.meta)
+                    self._tell_kept(write.chunk.meta, state)
+        if self._compacting[1]:
+            self._compact()
+
+    def save(self, meta: SnapshotMeta, state: bytes) -> None:
+        self._snapshots.keep(meta, state)
+        self._tell_kept(meta, state)
+
+    def read(self, index: int, offset: int, max_bytes: int) -> tuple[bytes | None, bool]:
+        return self._snapshots.read(index, offset, max_bytes)
+
+    def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
+        return self._snapshots.load(meta)
+
+    def compact(self, index: int, last_seq: int) -> None:
+        snapshot = self._snapshots.newest
+        assert snapshot is not None, "nothing stands for what is to be forgotten"
+        assert index <= snapshot.index, f"the log up to {index} is needed behind the snapshot at {snapshot.index}"
+        self._compacting = (last_seq, index)
+        self._compact()
+
+    def replace_members(self, members: Config) -> None:
+        """Replace the members in every configuration on the disk, as server/storage/data_dir.py does on a
+        real one.
+        """
+        held = self._held
+        held.hard = replace(held.hard, founder=True)
+        held.entries = [Entry(one.term, CONFIG, members) if one.kind == CONFIG else one for one in held.entries]
+        self._snapshots.replace_members(members)
+        held.snapshot = self._snapshots.newest
+        self._bases = () if held.snapshot is None else (held.snapshot,)
+
+    # the end of a life
+
+    def crash(self, under_way: UnderWay) -> int:
+        pending = [*under_way.syncing, *under_way.queued]
+        return self._end(pending[: self._rng.randint(0, len(pending))])
+
+    def kill(self, under_way: UnderWay) -> int:
+        return self.crash(under_way)
+
+    def flush(self, under_way: UnderWay) -> int:
+        return self._end([*under_way.syncing, *under_way.queued])
+
+    def _end(self, surviving: list[Write]) -> int:
+        self.append(surviving)
+        last, self._durable_seq = self._durable_seq, 0
+        self._compacting = (0, 0)
+        self._snapshots.forget_unfinished()
+        snapshot = self._snapshots.newest
+        if snapshot is not None:
+            self._bases = (snapshot,)
+            if not self._holds(snapshot):
+                self._stand_on(snapshot)
+            if self._held.hard.term < snapshot.term:
+                # Its own snapshot overtook the write of that term.
+                self._held.hard = replace(self._held.hard, term=snapshot.term, vote=None)
+        return last
+
+    # log and snapshots
+
+    def _tell_kept(self, meta: SnapshotMeta, state: bytes) -> None:
+        self._held.snapshot = self._snapshots.newest
+        self._kept(meta, state)
+
+    def _append(self, first_index: int, entries: list[Entry]) -> None:
+        held = self._held
+        for base in self._bases:
+            if first_index == base.index + 1 and not self._holds(base):
+                self._stand_on(base)
+        place = first_index - held.base_index - 1
+        assert 0 <= place <= len(held.entries), f"a gap before index {first_index}"
+        held.entries[place:] = entries
+
+    def _compact(self) -> None:
+        seq, index = self._compacting
+        if seq > self._durable_seq:
+            return  # an unfinished write may still change entries before the index
+        self._compacting = (0, 0)
+        held = self._held
+        term = self._term_at(index)
+        if term is not None:
+            del held.entries[: index - held.base_index]
+            held.base_index, held.base_term = index, term
+
+    def _holds(self, snapshot: SnapshotMeta) -> bool:
+        return self._term_at(snapshot.index) == snapshot.term
+
+    def _stand_on(self, snapshot: SnapshotMeta) -> None:
+        held = self._held
+        held.entries = []
+        held.base_index, held.base_term = snapshot.index, snapshot.term
+
+    def _term_at(self, index: int) -> int | None:
+        held = self._held
+        place = index - held.base_index
+        if place == 0:
+            return held.base_term
+        return held.entries[place - 1].term if 0 < place <= len(held.entries) else None

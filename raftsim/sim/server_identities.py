@@ -1,0 +1,88 @@
+"""Assigns names, IDs, and addresses to simulated servers, in the form that real servers have."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from random import Random
+from uuid import UUID
+
+from raftsim.raft.log import INCARNATIONS
+from raftsim.server.ports import PEER_PROTOCOL, PeerInfo
+
+FIRST_PORT = 4647
+MOVED_PORT = 14647
+PORT_STEP = 10
+
+
+@dataclass(frozen=True, slots=True)
+class Identity:
+    """The id and the address of a server in a real cluster. "": simulated as for other servers."""
+
+    id: str = ""
+    address: str = ""
+
+
+class Members:
+    """`infos` by name, `names` by id: of the first servers and of added ones.
+
+    `identities`: the given ids and addresses of some servers, by name.
+    """
+
+    def __init__(
+        self,
+        seed: int,
+        raft_protocol: int,
+        peer_protocol: int = PEER_PROTOCOL,
+        identities: Mapping[str, Identity] | None = None,
+    ) -> None:
+        self.infos: dict[str, PeerInfo] = {}
+        self.names: dict[str, str] = {}
+        self._rng = Random(f"{seed}/ids")
+        self._incarnations = Random(f"{seed}/incarnations")
+        self._raft_protocol = raft_protocol
+        self._peer_protocol = peer_protocol
+        self._moves = 0
+        self._identities = identities or {}
+
+    def add(self, name: str, raft_protocol: int | None = None) -> PeerInfo:
+        """In raft protocol 2 a server's id is its address, in 3 a UUID drawn from the seed."""
+        if name in self.infos:
+            raise ValueError(f"there is a server {name} already")
+        identity = self._identities.get(name, Identity())
+        address = identity.address or self._free_address()
+        protocol = raft_protocol or self._raft_protocol
+        id = address
+        if protocol == 3:
+            id = identity.id or str(UUID(int=self._rng.getrandbits(128), version=4))
+        info = self.infos[name] = PeerInfo(id, f"{name}.global", address, protocol, peer_protocol=self._peer_protocol)
+        self.names[id] = name
+        return info
+
+    def _free_address(self) -> str:
+        """The next address that no server has."""
+        taken = {info.address for info in self.infos.values()} | {one.address for one in self._identities.values()}
+        ports = range(FIRST_PORT + PORT_STEP * len(self.infos), MOVED_PORT, PORT_STEP)
+        return next(address for port in ports if (address := f"127.0.0.1:{port}") not in taken)
+
+    def move(self, name: str, address: str = "") -> PeerInfo:
+        """Give a server another address, by default a new one; it keeps its id. Raises ValueError in raft protocol 2,
+        where the id is the address.
+        """
+        info = self.infos[name]
+        if info.raft_protocol == 2:
+            raise ValueError("with raft_protocol 2 a server with another address is another server")
+        if not address:
+            self._moves += 1
+            address = f"127.0.0.1:{MOVED_PORT + self._moves}"
+        moved = self.infos[name] = replace(info, address=address)
+        return moved
+
+    def speak(self, name: str, peer_protocol: int) -> PeerInfo:
+        """Set the version of the peer protocol that a server announces from now on."""
+        info = self.infos[name] = replace(self.infos[name], peer_protocol=peer_protocol)
+        return info
+
+    def new_incarnation(self) -> int:
+        """Draw the incarnation number of a new, empty disk."""
+        return self._incarnations.randrange(1, INCARNATIONS)

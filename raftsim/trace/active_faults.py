@@ -1,0 +1,59 @@
+"""Tracks which faults are active at each point in a trace."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+MOMENTS: Final = frozenset({"misdirected write", "power cut", "rot"})  # disk faults that happen at one moment
+_LASTING: Final = {"cut": 3, "link": 3, "clog": 3, "disk": 3, "slow apply": 2}  # number of words that identify a fault
+
+
+class ActiveFaults:
+    """The active faults. Call `note` with the words and the time of every `fault` event.
+
+    The page has the same function in `active_faults.js`.
+    """
+
+    def __init__(self) -> None:
+        self._faults: dict[tuple[str, ...], tuple[float, tuple[str, ...]]] = {}  # identity -> (start, other words)
+
+    def note(self, time: float, words: Sequence[str]) -> None:
+        match tuple(words):
+            case "heal", *_:
+                self._forget("cut")
+            case ("disk", server, "mend") | ("wipe" | "stale data", server):
+                self._forget("disk", server)
+            case "link", *_, "None":
+                self._forget(*words[:-1])
+            case "slow apply", server, apply_s if float(apply_s) == 0:
+                self._forget("slow apply", server)
+            case "disk", _, fault, *_ if fault in MOMENTS:
+                pass
+            case "clock", server, rate, jump_s:
+                ahead_s = self._ahead_s(server, time) + float(jump_s)
+                self._faults["clock", server] = time, (rate, str(ahead_s))
+            case "disk", server, "fail", operation, error:
+                self._faults["disk", server, "fail", operation] = time, (error,)
+            case verb, *_ if verb in _LASTING:
+                count = _LASTING[verb]
+                self._faults[tuple(words[:count])] = time, tuple(words[count:])
+
+    def told(self, time: float) -> Iterator[tuple[str, ...]]:
+        """The active faults at `time`, in the words of `fault` events that would set them now."""
+        for what, (since, how) in self._faults.items():
+            if what[0] == "clock":
+                yield *what, how[0], str(self._ahead_s(what[1], time))
+            elif what[0] == "clog" or what[2:] == ("stall",):  # it ends by itself
+                if (left_s := since + float(how[0]) - time) > 0:
+                    yield *what, str(left_s)
+            else:
+                yield *what, *how
+
+    def _forget(self, *what: str) -> None:
+        self._faults = {key: fault for key, fault in self._faults.items() if key[: len(what)] != what}
+
+    def _ahead_s(self, server: str, time: float) -> float:
+        """The seconds by which the server's clock is ahead of true time."""
+        since, (rate, ahead_s) = self._faults.get(("clock", server), (time, ("1", "0")))
+        return float(ahead_s) + (time - since) * (float(rate) - 1)

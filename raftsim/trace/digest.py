@@ -1,0 +1,26 @@
+"""The digest of a run: 32 hexadecimal digits that are equal for two runs only if all their events are equal."""
+
+from __future__ import annotations
+
+from hashlib import blake2b
+from json.encoder import encode_basestring
+
+from raftsim.trace.event_json import as_json
+from raftsim.trace.events import Event
+
+
+class Digest:
+    """Call it with every event; `hexdigest` returns the digest of their lines, `[time,node,kind,subject]`."""
+
+    def __init__(self) -> None:
+        self._hash = blake2b(digest_size=16)
+
+    def __call__(self, event: Event) -> None:
+        self.add(as_json(event.time), encode_basestring(event.node), event.kind, as_json(event.subject))
+
+    def add(self, time: str, node: str, kind: str, subject: str) -> None:
+        """Add the line of an event whose time, node and subject are JSON already."""
+        self._hash.update(f'[{time},{node},"{kind}",{subject}]\n'.encode())
+
+    def hexdigest(self) -> str:
+        return self._hash.hexdigest()

@@ -1,0 +1,122 @@
+"""Converts the subjects of events to plain data and JSON, identically in every process and on every machine."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import fields, is_dataclass
+from functools import cache
+from json.encoder import encode_basestring
+from math import isfinite
+from typing import Any, Final
+
+PLAIN = (str, int, float, bool, type(None))
+
+# Traces and digests contain the class names of messages, requests and events. A renamed class keeps its recorded name,
+# so that older traces can still be read and the digest of a run stays the same.
+RECORDED_NAMES: Final[Mapping[str, str]] = {
+    "AnnounceLeave": "Depart",
+    "ContactServers": "Meet",
+    "DiskLost": "MemoryLost",
+    "IncarnationCheck": "Hail",
+    "MemberInfo": "News",
+    "StateSnapshot": "TakenState",
+}
+
+
+# Fields that were added after a release and are None in nearly all messages. Only other values are recorded, so that
+# the digest of a run stays the same.
+RARE_FIELDS: Final[Mapping[str, str]] = {"Append": "lost_by"}
+
+
+def recorded_name(of: type) -> str:
+    """The name of this class in traces."""
+    return RECORDED_NAMES.get(of.__name__, of.__name__)
+
+
+def plain(value: object) -> Any:
+    """`value` as JSON-compatible data: dataclasses become objects with the type's name, bytes hexadecimal.
+
+    Raises TypeError for a type whose form could differ between two equal runs.
+    """
+    if isinstance(value, PLAIN):
+        return value
+    if isinstance(value, bytes):
+        return value.hex()
+    if isinstance(value, dict):
+        return {str(key): plain(item) for key, item in value.items()}
+    if isinstance(value, (list, tuple, Sequence)):  # the usual types first, because the last test is slow
+        return [plain(item) for item in value]
+    if is_dataclass(value) and not isinstance(value, type):
+        of = type(value)
+        record = {"type": recorded_name(of)} | {name: plain(getattr(value, name)) for name in _names(of)}
+        rare = RARE_FIELDS.get(of.__name__)
+        if rare is not None and getattr(value, rare) is not None:
+            record[rare] = plain(getattr(value, rare))
+        return record
+    raise TypeError(f"cannot record a {type(value).__name__}")
+
+
+_encode: Final = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
+
+
+def compact(value: object) -> str:
+    """Plain data as JSON on one line."""
+    return _encode(value)
+
+
+def as_json(value: Any) -> str:
+    """The same text as `compact(plain(value))`, several times as fast: the usual types are written directly."""
+    of: type = type(value)
+    return _writer(of)(value)
+
+
+def _by_plain(value: Any) -> str:
+    return _encode(plain(value))
+
+
+def _items(value: Any) -> str:
+    return f"[{','.join([as_json(item) for item in value])}]"
+
+
+def _keys(value: Any) -> str:
+    pairs = [f"{encode_basestring(key)}:{as_json(item)}" for key, item in value.items() if type(key) is str]
+    return f"{{{','.join(pairs)}}}" if len(pairs) == len(value) else _by_plain(value)
+
+
+_WRITERS: Final[Mapping[type, Callable[[Any], str]]] = {
+    str: encode_basestring,
+    int: repr,
+    float: lambda value: repr(value) if isfinite(value) else _encode(value),
+    bool: lambda value: "true" if value else "false",
+    type(None): lambda _: "null",
+    bytes: lambda value: f'"{value.hex()}"',
+    list: _items,
+    tuple: _items,
+    dict: _keys,
+}
+
+
+@cache
+def _writer(of: type) -> Callable[[Any], str]:
+    if not is_dataclass(of) or issubclass(of, (*PLAIN, dict, Sequence)):
+        return _WRITERS.get(of, _by_plain)
+    names, rare = _names(of), RARE_FIELDS.get(of.__name__)
+    template = f'{{"type":{_encode(recorded_name(of))}' + "".join([f',"{name}":%s' for name in names]) + "}"
+
+    def write(value: Any) -> str:
+        if rare is not None and getattr(value, rare) is not None:
+            return _by_plain(value)
+        texts = []
+        for name in names:
+            field = getattr(value, name)
+            kind: type = type(field)
+            texts.append(field if type(field) is int else _writer(kind)(field))
+        return template % tuple(texts)
+
+    return _by_plain if "type" in names else write
+
+
+@cache
+def _names(of: type) -> tuple[str, ...]:
+    return tuple(field.name for field in fields(of) if field.name != RARE_FIELDS.get(of.__name__))

@@ -1,0 +1,67 @@
+"""Converts raftsim's messages to the form of etcd's TLA+ specification."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+NOBODY: Final = "0"
+
+Json = dict[str, Any]
+
+
+def raised(term: int) -> int:
+    """The term as the specification counts it: etcd's terms begin with 1."""
+    return term + 1
+
+
+def converted(message: Mapping[str, Any], sender: str, receiver: str, floor: int) -> tuple[str, Json] | None:
+    """The kind of the message in names of events, and its fields. None for one that the specification does not have.
+
+    A snapshot counts as sent, received and answered with its last chunk. `floor`: the lowest commit index.
+    """
+    form = _FORMS.get(message["type"])
+    if form is None or message.get("pre") or not message.get("last", True) or not message.get("done", True):
+        return None
+    kind, type, fields = form[0], form[1], form[2](message)
+    if "commit" in fields:
+        fields["commit"] = min(max(fields["commit"], floor), fields["index"] + fields["entries"])
+    return kind, fields_of(type, raised(message["term"]), sender, receiver, **fields)
+
+
+def fields_of(type: str, term: int, sender: str, receiver: str, **fields: int) -> Json:
+    """The fields of a message as etcd's `state_trace.go` writes them: all of them, also those that it does not use."""
+    unused = {"entries": 0, "logTerm": 0, "index": 0, "commit": 0, "vote": NOBODY, "reject": False, "rejectHint": 0}
+    return {"type": type, "term": term, "from": sender, "to": receiver, **unused, **fields}
+
+
+def _term_at(index: int, term: int) -> int:
+    """The term of an entry; 0 at index 0."""
+    return raised(term) if index else 0
+
+
+def _vote(message: Mapping[str, Any]) -> Json:
+    return {"index": message["last_index"], "logTerm": _term_at(message["last_index"], message["last_term"])}
+
+
+def _append(message: Mapping[str, Any]) -> Json:
+    log_term = _term_at(message["prev_index"], message["prev_term"])
+    place = {"index": message["prev_index"], "logTerm": log_term}
+    return {**place, "entries": len(message["entries"]), "commit": message["commit"]}
+
+
+def _append_reply(message: Mapping[str, Any]) -> Json:
+    if message["ok"]:
+        return {"index": message["index"]}
+    log_term = _term_at(message["hint_index"], message["hint_term"])
+    return {"index": message["index"], "reject": True, "rejectHint": message["hint_index"], "logTerm": log_term}
+
+
+_FORMS: Final = {
+    "Vote": ("RequestVoteRequest", "MsgVote", _vote),
+    "VoteReply": ("RequestVoteResponse", "MsgVoteResp", lambda message: {"reject": not message["granted"]}),
+    "Append": ("AppendEntriesRequest", "MsgApp", _append),
+    "AppendReply": ("AppendEntriesResponse", "MsgAppResp", _append_reply),
+    "Install": ("AppendEntriesRequest", "MsgSnap", lambda message: {"entries": message["meta"]["index"]}),
+    "InstallReply": ("AppendEntriesResponse", "MsgAppResp", lambda message: {"index": message["index"]}),
+}

@@ -1,0 +1,72 @@
+"""Exports a history for Jepsen's checkers: one EDN map per line.
+
+`edn` writes independent registers, with values `[key value]` as in `jepsen.independent`, or for Knossos a single
+register with plain values. `transactions` writes a transaction of one operation for each, as Elle needs it. The value
+of a variable is the map of its items, or nil.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterable, Iterator
+from difflib import get_close_matches
+from typing import Final
+
+from raftsim.trace.export.histories import WRITE, Decode, NoRegister, Operation, operations
+from raftsim.trace.file import Record
+
+_TYPES: Final = {"ok": ":ok", "refused": ":fail", "unknown": ":info"}
+
+
+def edn(records: Iterable[Record], decode: Decode, key: str = "") -> Iterator[str]:
+    """Invocations and completions in order; with `key`, only those of that variable. Raises NoRegister."""
+    history = operations(records, decode)
+    if not key:
+        return _history(history, lambda one, value: f":f :{one.function}, :value [{_string(one.key)} {value}]")
+    chosen = [one for one in history if one.key == key]
+    if not chosen:
+        near = get_close_matches(key, {one.key for one in history}, n=1, cutoff=0)
+        raise NoRegister(f"no client read or wrote {key!r}" + "".join(f" (did you mean {other!r}?)" for other in near))
+    return _history(chosen, lambda one, value: f":f :{one.function}, :value {value}")
+
+
+def transactions(records: Iterable[Record], decode: Decode) -> Iterator[str]:
+    """Invocations and completions in order. Raises NoRegister, also for values that are not unique for their key."""
+    history = operations(records, decode)
+    written = set()
+    for one in history:
+        value = one.key, _value(one)
+        if one.function == WRITE and (one.value is None or value in written):
+            raise NoRegister(
+                f"event {one.called.seq} deletes {one.key}, or writes a value again: Elle needs unique ones"
+            )
+        written.add(value)
+    return _history(history, lambda one, value: f":f :txn, :value [[:{one.function[0]} {_string(one.key)} {value}]]")
+
+
+def _history(calls: Iterable[Operation], describe: Callable[[Operation, str], str]) -> Iterator[str]:
+    """`told` gives the function and the value of an operation."""
+    history: list[tuple[int, Operation, str]] = []
+    for operation in calls:
+        history.append((operation.called.seq, operation, ":invoke"))
+        if operation.returned is not None:
+            history.append((operation.returned.seq, operation, _TYPES.get(operation.ended, ":info")))
+    # A crash ends several operations at once. The sort is stable, so they stay in the order of their calls.
+    for index, (_, operation, type) in enumerate(sorted(history, key=lambda step: step[0])):
+        record = operation.called if type == ":invoke" else operation.returned
+        assert record is not None
+        value = "nil" if operation.function != WRITE and type != ":ok" else _value(operation)
+        yield (
+            f"{{:index {index}, :type {type}, :process {operation.process}, {describe(operation, value)}, "
+            f":time {round(record.time * 1e9)}}}"
+        )
+
+
+def _value(operation: Operation) -> str:
+    if operation.value is None:
+        return "nil"
+    return "{" + ", ".join(f"{_string(key)} {_string(value)}" for key, value in sorted(operation.value.items())) + "}"
+
+
+def _string(text: object) -> str:
+    return json.dumps(str(text))

@@ -1,0 +1,47 @@
+"""Maps the server IDs in messages and configurations to server names."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+
+from raftsim.trace.events import DELIVER, SEND
+from raftsim.trace.file import Record, TraceReader
+
+
+class Names:
+    """Knows the first servers, and learns the others from the messages that they send and receive (`learn`).
+
+    `ids`: by name, in the order in which the servers appeared.
+    """
+
+    def __init__(self, servers: Mapping[str, str]) -> None:
+        self.ids = dict(servers)
+        self._names = {id: name for name, id in servers.items()}
+
+    @classmethod
+    def of(cls, path: str) -> Names:
+        """The names of all servers in a trace. Reads the file to its end. Raises BadTrace."""
+        with TraceReader(path) as trace:
+            names = cls(trace.header.servers)
+            for record in trace:
+                names.learn(record)
+        return names
+
+    def learning(self, records: Iterable[Record]) -> Iterator[Record]:
+        """The same records. It learns from each before it passes it on."""
+        for record in records:
+            if record.node not in self.ids:
+                self.learn(record)
+            yield record
+
+    def learn(self, record: Record) -> None:
+        if record.kind in (SEND, DELIVER) and record.node not in self.ids:
+            id = record.fields["src" if record.kind == SEND else "dst"]
+            self.ids[record.node] = id
+            self._names[id] = record.node
+
+    def __call__(self, id: str) -> str:
+        return self._names.get(id, id)
+
+    def all(self, ids: Iterable[str]) -> str:
+        return ", ".join(map(self, ids)) or "nobody"

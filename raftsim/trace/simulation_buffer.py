@@ -1,0 +1,42 @@
+"""Keeps the recent events of a running simulation for the web UI."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any
+
+from raftsim.trace.causes import Causes
+from raftsim.trace.event_json import compact, plain
+from raftsim.trace.events import Event
+from raftsim.trace.file import Header
+from raftsim.trace.kept_events import KeptEvents, without_number
+
+
+class SimulationBuffer(KeptEvents):
+    """Call it with every event, and `turn` regularly between two events. `so_far` returns the state as events.
+
+    `judged`: for each invariant the time of its first check. `show` makes plain data of the subject of an event.
+    """
+
+    def __init__(
+        self,
+        header: Header,
+        so_far: Callable[[], Iterable[Event]],
+        judged: Callable[[], Mapping[str, float]],
+        show: Callable[[object], Any] = plain,
+    ) -> None:
+        super().__init__(header, lambda: map(self._text, so_far()), judged)
+        self._show = show
+        self._causes = Causes()
+
+    def __call__(self, event: Event) -> None:
+        self.add(event.time, self._causes(self.count + 1, event), self._text(event))
+
+    def number(self, time: float, nth: int) -> int | None:
+        """The number of the `nth` event at exactly this time; None if it is no longer kept."""
+        start = compact({"time": time})[1:-1] + ","
+        same_time = (seq for chapter in self._kept for seq, _, rest in chapter.events if rest.startswith(start))
+        return next((seq for place, seq in enumerate(same_time, 1) if place == nth), None)
+
+    def _text(self, event: Event) -> str:
+        return without_number(event.time, event.node, event.kind, self._show(event.subject))
