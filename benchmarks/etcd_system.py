@@ -11,7 +11,7 @@ from pathlib import Path
 from benchmarks.grpcbytes import field
 from benchmarks.processes import Processes, ask
 from benchmarks.systems import GRPC, HTTP, SERVERS, Server, http_request, value, wait_for
-from raftsim.agent.addresses import free_ports
+from raftsim.agent.free_ports import free_ports
 
 _URL = "http://127.0.0.1:{}"
 

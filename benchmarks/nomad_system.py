@@ -11,7 +11,7 @@ from benchmarks.etcd_system import EtcdCluster
 from benchmarks.processes import Processes, ask
 from benchmarks.raftsim_system import put_variable
 from benchmarks.systems import HTTP, SERVERS, Server, wait_for
-from raftsim.agent.addresses import free_ports
+from raftsim.agent.free_ports import free_ports
 
 _HOST = "127.0.0.1"
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from benchmarks.processes import Processes, ask
 from benchmarks.systems import HTTP, SERVERS, Server, http_request, value, wait_for
-from raftsim.agent.addresses import free_ports
+from raftsim.agent.free_ports import free_ports
 
 
 @dataclass(frozen=True, slots=True)

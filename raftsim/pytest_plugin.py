@@ -70,7 +70,7 @@ def raftsim_cluster(
     process of the test, and with `reuse=True` the test takes the cluster of the last one, repaired and with its data.
     During the test, NO_PROXY excludes the servers from the proxies of the environment.
     """
-    from raftsim.agent.addresses import reach_loopback
+    from raftsim.agent.client_environment import reach_loopback
     from raftsim.local_cluster.state_folder import ClusterError
     from raftsim.testing.failure_report import recorded
 

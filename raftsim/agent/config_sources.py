@@ -5,20 +5,19 @@ Later sources win. Keys of Nomad that raftsim does not use are warnings; unknown
 
 from __future__ import annotations
 
-import socket
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from ipaddress import ip_address
 from pathlib import Path
 from typing import Any, Final
 
 from raftsim.agent import ConfigError
-from raftsim.agent.addresses import NotHere, split_address
-from raftsim.agent.config_schema import ADDED, ALIASES, BLOCKS, KEYS, UNUSED, check_value
+from raftsim.agent.address_templates import NotHere
+from raftsim.agent.config_ignored_keys import UNUSED
+from raftsim.agent.config_schema import ADDED, ALIASES, BLOCKS, KEYS, check_value
 from raftsim.agent.config_values import format_duration, show
-from raftsim.agent.file_formats import Unreadable, files_of, read_document
-from raftsim.network.settings import OLD_VERSIONS, WEAK_SUITES
-from raftsim.network.wire.frames import RPC_PORT
+from raftsim.agent.formats.config_files import files_of, read_document
+from raftsim.agent.formats.document import Unreadable
+from raftsim.network.tls.settings import OLD_VERSIONS, WEAK_SUITES
 
 FLAGS: Final = "command line"
 DEFAULT: Final = "default"
@@ -249,39 +248,3 @@ def _closest(key: str) -> str:
         for near in difflib.get_close_matches(name, names, 1, least):
             return names[near]
     return ""
-
-
-# Finds settings that are valid one by one, but with which the other servers of a cluster do not reach this one.
-
-
-def unreachable(resolved: Resolved) -> Iterator[str]:
-    """The advertised addresses at which no other machine finds this one."""
-    for key in ("advertise.rpc", "advertise.http"):
-        said = resolved.said.get(key)
-        if said and _is_any(split_address(said.value, 1)[0]):
-            why = f"no other machine finds this one at {said.value}"
-            yield f"{said.place}: {key}: {why}; name the address that they use, or leave it out"
-
-
-def unlikely(resolved: Resolved) -> Iterator[str]:
-    """Settings that are right in rare cases only."""
-    from difflib import get_close_matches
-
-    region, usual = resolved.said["region"], str(KEYS["region"].default)
-    if not region.value.startswith(usual) and get_close_matches(region.value, [usual], 1, 0.8):
-        yield f'{region.place}: region: {region.value}: did you mean "{usual}"? Servers of two regions form no cluster'
-    name, port, servers = (resolved.said.get(key) for key in ("name", "ports.rpc", "raftsim.servers"))
-    if "advertise.rpc" in resolved.said or port is None or servers is None:
-        return
-    own_name = name.value if name else socket.gethostname()
-    for server in servers.value:
-        if server.get("name") == own_name and port.value not in {0, split_address(server["address"], RPC_PORT)[1]}:
-            listens = f"raftsim.servers has {server['address']} for this server, but ports.rpc is {port.value}"
-            yield f"{servers.place}: {listens}; if that port is forwarded, set advertise.rpc"
-
-
-def _is_any(host: str) -> bool:
-    try:
-        return ip_address(host).is_unspecified
-    except ValueError:
-        return False

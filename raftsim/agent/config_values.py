@@ -12,11 +12,11 @@ import re
 import secrets
 from collections.abc import Callable
 
-from raftsim.agent.addresses import expand_templates, join_address, split_address
+from raftsim.agent.address_templates import expand_templates
 from raftsim.agent.import_state_machine import is_machine_name
-from raftsim.http import query
-from raftsim.network.settings import CIPHER_SUITES, OLD_VERSIONS, VERSIONS, WEAK_SUITES
-from raftsim.network.wire.frames import RPC_PORT, endpoint, host_of
+from raftsim.http import go_values
+from raftsim.network.addresses import RPC_PORT, endpoint, host_of, join_address, split_address
+from raftsim.network.tls.settings import CIPHER_SUITES, OLD_VERSIONS, VERSIONS, WEAK_SUITES
 
 
 def expand_home(path: str) -> str:
@@ -32,7 +32,7 @@ _SHOWN_CHARS = 64  # of a text that is no duration
 
 def parse_duration(text: str) -> float:
     """The duration `text`, such as `1m30s` or `250ms`, in seconds. Raises ValueError for others and negative ones."""
-    ns = query.parse_duration(text)
+    ns = go_values.parse_duration(text)
     if ns is None or text.startswith("-"):
         raise ValueError(f"not a duration such as 500ms or 1m30s: {text[:_SHOWN_CHARS]!r}")
     return ns / 1e9

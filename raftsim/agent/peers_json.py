@@ -18,9 +18,9 @@ from typing import Any, Final
 from raftsim.agent import ConfigError
 from raftsim.agent.config_values import MAX_SERVERS
 from raftsim.agent.identity import Identity
-from raftsim.agent.startup import as_uuid, read_file
+from raftsim.agent.server_files import as_uuid, read_file
 from raftsim.base.text_files import decode_text
-from raftsim.network.wire.frames import endpoint
+from raftsim.network.addresses import endpoint
 from raftsim.raft.config import Config, Server, check
 from raftsim.server.storage.data_dir import Identity as Owner
 from raftsim.server.storage.data_dir import complete_replacement, replace_members

@@ -114,7 +114,7 @@ class TlsConnector(TcpConnector):
     def explain(self, error: OSError) -> tuple[str, str]:
         import ssl
 
-        from raftsim.network.tls.contexts import NO_TLS, describe_error
+        from raftsim.network.tls.handshake_errors import NO_TLS, describe_error
 
         if not isinstance(error, ssl.SSLError):
             return error.strerror or str(error), ""

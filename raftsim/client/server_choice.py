@@ -7,10 +7,11 @@ from collections.abc import Iterable
 from random import Random
 from typing import Final
 
-from raftsim.client.server_connection import ClientSettings, Link, LinkLost, is_blocking
+from raftsim.client.server_connection import Link, LinkLost, is_blocking
+from raftsim.client.settings import ClientSettings
+from raftsim.network.addresses import endpoint, is_address
 from raftsim.network.tls.connections import ClientTls
 from raftsim.network.wire.client_protocol import ClientRequest
-from raftsim.network.wire.frames import endpoint, is_address
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server import requests
 from raftsim.server.requests import REFUSED, UNKNOWN, Command, Outcome, Query

@@ -11,15 +11,16 @@ from typing import Final
 from aiohttp import web
 
 from raftsim.http.client_connection import TOO_MANY, TOO_MANY_OF_ONE, ClientConnection
+from raftsim.http.errors import HttpError
 from raftsim.http.log_filter import is_own_error
 from raftsim.http.origin_check import foreign_header
-from raftsim.http.request_response import HttpError
 from raftsim.http.responder import LOGGER, Responder
 from raftsim.http.server_interface import AgentView
-from raftsim.network.peer_streams import ConnectionWarnings, stop_listening
-from raftsim.network.settings import HttpLimits
-from raftsim.network.tls.connections import TlsPorts
-from raftsim.network.tls.contexts import TLS_REQUIRED
+from raftsim.network.connection_warnings import ConnectionWarnings
+from raftsim.network.limits import HttpLimits
+from raftsim.network.listening import stop_listening
+from raftsim.network.tls.handshake_errors import TLS_REQUIRED
+from raftsim.network.tls.ports import TlsPorts
 
 STOP_TIMEOUT_S: Final = 1.0  # aiohttp takes up to half of it for each of its two steps
 LINGER_S: Final = 1.0  # the rest of a refused body is read for this long, so that the client gets the response

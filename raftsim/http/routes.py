@@ -1,175 +1,48 @@
-"""From a request to its handler: routes, pages of other sites, other regions."""
+"""The table that maps each path to its handler, and the matching rules, which follow Go's ServeMux."""
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, Callable
-from functools import partial
 from html import escape
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import Final, NamedTuple
 from urllib.parse import quote
 
-from raftsim.http import authorization as needs
-from raftsim.http.authorization import Handler, Requirement, guarded
+from raftsim.http import acl_requirements as needs
+from raftsim.http.acl_requirements import Requirement
+from raftsim.http.authorization import guarded
+from raftsim.http.cors import with_cors
 from raftsim.http.endpoints import (
+    acl_bootstrap,
+    acl_one_time_tokens,
     acl_policies,
+    acl_roles,
     acl_tokens,
     agent,
-    nomad_objects,
-    operator_configuration,
+    agent_join,
+    cluster_page,
+    compaction,
+    event_stream,
+    faults,
+    keyring,
+    log_monitor,
+    membership,
+    metrics,
+    namespaces,
+    nomad_stubs,
+    openapi,
+    operator_autopilot,
     operator_raft,
+    operator_scheduler,
     snapshot,
     status,
-    streams,
+    trace_stream,
     variables,
 )
+from raftsim.http.errors import HttpError
 from raftsim.http.params import require_method
 from raftsim.http.query import unescape
-from raftsim.http.request_response import (
-    Answer,
-    BackgroundResponse,
-    HttpError,
-    HttpRequest,
-    HttpResponse,
-    NodeRequest,
-    ResponseHead,
-    failure,
-    rendered,
-    text_response,
-)
-from raftsim.http.server_interface import OtherRegion, ServerInfo
-from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, Outcome
-
-if TYPE_CHECKING:
-    from aiohttp import ClientResponse, ClientSession
-
-# CORS headers, with which browsers let pages of other sites read a response (Fetch standard).
-#
-# As in Nomad, only the endpoints of variables have them.
-
-
-def with_cors(handler: Handler, *methods: str) -> Handler:
-    """`handler` with CORS headers that allow `methods` to pages of all sites."""
-
-    def begin(request: HttpRequest, facts: ServerInfo) -> Answer:
-        if request.method == "OPTIONS" and (wanted := request.headers.get("access-control-request-method")):
-            return _preflight(request, wanted, methods)
-        return go_on(request, handler, request, facts)
-
-    def go_on(request: HttpRequest, step: Callable[..., Answer], *args: object) -> Answer:
-        try:
-            answer = step(*args)
-        except HttpError as error:  # errors get the headers, too
-            answer = text_response(error.status, error.text)
-        if isinstance(answer, NodeRequest):
-            return NodeRequest(answer.request, partial(go_on, request, rendered, answer), renders_failures=True)
-        assert not isinstance(answer, BackgroundResponse), "what browsers may read is made at once"
-        writes = step is rendered and request.method != "GET" and variables.RENEW not in request.query
-        if writes and isinstance(answer, HttpResponse) and answer.status >= 400 and answer.status != 409:
-            answer.headers["X-Nomad-Index"] = "0"  # as with every write that Nomad's leader refuses
-        answer.headers["Vary"] = "Origin"
-        if "origin" in request.headers and request.method in methods:
-            answer.headers |= {"Access-Control-Allow-Origin": "*", "Access-Control-Allow-Credentials": "true"}
-        return answer
-
-    return begin
-
-
-def _preflight(request: HttpRequest, wanted: str, methods: tuple[str, ...]) -> HttpResponse:
-    """Answer a preflight request. If the method is not allowed, the CORS headers are missing."""
-    headers = {"Vary": "Origin, Access-Control-Request-Method, Access-Control-Request-Headers"}
-    if "origin" in request.headers and wanted in methods:
-        headers |= {"Access-Control-Allow-Origin": "*", "Access-Control-Allow-Methods": wanted}
-        if names := request.headers.get("access-control-request-headers"):
-            headers["Access-Control-Allow-Headers"] = names
-        headers["Access-Control-Allow-Credentials"] = "true"
-    return HttpResponse(204, headers)
-
-
-# Forwards requests with a `region` parameter to a server of that region, which answers them like its own.
-#
-# The header `Via` says that a request was forwarded, so no server forwards it again. Otherwise it would go round in
-# circles when the servers disagree on their regions.
-
-CONNECT_S: Final = 5.0
-_REGIONAL: Final = (  # all others are about the agent that is asked
-    *("/v1/acl/", "/v1/agent/health", "/v1/agent/monitor", "/v1/event/stream", "/v1/nodes", "/v1/operator/"),
-    *("/v1/raftsim/members", "/v1/status/", "/v1/system/", "/v1/var"),
-)
-_VIA: Final = "1.1 raftsim"
-_ENDLESS: Final = ("/v1/agent/monitor", "/v1/event/stream")
-# Headers about one connection or its encoding, and those that each server adds itself.
-_OWN_OF_REQUESTS: Final = {
-    *("accept-encoding", "connection", "content-length", "expect", "host", "transfer-encoding", "via"),
-}
-_OWN_OF_RESPONSES: Final = {
-    *("connection", "content-encoding", "content-length", "date", "transfer-encoding", "vary"),
-    *("raftsim", "x-raft-commit-index", "x-raft-term"),
-}
-
-
-def forwarded(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse | None:
-    """The response of another region that this server knows; None if the request is not for one."""
-    region = request.query.first("region")
-    if region in ("", facts.region) or not request.raw_path.startswith(_REGIONAL):
-        return None
-    if _VIA in request.headers.get("via", ""):  # it was forwarded already
-        return None
-    other = facts.regions.get(region)
-    if other is None:
-        return None
-    return BackgroundResponse(lambda _: _forward(request, other), stale=True, endless=request.raw_path in _ENDLESS)
-
-
-async def _forward(
-    request: HttpRequest, region: OtherRegion
-) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
-    from aiohttp import ClientError, ClientSession, ClientTimeout
-
-    timeout = ClientTimeout(total=None, sock_connect=CONNECT_S)
-    async with ClientSession(timeout=timeout) as session:
-        try:
-            response = await _first_response(session, request, region)
-            whole = response.status != 200 or "Content-Length" in response.headers
-            body = await response.read() if whole else b""
-        except ClientError:  # the connection was lost after the request was sent, so a write may have been done
-            yield failure(Outcome(REFUSED if request.method == "GET" else UNKNOWN, reason=LINK_LOST))
-            return
-        async with response:
-            headers = {name: text for name, text in response.headers.items() if name.lower() not in _OWN_OF_RESPONSES}
-            if whole:
-                yield HttpResponse(response.status, headers, body)
-                return
-            yield ResponseHead(headers)
-            async for data in response.content.iter_any():
-                yield data
-
-
-async def _first_response(session: ClientSession, request: HttpRequest, region: OtherRegion) -> ClientResponse:
-    """The response of the first server that accepts a connection. Raises HttpError if there is none."""
-    from aiohttp import ClientConnectorError, ConnectionTimeoutError
-    from yarl import URL
-
-    headers = {name: text for name, text in request.headers.items() if name.lower() not in _OWN_OF_REQUESTS}
-    headers["Via"] = ", ".join(filter(None, (request.headers.get("via"), _VIA)))
-    reasons = []
-    for url in region.urls:
-        secured = url.startswith("https:")
-        try:
-            return await session.request(
-                request.method,
-                URL(f"{url}{request.raw_path}?{request.raw_query}", encoded=True),
-                headers=headers,
-                data=request.upload.pieces() if request.upload else request.body or None,
-                allow_redirects=False,
-                ssl=region.tls() if secured else True,
-                server_hostname=region.server_name if secured else None,
-            )
-        except (ClientConnectorError, ConnectionTimeoutError) as error:
-            reasons.append(str(error))
-    raise HttpError(500, f"rpc error: failed to get conn: {'; '.join(reasons)}")
-
-
-# The table of routes, from paths to handlers, with the matching rules of Go's ServeMux.
+from raftsim.http.region_forwarding import forwarded
+from raftsim.http.request_response import Answer, Handler, HttpRequest, HttpResponse, text_response
+from raftsim.http.server_interface import ServerInfo
 
 Segments = tuple[str | None, ...]
 
@@ -190,55 +63,55 @@ class Route(NamedTuple):
 ROUTES: Final[dict[str, Route]] = {  # a path that ends in a slash is a subtree
     variables.PREFIX: Route("", needs.VARIABLE, variables.one_variable),  # the first subtree is found soonest
     "/v1/vars": Route("GET", needs.ANY_TOKEN, variables.list_variables),
-    "/ui/": Route("GET HEAD", needs.NO_TOKEN, status.page),  # the requests of the page have a token
-    "/.well-known/jwks.json": Route("GET", needs.NO_TOKEN, nomad_objects.signing_keys),
-    "/v1/acl/bootstrap": Route("PUT POST", needs.NO_TOKEN, acl_tokens.bootstrap),
+    "/ui/": Route("GET HEAD", needs.NO_TOKEN, cluster_page.page),  # the requests of the page have a token
+    "/.well-known/jwks.json": Route("GET", needs.NO_TOKEN, keyring.signing_keys),
+    "/v1/acl/bootstrap": Route("PUT POST", needs.NO_TOKEN, acl_bootstrap.bootstrap),
     "/v1/acl/policies": Route("GET", needs.ANY_TOKEN, acl_policies.list_policies),
     acl_policies.PREFIX: Route("", needs.OWN_POLICY, acl_policies.one_policy),
-    "/v1/acl/role": Route("PUT POST", needs.MANAGEMENT_ONLY, acl_policies.create_role),
-    acl_policies.ROLE_PREFIX: Route("", needs.OWN_ROLE, acl_policies.one_role),
-    "/v1/acl/roles": Route("GET", needs.ANY_TOKEN, acl_policies.list_roles),
+    "/v1/acl/role": Route("PUT POST", needs.MANAGEMENT_ONLY, acl_roles.create_role),
+    acl_roles.ROLE_PREFIX: Route("", needs.OWN_ROLE, acl_roles.one_role),
+    "/v1/acl/roles": Route("GET", needs.ANY_TOKEN, acl_roles.list_roles),
     "/v1/acl/token": Route("PUT POST", needs.MANAGEMENT_ONLY, acl_tokens.create),
     acl_tokens.PREFIX: Route("", needs.OWN_TOKEN, acl_tokens.one_token),
-    "/v1/acl/token/onetime": Route("PUT POST", needs.ANY_TOKEN, acl_tokens.create_one_time),
-    "/v1/acl/token/onetime/exchange": Route("PUT POST", needs.NO_TOKEN, acl_tokens.exchange),
+    "/v1/acl/token/onetime": Route("PUT POST", needs.ANY_TOKEN, acl_one_time_tokens.create_one_time),
+    "/v1/acl/token/onetime/exchange": Route("PUT POST", needs.NO_TOKEN, acl_one_time_tokens.exchange),
     "/v1/acl/token/self": Route("GET", needs.TOKEN_SELF, acl_tokens.own),
     "/v1/acl/tokens": Route("GET", needs.MANAGEMENT_ONLY, acl_tokens.list_tokens),
-    "/v1/agent/force-leave": Route("PUT POST", needs.FORCE_LEAVE, agent.force_leave),
+    "/v1/agent/force-leave": Route("PUT POST", needs.FORCE_LEAVE, agent_join.force_leave),
     "/v1/agent/health": Route("GET", needs.NO_TOKEN, agent.health),
-    "/v1/agent/join": Route("PUT POST", needs.JOIN, agent.join),
+    "/v1/agent/join": Route("PUT POST", needs.JOIN, agent_join.join),
     "/v1/agent/members": Route("GET", needs.NODE_READ, agent.members),
-    "/v1/agent/monitor": Route("", needs.AGENT_READ, streams.monitor),
+    "/v1/agent/monitor": Route("", needs.AGENT_READ, log_monitor.monitor),
     "/v1/agent/self": Route("GET", needs.AGENT_SELF, agent.about_self),
     "/v1/agent/servers": Route("GET PUT POST", needs.AGENT, agent.servers),
-    "/v1/event/stream": Route("GET", needs.EVENTS, streams.event_stream),
-    "/v1/metrics": Route("GET", needs.NO_TOKEN, agent.metrics),
-    "/v1/namespace": Route("PUT POST", needs.MANAGEMENT_ONLY, nomad_objects.one_namespace),
-    nomad_objects.NAMESPACE: Route("GET PUT POST DELETE", needs.NAMESPACE, nomad_objects.one_namespace),
-    "/v1/namespaces": Route("GET", needs.ANY_TOKEN, nomad_objects.list_namespaces),
-    "/v1/operator/autopilot/configuration": Route("", needs.OPERATOR, operator_configuration.autopilot),
-    "/v1/operator/autopilot/health": Route("", needs.OPERATOR, operator_configuration.health),
-    nomad_objects.KEYRING: Route("", needs.OPERATOR, nomad_objects.keyring),
-    "/v1/operator/license": Route("GET PUT", needs.OPERATOR, nomad_objects.license),
+    "/v1/event/stream": Route("GET", needs.EVENTS, event_stream.event_stream),
+    "/v1/metrics": Route("GET", needs.NO_TOKEN, metrics.metrics),
+    "/v1/namespace": Route("PUT POST", needs.MANAGEMENT_ONLY, namespaces.one_namespace),
+    namespaces.NAMESPACE: Route("GET PUT POST DELETE", needs.NAMESPACE, namespaces.one_namespace),
+    "/v1/namespaces": Route("GET", needs.ANY_TOKEN, namespaces.list_namespaces),
+    "/v1/operator/autopilot/configuration": Route("", needs.OPERATOR, operator_autopilot.autopilot),
+    "/v1/operator/autopilot/health": Route("", needs.OPERATOR, operator_autopilot.health),
+    keyring.KEYRING: Route("", needs.OPERATOR, keyring.keyring),
+    "/v1/operator/license": Route("GET PUT", needs.OPERATOR, nomad_stubs.license),
     operator_raft.PREFIX: Route("", needs.MANAGEMENT_ONLY, operator_raft.dispatch),
-    "/v1/operator/scheduler/configuration": Route("GET PUT POST", needs.OPERATOR, operator_configuration.scheduler),
+    "/v1/operator/scheduler/configuration": Route("GET PUT POST", needs.OPERATOR, operator_scheduler.scheduler),
     snapshot.PATH: Route("GET PUT POST", needs.SNAPSHOT, snapshot.snapshot),
-    "/v1/raftsim/compaction": Route("GET PUT", needs.OPERATOR, status.compaction),
-    "/v1/raftsim/events": Route("GET", needs.MANAGEMENT_ONLY, streams.trace_stream),
-    "/v1/raftsim/fault": Route("GET PUT", needs.FAULTS, status.fault),
-    "/v1/raftsim/fault/link": Route("GET PUT", needs.FAULTS, status.link_fault),
-    "/v1/raftsim/members": Route("GET PUT", needs.MANAGEMENT_ONLY, operator_raft.members),
+    "/v1/raftsim/compaction": Route("GET PUT", needs.OPERATOR, compaction.compaction),
+    "/v1/raftsim/events": Route("GET", needs.MANAGEMENT_ONLY, trace_stream.trace_stream),
+    "/v1/raftsim/fault": Route("GET PUT", needs.FAULTS, faults.fault),
+    "/v1/raftsim/fault/link": Route("GET PUT", needs.FAULTS, faults.link_fault),
+    "/v1/raftsim/members": Route("GET PUT", needs.MANAGEMENT_ONLY, membership.members),
     # These two are needed before the first token exists. They contain no secrets and no variables.
-    "/v1/raftsim/openapi.json": Route("GET", needs.NO_TOKEN, status.openapi),
+    "/v1/raftsim/openapi.json": Route("GET", needs.NO_TOKEN, openapi.openapi),
     "/v1/raftsim/status": Route("GET", needs.NO_TOKEN, status.status),
     "/v1/regions": Route("GET", needs.NO_TOKEN, status.regions),
     "/v1/status/leader": Route("GET", needs.NO_TOKEN, status.leader),
     "/v1/status/peers": Route("GET", needs.NO_TOKEN, status.peers),
-    "/v1/system/gc": Route("PUT", needs.MANAGEMENT_ONLY, nomad_objects.nothing_to_do),
-    "/v1/system/reconcile/summaries": Route("PUT", needs.MANAGEMENT_ONLY, nomad_objects.nothing_to_do),
+    "/v1/system/gc": Route("PUT", needs.MANAGEMENT_ONLY, nomad_stubs.nothing_to_do),
+    "/v1/system/reconcile/summaries": Route("PUT", needs.MANAGEMENT_ONLY, nomad_stubs.nothing_to_do),
     **{
         path: Route("", needs.NODE_READ if path == "/v1/nodes" else needs.MANAGEMENT_ONLY, handler)
-        for path, handler in nomad_objects.absent_routes()
+        for path, handler in nomad_stubs.absent_routes()
     },
 }
 # Methods that pages of other sites may use (CORS).

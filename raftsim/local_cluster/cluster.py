@@ -26,7 +26,7 @@ from contextlib import contextmanager, suppress
 from functools import cached_property, partial
 from pathlib import Path
 
-from raftsim.agent.addresses import client_environment
+from raftsim.agent.client_environment import client_environment
 from raftsim.agent.config_values import new_gossip_key
 from raftsim.agent.process import DEAD, PAUSED, RUNNING, ProcessId, poll_until
 from raftsim.base import system

@@ -11,11 +11,11 @@ from pathlib import Path
 from typing import Any
 
 from raftsim.agent import ConfigError
-from raftsim.agent.addresses import HTTP_PORT, LOOPBACK, MAX_PORT, free_ports, join_address
 from raftsim.agent.config_values import MAX_SERVERS, format_duration
-from raftsim.agent.startup import NODE_ID, read_node_id
+from raftsim.agent.free_ports import free_ports
+from raftsim.agent.server_files import NODE_ID, read_node_id
 from raftsim.local_cluster.state_folder import ClusterError
-from raftsim.network.wire.frames import RPC_PORT
+from raftsim.network.addresses import HTTP_PORT, LOOPBACK, MAX_PORT, RPC_PORT, join_address
 from raftsim.raft.config import Server
 from raftsim.raft.settings import Settings
 

@@ -11,7 +11,8 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from raftsim.agent.process import DEAD, RUNNING, DeferredSignals
+from raftsim.agent.deferred_signals import DeferredSignals
+from raftsim.agent.process import DEAD, RUNNING
 from raftsim.local_cluster.cluster_spec import Plan, load_plan
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.local_node import ClusterNode

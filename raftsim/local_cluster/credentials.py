@@ -12,10 +12,11 @@ from http.client import HTTPConnection, HTTPSConnection
 from pathlib import Path
 from typing import Any, Final
 
-from raftsim.agent.addresses import LOOPBACK
 from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.network.addresses import LOOPBACK
 from raftsim.network.tls import TlsError
-from raftsim.network.tls.contexts import ca_files, certificate_files, client_context, issuing, write_pem
+from raftsim.network.tls.contexts import client_context
+from raftsim.network.tls.pem_files import ca_files, certificate_files, issuing, write_pem
 
 # Makes and loads the certificates of a local cluster with TLS: an authority, one for all servers, one for commands.
 #

@@ -20,7 +20,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from raftsim.agent.process import DEAD, ProcessId
-from raftsim.agent.startup import ERROR_PREFIX, FAULTS, NODE_ID, STARTING, STOPS
+from raftsim.agent.server_files import FAULTS, NODE_ID
+from raftsim.agent.startup_text import ERROR_PREFIX, STARTING, STOPS
 from raftsim.base import system
 from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.credentials import Credentials

@@ -19,7 +19,7 @@ from math import ceil
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, TypeVar
 
-from raftsim.agent.addresses import LOOPBACK, reach_loopback
+from raftsim.agent.client_environment import reach_loopback
 from raftsim.agent.process import DEAD, RUNNING, ProcessId
 from raftsim.base import system
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
@@ -27,6 +27,7 @@ from raftsim.local_cluster.credentials import NO_CREDENTIALS, Credentials
 from raftsim.local_cluster.local_node import BLOCKED, STATUS_TIMEOUT_S, ClusterNode, blocked_peers, write_whole
 from raftsim.local_cluster.server_starters import Start, execute
 from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.network.addresses import LOOPBACK
 from raftsim.raft.messages import CANDIDATE, LEADER, PRE_CANDIDATE
 
 if TYPE_CHECKING:

@@ -20,10 +20,10 @@ from random import Random
 from threading import Lock, Thread
 from typing import Any, Final
 
-from raftsim.agent.addresses import LOOPBACK
 from raftsim.agent.process import DEAD
 from raftsim.local_cluster.cluster_spec import BEHIND
 from raftsim.local_cluster.local_node import ClusterNode, blocked_peers, faults_file_of
+from raftsim.network.addresses import LOOPBACK
 from raftsim.server.faults.fault_json import model_of
 from raftsim.server.faults.link_model import CLOG, CUT, SENT, THIN, Link, NetworkModel
 

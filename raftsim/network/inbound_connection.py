@@ -11,16 +11,22 @@ from collections import Counter
 from collections.abc import Callable
 from functools import partial
 
-from raftsim.network import peer_streams
-from raftsim.network.discovery import Answer, decode_knock, encode_knock, is_knock
-from raftsim.network.links import ClientLink, Connection, RpcPort
-from raftsim.network.peer_streams import demand_certificate, stop_listening
+from raftsim.network import listening
+from raftsim.network.client_link import ClientLink
+from raftsim.network.connection import Connection
+from raftsim.network.limits import NO_CLIENTS
+from raftsim.network.listening import stop_listening
+from raftsim.network.peer_streams import demand_certificate
 from raftsim.network.remote_log import LOG_BEGINS, LogLink, LogWanted, decode_wanted
-from raftsim.network.settings import NO_CLIENTS
-from raftsim.network.wire import client_protocol, handshake
+from raftsim.network.rpc_port import RpcPort
+from raftsim.network.wire import client_protocol, cluster_key, handshake, refusal
 from raftsim.network.wire.client_protocol import Dismissal
-from raftsim.network.wire.frames import HEADER_BYTES, ForeignProtocol
-from raftsim.network.wire.handshake import Hello, KeyMismatch, Question, encode_refusal
+from raftsim.network.wire.cluster_key import KeyMismatch, Question
+from raftsim.network.wire.discovery_messages import Answer, decode_knock, encode_knock, is_knock
+from raftsim.network.wire.foreign_protocols import ForeignProtocol
+from raftsim.network.wire.frames import HEADER_BYTES
+from raftsim.network.wire.handshake import Hello
+from raftsim.network.wire.refusal import encode_refusal
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.ports import PeerInfo
 
@@ -46,7 +52,7 @@ class Listener:
     async def start(self, host: str, port: int) -> None:
         """Raises OSError, with a readable message, when the port cannot be opened."""
         rpc, connect = self.port, partial(Inbound, self)
-        self._server = await peer_streams.listen(connect, host, port, rpc.tls, rpc.warnings.tell, rpc.api_url)
+        self._server = await listening.listen(connect, host, port, rpc.tls, rpc.warnings.tell, rpc.api_url)
 
     async def stop(self) -> None:
         self.abort()
@@ -162,7 +168,7 @@ class Inbound(Connection):
             self.transport.write(foreign.response(self._port.api_url))
             self.refuse(foreign.at_rpc_port(self._port.api_url))
         except ProtocolViolation as violation:
-            self.refuse(str(violation), persistent=isinstance(violation, handshake.OtherCluster))
+            self.refuse(str(violation), persistent=isinstance(violation, refusal.OtherCluster))
 
     def _take_nothing(self, _: bytes) -> None:
         raise ProtocolViolation("it sent something before the answer")
@@ -241,13 +247,13 @@ class Inbound(Connection):
         self.transport.write(mine)
         if self.key.secret and hello.nonce:
             hellos = payload, mine[HEADER_BYTES:]
-            self.transport.write(self.key.proof(handshake.ACCEPTOR, *hellos))
+            self.transport.write(self.key.proof(cluster_key.ACCEPTOR, *hellos))
             self._take = lambda proof: self._take_proof(hello, proof, *hellos)
         else:
             self._identify(hello)
 
     def _take_proof(self, hello: Hello, proof: bytes, *hellos: bytes) -> None:
-        self.key.check(proof, handshake.DIALLER, *hellos)
+        self.key.check(proof, cluster_key.DIALLER, *hellos)
         self._identify(hello)
 
     def _identify(self, hello: Hello) -> None:

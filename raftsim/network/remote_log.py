@@ -1,4 +1,7 @@
-"""Streams the log of a server to another one, whose client follows it: both ends of the connection."""
+"""Streams a server's log to another server whose client is following it. Has both ends and their messages.
+
+Every frame after the first holds the lines of one window of time as text; it is empty if there were none.
+"""
 
 from __future__ import annotations
 
@@ -7,17 +10,16 @@ from collections.abc import AsyncGenerator
 from dataclasses import dataclass, replace
 from typing import Final, Protocol
 
-from raftsim.network.discovery import CONNECT_S
+from raftsim.network.addresses import endpoint
+from raftsim.network.discovery_request import CONNECT_S
 from raftsim.network.peer_streams import FrameReader, ask, dial
-from raftsim.network.tls.connections import TlsPorts
-from raftsim.network.wire.frames import endpoint, frame
-from raftsim.network.wire.handshake import NO_KEY, ClusterKey, unrefused
-from raftsim.network.wire.message_codec import DATA, FLAG, TEXT, Family, Form, after_magic, one_of, pack
+from raftsim.network.tls.ports import TlsPorts
+from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
+from raftsim.network.wire.frames import frame
+from raftsim.network.wire.packing import after_magic, pack
+from raftsim.network.wire.records import DATA, FLAG, TEXT, Family, Form, one_of
+from raftsim.network.wire.refusal import unrefused
 from raftsim.raft.errors import ProtocolViolation
-
-# The messages with which a server follows the log of another one: a request, then the lines as they are written.
-#
-# Every frame after the first holds the lines of one window of time as text; it is empty if there were none.
 
 LOG_MAGIC: Final = "raftsim-log"
 LEVELS: Final = ("TRACE", "DEBUG", "INFO", "WARN", "ERROR")

@@ -9,100 +9,26 @@ from __future__ import annotations
 import asyncio
 import secrets
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from random import Random
-from typing import Final, Protocol
+from typing import Protocol
 
-from raftsim.network.discovery import DiscoveryRequest, ask_server
-from raftsim.network.faults import LinkFaults
+from raftsim.network.connection_warnings import ConnectionWarnings
+from raftsim.network.identity_claims import IdentityClaims
 from raftsim.network.inbound_connection import Listener
-from raftsim.network.links import Link, RpcPort, Service, logger
-from raftsim.network.peer_streams import ConnectionWarnings
-from raftsim.network.settings import RpcLimits
-from raftsim.network.tls.connections import TlsPorts
-from raftsim.network.wire.handshake import NO_KEY, ClusterKey, Hello, IdentityTaken
+from raftsim.network.limits import RpcLimits
+from raftsim.network.link_faults import LinkFaults
+from raftsim.network.peer_link import Link, logger
+from raftsim.network.rpc_port import RpcPort, Service
+from raftsim.network.tls.ports import TlsPorts
+from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
+from raftsim.network.wire.handshake import Hello
 from raftsim.network.wire.message_codec import decode, encode
+from raftsim.network.wire.refusal import IdentityTaken
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import View
-from raftsim.server.known_servers import MAX_SEEN
 from raftsim.server.ports import Observer, PeerInfo, PeerMessage
 from raftsim.server.requests import TOO_LARGE, UNKNOWN, Outcome, RelayReply
 from raftsim.trace.events import DELIVER
-
-# Finds two processes that run with the identity of one server, as on copies of a data directory.
-#
-# Every process has a random number. If a peer comes with another number than before, it was restarted or moved, or it
-# is a second process. The connection of the former process cannot tell: it may look alive long after a crash. So the
-# former process is asked at its own address. If it answers, the new one is refused. If it has ended, nobody has its
-# number.
-
-ANSWER_S: Final = 2.0  # a process that gives no answer for so long counts as ended
-
-
-@dataclass(frozen=True, slots=True)
-class _Claim:
-    process: str
-    address: str
-
-
-class IdentityClaims:
-    """The process that runs as each server, as far as this server knows."""
-
-    def __init__(self, mine: Hello, tls: TlsPorts | None, key: ClusterKey) -> None:
-        self._question = DiscoveryRequest(View(mine.info, mine.cluster_id, process=mine.process))
-        self._tls = tls
-        self._key = key
-        self._claims: dict[str, _Claim] = {}  # by server id
-        self._tasks: set[asyncio.Task[None]] = set()
-
-    def check(self, info: PeerInfo, process: str, then: Callable[[str], None]) -> None:
-        """Call `then` with "" if this is the only process of that server, else with the reason to refuse it.
-
-        `process` is "" for a release that does not send it; then nothing can be checked.
-        """
-        claim = _Claim(process, info.address)
-        if not process or self._holder(info.id, claim) == claim:
-            then("")
-            return
-        task = asyncio.get_running_loop().create_task(self._settle(info, claim, then))
-        self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
-
-    def abort(self) -> None:
-        for task in self._tasks:
-            task.cancel()
-
-    async def stop(self) -> None:
-        self.abort()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
-
-    async def _settle(self, info: PeerInfo, claim: _Claim, then: Callable[[str], None]) -> None:
-        while (former := self._holder(info.id, claim)) != claim:
-            if await self._runs(info.id, former):
-                where = f"at {former.address} and at {claim.address}"
-                if former.address == claim.address:
-                    where = f"both with the address {claim.address}"
-                then(f"two servers run as {info.name}, {where}: one has a copy of the other's data directory")
-                return
-            if self._claims.get(info.id) == former:
-                del self._claims[info.id]
-        then("")
-
-    def _holder(self, id: str, claim: _Claim) -> _Claim:
-        """The process that runs as server `id`: the one that is known, else the one with `claim`."""
-        holder = self._claims.setdefault(id, claim)
-        if len(self._claims) > MAX_SEEN:
-            del self._claims[next(iter(self._claims))]
-        return holder
-
-    async def _runs(self, id: str, claim: _Claim) -> bool:
-        """Whether the process still answers at its address."""
-        try:
-            async with asyncio.timeout(ANSWER_S):
-                view = (await ask_server(claim.address, self._question, self._tls, self._key)).view
-        except (OSError, ProtocolViolation):
-            return False
-        return (view.info.id, view.process) == (id, claim.process)
 
 
 class Receiver(Service, Protocol):

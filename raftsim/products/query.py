@@ -18,7 +18,7 @@ from urllib.parse import urlsplit
 from raftsim.api_client.client import Answer, ApiError, Client, record
 from raftsim.base.errors import Failure
 from raftsim.cli.runs.find_cluster import SEAL_OF_VAULT, STATUS, Servers
-from raftsim.network.wire.frames import endpoint
+from raftsim.network.addresses import endpoint
 from raftsim.ops.why.status_verdict import DEAD, MUTE, Status
 from raftsim.products.observed_cluster import CONSUL, ETCD, NOMAD, RAFTSIM, VAULT, Observed, Server, View
 from raftsim.products.read_output import from_gateway, read_document, read_members, read_statuses

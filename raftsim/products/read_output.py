@@ -10,7 +10,7 @@ from typing import Any, Final
 from raftsim.agent.config_values import parse_duration
 from raftsim.base.text_files import decode_text
 from raftsim.measure.advice_inputs import NoAdvice, measured
-from raftsim.network.wire.frames import is_address
+from raftsim.network.addresses import is_address
 from raftsim.products.observed_cluster import (
     CONSUL,
     ETCD,

@@ -169,7 +169,7 @@ def play_live(
 
     The seed draws the random selectors and the operations of clients. `at_end` is called while the servers still run.
     """
-    from raftsim.agent.process import DeferredSignals
+    from raftsim.agent.deferred_signals import DeferredSignals
     from raftsim.scenario.live.live_target import live_target
     from raftsim.scenario.live.on_product import on_product, refusal
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 
-from raftsim.network.wire.frames import RPC_PORT, host_of
+from raftsim.network.addresses import RPC_PORT, host_of
 from raftsim.server.requests import OK, ContactServers, Join, Outcome, Request, join_failure
 from raftsim.sim.host import Host
 from raftsim.sim.network import Network

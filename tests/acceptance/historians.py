@@ -13,7 +13,7 @@ from typing import Any
 from raftsim.check import OK, Map, Operation, linearizable
 from raftsim.check.client_history.client_guarantees import exactly_once, freshness, lost_writes
 from raftsim.client import Client, Refused, Unknown
-from raftsim.client.server_connection import ClientSettings
+from raftsim.client.settings import ClientSettings
 from raftsim.server.requests import Command, Query
 from raftsim.sim.workload import Mix, Script
 

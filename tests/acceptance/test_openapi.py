@@ -14,8 +14,8 @@ import pytest
 from openapi_spec_validator import validate
 
 from raftsim.http import routes
-from raftsim.http.endpoints import status
-from raftsim.http.endpoints.nomad_objects import absent_routes
+from raftsim.http.endpoints import openapi
+from raftsim.http.endpoints.nomad_stubs import absent_routes
 from raftsim.local_cluster.cluster import LocalCluster
 
 Document = dict[str, Any]
@@ -28,7 +28,7 @@ PLAY = 2  # random requests for each operation, besides those with the limits of
 
 @pytest.fixture
 def document() -> Document:
-    found: Document = json.loads(status._document())
+    found: Document = json.loads(openapi._document())
     return found
 
 

@@ -4,7 +4,7 @@ import json
 from pathlib import Path
 from typing import Any
 
-from raftsim.agent.addresses import free_ports
+from raftsim.agent.free_ports import free_ports
 from tests.agent.processes import get
 
 

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from http.client import HTTPConnection
 from typing import Any
 
-from raftsim.agent.addresses import free_ports, reserve
+from raftsim.agent.free_ports import free_ports, reserve
 from raftsim.base import system
 from tests import forked
 

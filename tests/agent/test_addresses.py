@@ -9,8 +9,9 @@ from typing import Self
 
 import pytest
 
-from raftsim.agent import addresses, config_values
-from raftsim.agent.addresses import client_environment, expand_templates, reach_loopback
+from raftsim.agent import address_templates, config_values
+from raftsim.agent.address_templates import expand_templates
+from raftsim.agent.client_environment import client_environment, reach_loopback
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="knows the name and the error of Linux")
@@ -96,15 +97,15 @@ def test_what_is_not_known_is_named(text: str, problem: str) -> None:
 @pytest.mark.linux
 def test_interfaces_pass_filters(template: str, address: str, monkeypatch: pytest.MonkeyPatch, tmp_path) -> None:
     interfaces = [
-        addresses.Interface("eth0", "10.1.0.5", is_up=True, is_default=True),
-        addresses.Interface("lo", "127.0.0.1", is_up=True, is_default=False),
-        addresses.Interface("eth1", "192.168.7.5", is_up=True, is_default=False),
-        addresses.Interface("eth2", "192.168.7.6", is_up=False, is_default=False),
-        addresses.Interface("wan", "8.8.8.8", is_up=True, is_default=False),
+        address_templates.Interface("eth0", "10.1.0.5", is_up=True, is_default=True),
+        address_templates.Interface("lo", "127.0.0.1", is_up=True, is_default=False),
+        address_templates.Interface("eth1", "192.168.7.5", is_up=True, is_default=False),
+        address_templates.Interface("eth2", "192.168.7.6", is_up=False, is_default=False),
+        address_templates.Interface("wan", "8.8.8.8", is_up=True, is_default=False),
     ]
-    monkeypatch.setattr(addresses, "_interfaces", lambda: interfaces)
+    monkeypatch.setattr(address_templates, "_interfaces", lambda: interfaces)
     (tmp_path / "table").write_text(f"fe80{1:028} 02 40 20 80     eth0\n2a0104f8{5:024} 03 40 00 80      wan\n")
-    monkeypatch.setattr(addresses, "_IPV6_TABLE", tmp_path / "table")
+    monkeypatch.setattr(address_templates, "_IPV6_TABLE", tmp_path / "table")
     assert expand_templates(template) == address
 
 

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from raftsim.agent import ConfigError
-from raftsim.agent.agent import read_initial_faults
-from raftsim.agent.startup import FAULTS
+from raftsim.agent.initial_faults import read_initial_faults
+from raftsim.agent.server_files import FAULTS
 from raftsim.raft.settings import Settings
 from raftsim.server.ports import NodeSettings
 from tests.agent.processes import PATIENCE_S, get, running

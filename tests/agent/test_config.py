@@ -13,7 +13,8 @@ import pytest
 from raftsim.agent import ConfigError
 from raftsim.agent.config import AgentConfig, changed, choose_ports, load, with_live_keys, with_room_for_files
 from raftsim.machine.replicated_config import AutopilotConfig
-from raftsim.network.settings import HttpLimits, TlsSettings
+from raftsim.network.limits import HttpLimits
+from raftsim.network.tls.settings import TlsSettings
 
 SERVER = {"server": {"enabled": True}, "data_dir": "/data"}
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.agent import ConfigError
-from raftsim.network.wire.handshake import ClusterKey
+from raftsim.network.wire.cluster_key import ClusterKey
 from tests.agent.test_config import SERVER, error_of, load_one
 
 

@@ -10,7 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.agent.file_formats import MAX_FILE_BYTES, Unreadable, files_of, read_document
+from raftsim.agent.formats.config_files import MAX_FILE_BYTES, files_of, read_document
+from raftsim.agent.formats.document import Unreadable
 
 HCL = """
 # written for Nomad

@@ -13,8 +13,9 @@ from typing import Any
 import pytest
 
 from raftsim.agent import ConfigError, identity
-from raftsim.agent.addresses import free_ports
+from raftsim.agent.cluster_file import write_cluster_file
 from raftsim.agent.config import load
+from raftsim.agent.free_ports import free_ports
 from raftsim.agent.identity import Identity, drop_changed_plan, establish, is_undecided
 from raftsim.raft.config import Config, Server, initial
 from raftsim.raft.log import HardState, bootstrapped
@@ -180,13 +181,13 @@ def test_who_must_ask_others_which_cluster_is_its_own(tmp_path: Path, server: di
     file.write_text(json.dumps({"name": "n1", "data_dir": str(tmp_path), "server": {"enabled": True, **server}}))
     config = load([file], {}, dev=False)
     assert is_undecided(config, tmp_path) == undecided
-    identity.write(tmp_path, Decision("c", None))
+    write_cluster_file(tmp_path, Decision("c", None))
     assert not is_undecided(config, tmp_path)
 
 
 @pytest.mark.parametrize("first", [None, initial([Server(A, A), Server(B, B)])])
 def test_what_was_decided_stays(tmp_path: Path, first: Config | None) -> None:
-    identity.write(tmp_path, Decision("c", first))
+    write_cluster_file(tmp_path, Decision("c", first))
     for server in ({"retry_join": [B]}, {"bootstrap_expect": 1}):
         assert identity_of(tmp_path, {"server": server}) == Identity(A, A, "c", first)
 
@@ -270,7 +271,7 @@ def test_a_decision_stays_unless_the_settings_change_before_the_first_leader(
 ) -> None:
     settings = {"bootstrap_expect": 3, "retry_join": [B]}
     three = initial([Server(A, A), Server(B, B), Server(C, C)])
-    identity.write(tmp_path, Decision("c", three), {**settings, "address": A})
+    write_cluster_file(tmp_path, Decision("c", three), {**settings, "address": A})
     started(tmp_path, {"server": settings}, hard=hard)
     after = started(tmp_path, {"server": settings | change})
     assert (after.cluster_id == "c") == stays

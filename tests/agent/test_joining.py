@@ -17,8 +17,8 @@ from typing import Any
 
 import pytest
 
-from raftsim.agent.addresses import free_ports
-from raftsim.network.wire.frames import HTTP_PORT
+from raftsim.agent.free_ports import free_ports
+from raftsim.network.wire.foreign_protocols import HTTP_PORT
 from tests.agent.machines import Machines
 from tests.agent.processes import PATIENCE_S, Running, raftsim, running, wait_until
 from tests.network.helpers import reserved_ports

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 from raftsim.agent.config import load
-from raftsim.agent.joining import WaitingServer
+from raftsim.agent.waiting_server import WaitingServer
 from raftsim.machine.standard import standard_machine
 from raftsim.server.discovery import Regions, RegionServer
 from raftsim.server.ports import PeerInfo

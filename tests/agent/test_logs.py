@@ -13,10 +13,13 @@ from dataclasses import replace
 
 import pytest
 
-from raftsim.agent.addresses import free_ports, join_address, reserve, split_address
-from raftsim.agent.agent import combined
 from raftsim.agent.config_values import format_duration, parse_duration
-from raftsim.agent.logs import MAX_WAITING_BYTES, EventLog, LogFollower, Logs
+from raftsim.agent.free_ports import free_ports, reserve
+from raftsim.agent.log_followers import MAX_WAITING_BYTES, LogFollower
+from raftsim.agent.logs import Logs
+from raftsim.agent.observers import combined
+from raftsim.agent.raft_event_log import EventLog
+from raftsim.network.addresses import join_address, split_address
 from raftsim.raft.config import REMOVE, VOTER, Config, Server
 from raftsim.raft.messages import ConfigChanged, DiskLost, RoleChanged, RolledBack
 from raftsim.server.autopilot import Wish

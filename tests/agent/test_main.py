@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.agent.addresses import free_ports
+from raftsim.agent.free_ports import free_ports
 from tests.agent.processes import PATIENCE_S, Running, alive, get, raftsim, running, wait_until
 
 pytestmark = pytest.mark.live

@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.agent.main import READY, notify
+from raftsim.agent.systemd_notify import READY, notify
 from tests.agent.processes import PATIENCE_S, get, raftsim, running, wait_until
 
 pytestmark = pytest.mark.live

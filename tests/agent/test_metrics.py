@@ -7,8 +7,9 @@ from typing import Any
 
 import pytest
 
-from raftsim.agent.agent import combined
-from raftsim.agent.metrics import COUNTERS, INTERVAL_S, MAX_ON_THEIR_WAY, Aggregate, Intervals, Metrics
+from raftsim.agent.metric_intervals import INTERVAL_S, Aggregate, Intervals
+from raftsim.agent.metrics import COUNTERS, MAX_ON_THEIR_WAY, Metrics
+from raftsim.agent.observers import combined
 from raftsim.raft.log import COMMAND, NOOP, Entry
 from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE, Committed, RoleChanged, Write
 from raftsim.trace.events import APPLY, COMMIT, ROLE, SYNCED, WRITE

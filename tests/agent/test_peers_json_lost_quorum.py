@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.agent.addresses import free_ports
+from raftsim.agent.free_ports import free_ports
 from raftsim.agent.peers_json import PEERS_INFO, PEERS_JSON
 from tests.agent.processes import PATIENCE_S, Running, get, raftsim, running, wait_until
 

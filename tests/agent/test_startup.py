@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from raftsim.agent.config import load
-from raftsim.agent.startup import document
+from raftsim.agent.config_document import document
 
 SHOWN: dict[str, Any] = dict(
     document(

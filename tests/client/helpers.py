@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Callable
 
-from raftsim.client.server_connection import ClientSettings
+from raftsim.client.settings import ClientSettings
 from raftsim.network.wire.client_protocol import (
     Answer,
     ClientHello,

@@ -9,7 +9,7 @@ from functools import partial
 import pytest
 
 from raftsim.client import Client, Conflict, Deleted, Put, Refused
-from raftsim.client.server_connection import ClientSettings
+from raftsim.client.settings import ClientSettings
 from raftsim.machine.variables import MIN_TTL_NS, acquire_command
 from raftsim.raft.settings import Settings
 from raftsim.server.ports import NodeSettings

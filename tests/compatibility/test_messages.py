@@ -8,7 +8,8 @@ from itertools import starmap
 import pytest
 
 from raftsim.network.wire.frames import HEADER_BYTES
-from raftsim.network.wire.message_codec import decode, encode, unpack
+from raftsim.network.wire.message_codec import decode, encode
+from raftsim.network.wire.packing import unpack
 from raftsim.trace.event_json import recorded_name
 from tests.compatibility.stored import COMMITS, RELEASES
 

@@ -21,7 +21,7 @@ from typing import Any
 import pytest
 
 import raftsim
-from raftsim.agent.addresses import free_ports
+from raftsim.agent.free_ports import free_ports
 from raftsim.http.nomad_version import semantic_version
 from raftsim.sim.workload import Mix, with_values
 from tests.acceptance.historians import PATIENT, Historian, historian, judge, until_all_succeed, work_beside

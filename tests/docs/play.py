@@ -20,7 +20,7 @@ from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from raftsim.agent.addresses import reserve
+from raftsim.agent.free_ports import reserve
 from raftsim.local_cluster.cluster import LocalCluster
 from tests import forked
 from tests.docs.compare import agrees, counts_agree, normal, pattern

@@ -12,7 +12,8 @@ from raftsim.agent import ConfigError, config_schema, config_values
 from raftsim.agent.config import AgentConfig, load
 from raftsim.agent.config_schema import check_value
 from raftsim.cli.commands.agent import KEYS as OPTIONS
-from raftsim.network.settings import CIPHER_SUITES, VERSIONS, HttpLimits, RpcLimits, TlsSettings
+from raftsim.network.limits import HttpLimits, RpcLimits
+from raftsim.network.tls.settings import CIPHER_SUITES, VERSIONS, TlsSettings
 from raftsim.raft.settings import Settings
 from raftsim.server.ports import NodeSettings
 from tests.docs.tables import REFERENCE, marked, table

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import raftsim.http
 from raftsim.http import routes
-from raftsim.http.authorization import MANAGEMENT_ONLY
-from raftsim.http.endpoints.nomad_objects import absent_routes
-from raftsim.http.request_response import failure
+from raftsim.http.acl_requirements import MANAGEMENT_ONLY
+from raftsim.http.endpoints.nomad_stubs import absent_routes
+from raftsim.http.outcome_errors import failure
 from raftsim.network.faults import Faults
 from raftsim.server import requests
 from raftsim.server.requests import LAST_VOTER, NOT_FOUND, REFUSED, TOO_OLD, UNKNOWN, Outcome

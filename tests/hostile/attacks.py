@@ -16,7 +16,7 @@ from raftsim.network.wire.client_protocol import ClientHello
 from raftsim.network.wire.client_protocol import encode_hello as encode_client_hello
 from raftsim.network.wire.frames import frame
 from raftsim.network.wire.handshake import Hello, encode_hello
-from raftsim.network.wire.message_codec import pack
+from raftsim.network.wire.packing import pack
 from raftsim.server.ports import PeerInfo
 
 MARK = "zq"  # part of every random name, so that none equals an existing name

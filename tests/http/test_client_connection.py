@@ -11,7 +11,7 @@ import socket
 import pytest
 
 from raftsim.http.http_server import HttpServer
-from raftsim.network.settings import HttpLimits
+from raftsim.network.limits import HttpLimits
 from tests.http.fakes import TOO_LARGE, Client, FakeAgent, exchange, membership, ok
 from tests.network.helpers import eventually
 

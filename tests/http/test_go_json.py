@@ -9,8 +9,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode, decode_body, encode
-from raftsim.http.request_response import HttpError, make_request
+from raftsim.http.request_response import make_request
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ import uvloop
 from raftsim.http import routes
 from raftsim.http.http_server import HttpServer
 from raftsim.http.request_response import HttpResponse
-from raftsim.network.settings import HttpLimits
+from raftsim.network.limits import HttpLimits
 from raftsim.server.requests import Outcome, Request
 from tests.http.fakes import PATIENCE_S, Client, FakeAgent, exchange, membership, ok
 from tests.network.helpers import eventually

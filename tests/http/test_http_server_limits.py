@@ -6,10 +6,10 @@ import asyncio
 
 import pytest
 
-from raftsim.agent.addresses import free_ports
+from raftsim.agent.free_ports import free_ports
 from raftsim.http.client_connection import TOO_MANY
 from raftsim.http.http_server import HttpServer
-from raftsim.network.settings import HttpLimits
+from raftsim.network.limits import HttpLimits
 from tests.http.fakes import TOO_LARGE, Client, FakeAgent, exchange, membership, ok
 
 LIMITS = HttpLimits()

@@ -6,8 +6,8 @@ import re
 
 import pytest
 
+from raftsim.http.filter_expressions import MAX_CHARS, MAX_DEPTH, Fields, parse_filter
 from raftsim.http.http_server import HttpServer
-from raftsim.http.params import MAX_CHARS, MAX_DEPTH, Fields, parse_filter
 from raftsim.server.requests import BUSY, Query
 from tests.http.fakes import FakeAgent, exchange, ok, refused
 

@@ -6,8 +6,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.http.query import duration, parse_bool, parse_duration, parse_int, parse_query, parse_uint, quote, unescape
-from raftsim.http.request_response import HttpError, make_request
+from raftsim.http.errors import HttpError
+from raftsim.http.go_values import duration, parse_bool, parse_duration, parse_int, parse_uint, quote
+from raftsim.http.query import parse_query, unescape
+from raftsim.http.request_response import make_request
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ from raftsim.http.endpoints import status
 from raftsim.http.http_server import HttpServer
 from raftsim.http.request_response import Answer, HttpRequest, Streamed
 from raftsim.http.server_interface import ServerInfo
-from raftsim.network.settings import HttpLimits
+from raftsim.network.limits import HttpLimits
 from tests.http.fakes import Client, FakeAgent, membership, ok
 from tests.network.helpers import eventually
 

@@ -10,12 +10,13 @@ from typing import Any
 import aiohttp
 import pytest
 
-from raftsim.agent.addresses import free_ports
+from raftsim.agent.free_ports import free_ports
 from raftsim.http.http_server import HttpServer
-from raftsim.http.request_response import HttpResponse, failure, make_request
+from raftsim.http.outcome_errors import failure
+from raftsim.http.request_response import HttpResponse, make_request
 from raftsim.http.routes import clean_path, handle
 from raftsim.http.server_interface import OtherRegion
-from raftsim.network.settings import HttpLimits
+from raftsim.network.limits import HttpLimits
 from raftsim.network.tls.contexts import client_context
 from raftsim.server import requests
 from raftsim.server.requests import OK, Command, Outcome

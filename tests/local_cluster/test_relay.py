@@ -11,11 +11,12 @@ from contextlib import ExitStack
 
 import pytest
 
-from raftsim.agent.addresses import LOOPBACK, free_ports
+from raftsim.agent.free_ports import free_ports
 from raftsim.agent.process import ProcessId
 from raftsim.local_cluster.cluster_spec import BEHIND, NodePlan
 from raftsim.local_cluster.local_node import BLOCKED, ClusterNode
 from raftsim.local_cluster.relay import Relay
+from raftsim.network.addresses import LOOPBACK
 from tests.agent.processes import wait_until
 
 pytestmark = pytest.mark.linux

@@ -8,8 +8,8 @@ import socket
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
 
-from raftsim.network.discovery import Answer, DiscoveryRequest
 from raftsim.network.remote_log import LogTap, LogWanted
+from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.messages import Vote
 from raftsim.server.ports import PeerInfo, PeerMessage

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from random import Random
 
-from raftsim.network.faults import LinkFaults
-from raftsim.network.settings import RpcLimits
-from raftsim.network.tls.connections import TlsPorts
+from raftsim.network.limits import RpcLimits
+from raftsim.network.link_faults import LinkFaults
+from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.transport import TcpNetwork
-from raftsim.network.wire.handshake import NO_KEY, ClusterKey
+from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
 from raftsim.server.ports import PeerMessage
 from tests.network.helpers import FakeNode, eventually, info_of
 

@@ -13,18 +13,18 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.network import discovery
-from raftsim.network.discovery import (
+from raftsim.network import discovery_request
+from raftsim.network.discovery_port import DiscoveryPort
+from raftsim.network.discovery_request import ask_server
+from raftsim.network.listening import stop_listening
+from raftsim.network.wire.discovery_messages import (
     Answer,
-    DiscoveryPort,
     DiscoveryRequest,
-    ask_server,
     decode_answer,
     decode_knock,
     encode_knock,
     is_knock,
 )
-from raftsim.network.peer_streams import stop_listening
 from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.raft.errors import ProtocolViolation
@@ -163,11 +163,11 @@ async def test_the_usual_gossip_port_stands_for_the_rpc_port(
     peers: Peers, ports: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await peers.start("n1")
-    monkeypatch.setattr(discovery, "RPC_PORT", peers.ports[0])
+    monkeypatch.setattr(discovery_request, "RPC_PORT", peers.ports[0])
     question = DiscoveryRequest(view_of("n9", 1))
     with pytest.raises(ConnectionRefusedError):
         await ask_server(f"127.0.0.1:{ports[1]}", question, None)
-    monkeypatch.setattr(discovery, "GOSSIP_PORT", ports[1])
+    monkeypatch.setattr(discovery_request, "GOSSIP_PORT", ports[1])
     assert (await ask_server(f"127.0.0.1:{ports[1]}", question, None)).refusal == "nobody is at home"
 
 

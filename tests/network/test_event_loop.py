@@ -11,7 +11,9 @@ from time import thread_time
 import pytest
 
 from raftsim.machine.base import Slices
-from raftsim.network.event_loop import LoopClock, TimeSlices, loop_factory
+from raftsim.network.clock import LoopClock
+from raftsim.network.event_loop import loop_factory
+from raftsim.network.time_slices import TimeSlices
 from tests.network.helpers import eventually
 
 LOOPS = [pytest.param(asyncio.new_event_loop, id="asyncio"), pytest.param(loop_factory(), id="installed")]

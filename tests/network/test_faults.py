@@ -10,8 +10,9 @@ from typing import Any
 
 import pytest
 
-from raftsim.network.event_loop import FaultyClock
-from raftsim.network.faults import DiskFaults, Faults
+from raftsim.network.clock import FaultyClock
+from raftsim.network.disk_faults import DiskFaults
+from raftsim.network.faults import Faults
 from raftsim.raft.messages import Vote
 from raftsim.server.faults.fault_json import ClockModel
 from raftsim.server.faults.link_model import CUT, LOSS, SENT

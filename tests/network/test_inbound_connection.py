@@ -10,8 +10,9 @@ from random import Random
 
 import pytest
 
-from raftsim.network.peer_streams import MAX_LINES, REPEAT_S, WINDOW_S, ConnectionWarnings, stop_listening
-from raftsim.network.settings import RpcLimits
+from raftsim.network.connection_warnings import MAX_LINES, REPEAT_S, WINDOW_S, ConnectionWarnings
+from raftsim.network.limits import RpcLimits
+from raftsim.network.listening import stop_listening
 from raftsim.network.transport import TcpNetwork
 from raftsim.network.wire.frames import frame
 from raftsim.network.wire.handshake import Hello, encode_hello

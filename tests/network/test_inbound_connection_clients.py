@@ -10,7 +10,7 @@ import pytest
 
 from raftsim.client import Client
 from raftsim.machine.variables import put_command
-from raftsim.network.settings import RpcLimits
+from raftsim.network.limits import RpcLimits
 from raftsim.network.wire.client_protocol import (
     CLIENT_MAGIC,
     ClientHello,
@@ -22,7 +22,8 @@ from raftsim.network.wire.client_protocol import (
     encode_request,
 )
 from raftsim.network.wire.frames import frame
-from raftsim.network.wire.message_codec import REQUESTS, pack
+from raftsim.network.wire.message_codec import REQUESTS
+from raftsim.network.wire.packing import pack
 from raftsim.server.requests import OK, Command, Query, RemovePeer
 from tests.client.helpers import Raw, address
 from tests.network.cluster import Cluster

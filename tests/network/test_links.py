@@ -7,8 +7,8 @@ from contextlib import closing
 
 import pytest
 
-from raftsim.network.peer_streams import stop_listening
-from raftsim.network.settings import RpcLimits
+from raftsim.network.limits import RpcLimits
+from raftsim.network.listening import stop_listening
 from raftsim.network.wire.handshake import Hello, encode_hello
 from tests.network.helpers import eventually, info_of
 from tests.network.peers import Peers, connected

@@ -13,8 +13,9 @@ import pytest
 
 from raftsim.machine.standard import standard_machine
 from raftsim.machine.variables import put_command
-from raftsim.network.discovery import DiscoveryRequest, ask_server
+from raftsim.network.discovery_request import ask_server
 from raftsim.network.event_loop import loop_factory, run
+from raftsim.network.wire.discovery_messages import DiscoveryRequest
 from raftsim.raft.messages import FOLLOWER, Write
 from raftsim.server.compaction import restore_steps
 from raftsim.server.discovery import View

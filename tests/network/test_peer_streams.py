@@ -7,7 +7,7 @@ import socket
 
 import pytest
 
-from raftsim.network.peer_streams import stop_listening
+from raftsim.network.listening import stop_listening
 
 
 class Accepted(asyncio.Protocol):

@@ -8,10 +8,10 @@ from contextlib import aclosing, closing
 import pytest
 
 from raftsim.network import remote_log
-from raftsim.network.peer_streams import stop_listening
+from raftsim.network.listening import stop_listening
 from raftsim.network.remote_log import LOG_MAGIC, LogWanted, encode_wanted, follow_log
 from raftsim.network.wire.frames import FrameDecoder, frame
-from raftsim.network.wire.message_codec import pack
+from raftsim.network.wire.packing import pack
 from raftsim.raft.errors import ProtocolViolation
 from tests.network.helpers import eventually
 from tests.network.peers import Peers

@@ -7,12 +7,13 @@ from collections.abc import AsyncIterator, Callable
 
 import pytest
 
-from raftsim.network.discovery import Answer, DiscoveryRequest
-from raftsim.network.faults import LinkFaults
-from raftsim.network.settings import RpcLimits
-from raftsim.network.tls.connections import TlsPorts
+from raftsim.network.limits import RpcLimits
+from raftsim.network.link_faults import LinkFaults
+from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.transport import TcpNetwork
-from raftsim.network.wire.handshake import NO_KEY, ClusterKey, Hello, encode_hello
+from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
+from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
+from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.network.wire.message_codec import encode
 from raftsim.raft.log import COMMAND, Entry
 from raftsim.raft.messages import Append

@@ -6,7 +6,7 @@ from raftsim.bughunt.mutants.trap_functions.membership import stall_during_a_rem
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import members
 from raftsim.bughunt.swarm.final_repair import elected
-from raftsim.http.request_response import failure
+from raftsim.http.outcome_errors import failure
 from raftsim.server.requests import NOT_FOUND, OK, REFUSED, UNKNOWN, RemovePeer
 from raftsim.sim.world import World
 

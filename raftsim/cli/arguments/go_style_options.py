@@ -263,7 +263,7 @@ class GoGroup(_Go, click.Group):
     ) -> tuple[str | None, click.Command | None, list[str]]:
         command = self.get_command(ctx, args[0])
         if command is None:
-            from raftsim.http.endpoints.nomad_objects import nomad_command
+            from raftsim.http.absent_objects import nomad_command
 
             words = [*ctx.command_path.split()[1:], *args]
             if nomad_command(words):

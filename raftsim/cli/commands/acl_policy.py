@@ -13,7 +13,7 @@ from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.file_arguments import read_text
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import Form, document_options, escaped, fields, format_kv, show_answer, show_list
-from raftsim.http.query import quote
+from raftsim.http.go_values import quote
 from raftsim.machine.acl_policy import MAX_RULES_BYTES
 
 # `raftsim acl policy`: named rules, which tokens refer to.

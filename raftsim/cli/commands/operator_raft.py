@@ -13,7 +13,7 @@ from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import F, GoGroup, Lazy, option
 from raftsim.cli.printing.tables import Form, columnize, document_options, show_answer
-from raftsim.http.query import quote
+from raftsim.http.go_values import quote
 
 if TYPE_CHECKING:
     from raftsim.server.storage.data_dir import Inspection

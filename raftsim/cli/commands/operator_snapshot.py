@@ -20,7 +20,7 @@ from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.file_arguments import owner_only
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import Form, columnize, document_options, format_kv
-from raftsim.http.query import quote
+from raftsim.http.go_values import quote
 
 if TYPE_CHECKING:
     from raftsim.server.storage.snapshot_archive import Meta
@@ -178,7 +178,7 @@ def _filter(expression: str) -> Callable[[Mapping[str, Any]], bool]:
     """The test of a filter expression. Raises Failure."""
     if not expression:
         return lambda _: True
-    from raftsim.http.params import Fields, parse_filter
+    from raftsim.http.filter_expressions import Fields, parse_filter
 
     with failing(ValueError, f"Invalid filter expression {quote(expression)}"):
         test = parse_filter(expression, Fields(_TEXTS, _NUMBERS))

@@ -11,7 +11,7 @@ from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import Form, columnize, document_options
-from raftsim.http.query import quote
+from raftsim.http.go_values import quote
 
 _HEADING: Final = ("Name", "Address", "Port", "Status", "Leader", "Raft Version", "Build", "Datacenter", "Region")
 _PROTOCOL: Final = 5  # the index at which -verbose inserts a column

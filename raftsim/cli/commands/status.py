@@ -10,8 +10,8 @@ from raftsim.api_client.client import Client, reported
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command
-from raftsim.http.endpoints.nomad_objects import nomad_command
-from raftsim.http.query import quote
+from raftsim.http.absent_objects import nomad_command
+from raftsim.http.go_values import quote
 
 
 @command(

@@ -12,7 +12,7 @@ from raftsim.base.errors import Failure, failing
 from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import columnize
 from raftsim.network.tls import TlsError
-from raftsim.network.tls.contexts import ca_files, certificate_files, issuing, read_pem, write_pem
+from raftsim.network.tls.pem_files import ca_files, certificate_files, issuing, read_pem, write_pem
 
 _DOMAIN: Final = "nomad"
 _ANY_DOMAIN: Final = "#DOMAIN#"

@@ -20,7 +20,7 @@ from raftsim.cli.arguments.go_style_options import GoGroup, number_option, optio
 from raftsim.cli.printing import variable_output
 from raftsim.cli.printing.tables import Form, format_list, show_json
 from raftsim.cli.printing.variable_output import HCL, JSON, NONE, Spec, is_spec, read_spec
-from raftsim.http.query import quote
+from raftsim.http.go_values import quote
 
 TERSE = "terse"
 

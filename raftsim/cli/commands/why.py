@@ -17,7 +17,7 @@ from raftsim.cli.arguments.go_style_options import command
 from raftsim.cli.printing.tables import Form, document_options, is_terminal, show_hint
 from raftsim.cli.runs.explain_logs import refuse_log
 from raftsim.cli.runs.find_cluster import Servers, find_cluster, identified
-from raftsim.http.query import quote
+from raftsim.http.go_values import quote
 from raftsim.ops.why import collect_status as reasons
 from raftsim.ops.why.collect_status import PATIENCE_S, look, own_status, status_of_leader
 from raftsim.products.observed_cluster import RAFTSIM

@@ -22,7 +22,7 @@ def serve_page(
     The page shows the events of `feed`. Its buttons run steps through `runner`, stop time through `clock`, and go
     back through `past`.
     """
-    from raftsim.agent.process import DeferredSignals
+    from raftsim.agent.deferred_signals import DeferredSignals
     from raftsim.cli.page.background_commands import BackgroundCommands
     from raftsim.web.page_server import PageServer
 

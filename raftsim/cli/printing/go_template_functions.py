@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
-from raftsim.http.query import quote
+from raftsim.http.go_values import quote
 
 
 class Misuse(Exception):

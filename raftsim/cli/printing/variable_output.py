@@ -19,7 +19,7 @@ from raftsim.base.errors import Failure
 from raftsim.cli.arguments.file_arguments import read_text
 from raftsim.cli.arguments.go_style_options import F, option
 from raftsim.cli.printing.tables import TEMPLATE_HELP, Form, form_of, format_kv, is_terminal, show_json
-from raftsim.http.query import quote
+from raftsim.http.go_values import quote
 from raftsim.machine.hcl import Block, SyntaxProblem, parse_hcl
 
 # Specifications of variables: files in HCL or JSON with a path, a namespace and items, as `nomad var` has them.

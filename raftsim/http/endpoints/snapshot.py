@@ -10,17 +10,11 @@ import base64
 from collections.abc import AsyncGenerator, Callable
 from typing import BinaryIO, Final
 
+from raftsim.http.background_work import BackgroundWork
+from raftsim.http.errors import HttpError
+from raftsim.http.outcome_errors import failure
 from raftsim.http.params import check_region, regional_params
-from raftsim.http.request_response import (
-    BackgroundResponse,
-    BackgroundWork,
-    HttpError,
-    HttpRequest,
-    HttpResponse,
-    ResponseHead,
-    failure,
-    text_response,
-)
+from raftsim.http.request_response import BackgroundResponse, HttpRequest, HttpResponse, ResponseHead, text_response
 from raftsim.http.server_interface import ServerInfo
 from raftsim.server.compaction import MAX_BYTES, restore_steps
 from raftsim.server.requests import INVALID, OK, Outcome, ReadMembership, ReadState, RestoreStep, StateSnapshot

@@ -1,4 +1,7 @@
-"""Creates the authority of a cluster, and certificates signed by it. Keys are EC P-256, as in Nomad."""
+"""Creates and describes a cluster's certificate authority and the certificates that it signs.
+
+As in Nomad, keys are EC P-256, and a description has the rows of `nomad tls ca info` or `nomad tls cert info`.
+"""
 
 from __future__ import annotations
 
@@ -16,8 +19,8 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
+from raftsim.network.addresses import host_of
 from raftsim.network.tls import TlsError
-from raftsim.network.wire.frames import host_of
 
 _CLI: Final = "cli"
 MAX_DAYS: Final = 36500
@@ -204,8 +207,6 @@ def _issued(certificate: x509.Certificate, key: ec.EllipticCurvePrivateKey) -> I
     pem, form = serialization.Encoding.PEM, serialization.PrivateFormat.TraditionalOpenSSL
     return Issued(certificate.public_bytes(pem), key.private_bytes(pem, form, serialization.NoEncryption()))
 
-
-# Describes a certificate as `nomad tls ca info` and `nomad tls cert info` do: rows of a key and a value.
 
 _SHORT: Final = {NameOID.STREET_ADDRESS: "STREET", NameOID.POSTAL_CODE: "POSTALCODE"}
 

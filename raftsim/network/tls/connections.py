@@ -12,16 +12,14 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import re
 import ssl
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
 from typing import Any, Final, cast
 
-from raftsim.network.settings import TlsSettings
 from raftsim.network.tls import TlsError
-from raftsim.network.tls.contexts import TLS_REQUIRED, accepting, client_context, describe_error, dialling
-from raftsim.network.wire.frames import HTTP_PORT, HTTP_RESPONSE
+from raftsim.network.tls.contexts import client_context
+from raftsim.network.tls.handshake_errors import TLS_REQUIRED, describe_error
+from raftsim.network.wire.foreign_protocols import HTTP_PORT, HTTP_RESPONSE
 
 LINGER_S: Final = 1.0  # after a failure, input is read for this long: a reset would discard the alert
 _READ_BYTES: Final = 256 << 10
@@ -286,120 +284,3 @@ class ClientTls:
     def dial(self, above: asyncio.Protocol, host: str) -> TlsLayer:
         """The TLS layer for a connection to `host`."""
         return TlsLayer(above, self._context, server_name=self._server_name or host)
-
-
-# TLS of one server's ports: the contexts for new connections, replaced at a reload, and the check of peers' names.
-
-Complain = Callable[[str, str], None]
-_SERVER: Final = re.compile(r"server\.[^.]+\.nomad")
-
-
-@dataclass(frozen=True, slots=True)
-class _Contexts:
-    """The contexts of a server; None for a port without TLS."""
-
-    https: ssl.SSLContext | None = None
-    accepting: ssl.SSLContext | None = None
-    dialling: ssl.SSLContext | None = None
-    asking: ssl.SSLContext | None = None  # as `dialling`, for servers of any region
-
-
-class TlsPorts:
-    """`http` and `rpc` tell which ports use TLS. Raises TlsError for invalid settings or files."""
-
-    def __init__(self, settings: TlsSettings, region: str) -> None:
-        self.http = settings.http
-        self.rpc = settings.rpc
-        self._settings = settings
-        self._name = f"server.{region}.nomad"
-        self._contexts = _load(settings, self._name)
-
-    def reload(self, settings: TlsSettings) -> None:
-        """Read the files again for new connections. Raises TlsError for invalid files, and keeps the old ones then."""
-        if (settings.http, settings.rpc) != (self.http, self.rpc):
-            raise TlsError("tls.http and tls.rpc cannot be changed while the agent runs")
-        self._contexts = _load(settings, self._name)
-        self._settings = settings
-
-    def accept_client(self, above: asyncio.Protocol, *, in_the_clear: InTheClear, complain: Complain) -> TlsLayer:
-        """The TLS layer for a connection to the HTTP port."""
-        assert self._contexts.https is not None
-        context = self._contexts.https
-        limit_s = self._settings.https_handshake_s
-        return TlsLayer(above, context, handshake_s=limit_s, in_the_clear=in_the_clear, complain=complain)
-
-    def accept_peer(self, above: asyncio.Protocol, *, in_the_clear: InTheClear, complain: Complain) -> TlsLayer:
-        """The TLS layer for a connection to the RPC port."""
-        assert self._contexts.accepting is not None
-        return TlsLayer(above, self._contexts.accepting, in_the_clear=in_the_clear, complain=complain)
-
-    def dial_peer(
-        self, above: asyncio.Protocol, *, refusal: Callable[[str], bytes], any_region: bool = False
-    ) -> TlsLayer:
-        """The TLS layer for a connection to another server's RPC port.
-
-        `any_region`: the caller checks the name in the certificate when it knows the region.
-        """
-        context = self._contexts.asking if any_region else self._contexts.dialling
-        assert context is not None
-        objection = None if any_region else self.objection
-        return TlsLayer(above, context, server_name=self._name, objection=objection, refusal=refusal)
-
-    def client(self) -> ssl.SSLContext:
-        """The context for the operator APIs of other servers. Raises TlsError."""
-        files = self._settings
-        context = client_context(ca_file=files.ca_file, cert_file=files.cert_file, key_file=files.key_file)
-        context.check_hostname = files.verify_server_hostname
-        return context
-
-    def objection(self, certificate: Mapping[str, Any], region: str = "") -> str:
-        """The reason why this is not the certificate of a server in `region`, by default this one, "" if it is one."""
-        name = f"server.{region}.nomad" if region else self._name
-        return _misnamed(certificate, name) if self._settings.verify_server_hostname else ""
-
-
-def _load(settings: TlsSettings, name: str) -> _Contexts:
-    if settings.problem:
-        raise TlsError(settings.problem)
-    https = accepting(settings, demands_certificate=settings.verify_https_client) if settings.http else None
-    if not settings.rpc:
-        return _Contexts(https)
-    accepts, dials, asks = accepting(settings, demands_certificate=True), dialling(settings), dialling(settings)
-    asks.check_hostname = False
-    why = _rehearse(accepts, dials, name, named=settings.verify_server_hostname)
-    if why:
-        raise TlsError(f"{settings.cert_file}: other servers would refuse it: {why}")
-    return _Contexts(https, accepts, dials, asks)
-
-
-def _rehearse(accepts: ssl.SSLContext, dials: ssl.SSLContext, name: str, *, named: bool) -> str:
-    """Do a handshake with ourselves, like a peer with the same files. Returns the error, "" for success."""
-    there, back = ssl.MemoryBIO(), ssl.MemoryBIO()
-    dialler = dials.wrap_bio(back, there, server_hostname=name)
-    acceptor = accepts.wrap_bio(there, back, server_side=True)
-    waiting = [dialler, acceptor]
-    while waiting:
-        side = waiting.pop(0)
-        try:
-            side.do_handshake()
-        except ssl.SSLWantReadError:
-            waiting.append(side)
-        except ssl.SSLError as error:
-            return describe_error(error)
-    return _misnamed(dialler.getpeercert() or {}, name) if named else ""
-
-
-def _misnamed(certificate: Mapping[str, Any], name: str) -> str:
-    """The reason why `certificate` (in the form of `SSLObject.getpeercert`) is not for the server `name`, "" if it is.
-
-    Nomad's certificates for other regions also have the name of a server in region global. Their own region is in the
-    common name.
-    """
-    names = [value for kind, value in certificate.get("subjectAltName", ()) if kind == "DNS"]
-    if name.lower() not in {value.lower() for value in names}:
-        return f"its certificate is for {', '.join(names) or 'no name'}, not for {name}"
-    attributes = (attribute for part in certificate.get("subject", ()) for attribute in part)
-    own = next((value for kind, value in attributes if kind == "commonName"), "")
-    if own.lower() != name.lower() and _SERVER.fullmatch(own.lower()):
-        return f"its certificate is for {own}, a server of another region, not for {name}"
-    return ""

@@ -1,58 +1,16 @@
-"""Reads and writes certificate files, and makes OpenSSL's contexts from them.
+"""Creates OpenSSL contexts from certificate files.
 
-Raises TlsError with the name of a file that cannot be used.
+Raises TlsError with the name of any file that can't be used.
 """
 
 from __future__ import annotations
 
-import os
 import ssl
 from pathlib import Path
-from types import ModuleType
-from typing import TYPE_CHECKING, Final, NoReturn
+from typing import NoReturn
 
-from raftsim.network.settings import CIPHER_SUITES, TlsSettings
 from raftsim.network.tls import TlsError
-
-if TYPE_CHECKING:
-    from raftsim.network.tls.certificates import Issued
-
-
-# Translates OpenSSL's handshake errors into sentences, in which "it" is the other side.
-
-NO_TLS: Final = "it does not speak TLS"
-TLS_REQUIRED: Final = f"{NO_TLS}, which is required here"
-_REASONS: Final = {
-    "PEER_DID_NOT_RETURN_A_CERTIFICATE": "it showed no certificate, and one is required",
-    "TLSV13_ALERT_CERTIFICATE_REQUIRED": "it requires a certificate, and none was shown",
-    "WRONG_VERSION_NUMBER": NO_TLS,
-    "PACKET_LENGTH_TOO_LONG": NO_TLS,
-    "RECORD_LAYER_FAILURE": NO_TLS,
-    "HTTP_REQUEST": NO_TLS,
-    "UNSUPPORTED_PROTOCOL": "no version of TLS is common to both sides",
-    "TLSV1_ALERT_PROTOCOL_VERSION": "no version of TLS is common to both sides",
-    "NO_SHARED_CIPHER": "no cipher suite is common to both sides",
-    "UNEXPECTED_EOF_WHILE_READING": "it ended the connection in the TLS handshake",
-}
-_ALERTS: Final = ("TLSV13_ALERT_", "TLSV1_ALERT_", "SSLV3_ALERT_")
-
-
-def describe_error(error: ssl.SSLError) -> str:
-    """The reason why a handshake or a connection failed."""
-    if isinstance(error, ssl.SSLCertVerificationError):
-        return f"its certificate is no good: {error.verify_message.rstrip('.')}"
-    reason = error.reason or ""
-    if reason in _REASONS:
-        return _REASONS[reason]
-    for prefix in _ALERTS:
-        if reason.startswith(prefix):
-            return f"it refuses the certificate or the handshake of this side: {_words(reason.removeprefix(prefix))}"
-    return f"TLS failed: {_words(reason) or error}"
-
-
-def _words(reason: str) -> str:
-    return reason.lower().replace("_", " ")
-
+from raftsim.network.tls.settings import CIPHER_SUITES, TlsSettings
 
 MAX_CA_FILES = 1000  # the limit for a directory of CA files
 
@@ -155,52 +113,3 @@ def _readable(path: Path) -> None:
             pass
     except OSError as error:
         raise TlsError(f"open {path}: {(error.strerror or str(error)).lower()}") from None
-
-
-# The files of certificates and keys, with the names that Nomad uses.
-
-
-MAX_FILE_BYTES = 1 << 20
-
-
-def ca_files(domain: str) -> tuple[str, str]:
-    """The file names of an authority's certificate and key."""
-    return f"{domain}-agent-ca.pem", f"{domain}-agent-ca-key.pem"
-
-
-def certificate_files(role: str, region: str, domain: str) -> tuple[str, str]:
-    """The file names of a certificate and its key."""
-    return f"{region}-{role}-{domain}.pem", f"{region}-{role}-{domain}-key.pem"
-
-
-def issuing() -> ModuleType:
-    """The module `certificates`. Raises TlsError when the library `cryptography` is not installed."""
-    try:
-        from raftsim.network.tls import certificates
-    except ImportError:
-        raise TlsError(
-            "certificates need the library cryptography, which is not installed: pip install 'raftsim[tls]'"
-        ) from None
-    return certificates
-
-
-def read_pem(path: Path) -> bytes:
-    """The bytes of a PEM file. Raises TlsError."""
-    try:
-        with path.open("rb") as file:
-            data = file.read(MAX_FILE_BYTES + 1)
-    except OSError as error:
-        raise TlsError(f"{path}: {error.strerror}") from None
-    if len(data) > MAX_FILE_BYTES:
-        raise TlsError(f"{path}: larger than {MAX_FILE_BYTES} bytes")
-    return data
-
-
-def write_pem(issued: Issued, certificate: Path, key: Path) -> None:
-    """Create both files, which must not exist; only the owner can read the key. Raises TlsError."""
-    for path, data, mode in ((key, issued.key, 0o600), (certificate, issued.certificate, 0o644)):
-        try:
-            with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as file:
-                file.write(data)
-        except OSError as error:
-            raise TlsError(f"{path}: {error.strerror}") from None

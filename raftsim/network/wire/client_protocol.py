@@ -14,10 +14,12 @@ import msgpack
 from raftsim.machine.acl_records import Views
 from raftsim.machine.base import Slices
 from raftsim.machine.variable_table import VariableList
-from raftsim.network.wire import message_codec
+from raftsim.network.wire import packing
 from raftsim.network.wire.frames import frame
-from raftsim.network.wire.handshake import unrefused
-from raftsim.network.wire.message_codec import ID, NUMBER, OUTCOMES, REQUESTS, TEXT, Family, Form, pack, unpack
+from raftsim.network.wire.message_codec import OUTCOMES, REQUESTS
+from raftsim.network.wire.packing import pack, unpack
+from raftsim.network.wire.records import ID, NUMBER, TEXT, Family, Form
+from raftsim.network.wire.refusal import unrefused
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.requests import Command, Outcome, Query
 
@@ -74,7 +76,7 @@ def encode_hello(hello: ClientHello | Welcome | Dismissal) -> bytes:
 
 def is_client(payload: bytes) -> bool:
     """Whether the first frame of a connection comes from a client, of any version."""
-    return bool(message_codec.after_magic(payload, CLIENT_MAGIC))
+    return bool(packing.after_magic(payload, CLIENT_MAGIC))
 
 
 def decode_hello(payload: bytes) -> ClientHello | Welcome | Dismissal:

@@ -17,7 +17,7 @@ from functools import lru_cache
 from importlib.resources import files
 from typing import IO, Final
 
-from raftsim.http.query import parse_duration
+from raftsim.http.go_values import parse_duration
 
 BLOCK_BYTES: Final = 1 << 18
 LINE_BYTES: Final = 4096  # the rest of a longer line is not read

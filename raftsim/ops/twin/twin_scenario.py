@@ -8,7 +8,7 @@ from itertools import count
 from typing import Any, Final
 
 from raftsim.machine.acl_commands import is_uuid
-from raftsim.network.wire.frames import is_address
+from raftsim.network.addresses import is_address
 from raftsim.products.facts import Product
 from raftsim.products.observed_cluster import ETCD, RAFTSIM, Observed, Server, Unreadable
 from raftsim.scenario.language.read_cluster import MAX_NODES, UNKNOWN, VERSION, ZONE

@@ -5,9 +5,9 @@ from __future__ import annotations
 from base64 import b64decode, b64encode
 from typing import Any
 
-from raftsim.agent.addresses import LOOPBACK
 from raftsim.local_cluster.cluster_spec import BEHIND, NodePlan
 from raftsim.local_cluster.product_node import REQUEST_S, Answer, RaftState
+from raftsim.network.addresses import LOOPBACK
 from raftsim.products.nomad.node import GossipNode
 
 

@@ -7,9 +7,9 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, ClassVar, Final
 
-from raftsim.agent.addresses import LOOPBACK
 from raftsim.local_cluster.cluster_spec import BEHIND, NodePlan
 from raftsim.local_cluster.product_node import REQUEST_S, Answer, Member, ProductNode, RaftState
+from raftsim.network.addresses import LOOPBACK
 
 _MEMBER: Final = re.compile(r"\{Suffrage:(\w+) ID:(\S+) Address:([^\s}]+)\}")
 

@@ -8,9 +8,10 @@ from functools import partial
 from types import MappingProxyType
 from typing import Any, Self
 
-from raftsim.agent.addresses import LOOPBACK, free_ports
+from raftsim.agent.free_ports import free_ports
 from raftsim.http.http_server import HttpServer
-from raftsim.network.peer_streams import cannot_listen
+from raftsim.network.addresses import LOOPBACK
+from raftsim.network.listening import cannot_listen
 from raftsim.scenario.interactive.input_log import InputLog
 from raftsim.scenario.interactive.virtual_agent import Life, VirtualAgent
 from raftsim.server.change_events import Events

@@ -9,11 +9,13 @@ from collections.abc import AsyncGenerator, Callable, Collection, Mapping
 from functools import cache
 from typing import Any
 
-from raftsim.agent.agent import combined
 from raftsim.agent.config import load
-from raftsim.agent.logs import LAYOUTS, LEVELS, RAFT, EventLog, LogFollower, LogFollowers
+from raftsim.agent.config_document import document
+from raftsim.agent.log_followers import LogFollower, LogFollowers
+from raftsim.agent.log_formats import LAYOUTS, LEVELS
 from raftsim.agent.metrics import Metrics
-from raftsim.agent.startup import document
+from raftsim.agent.observers import combined
+from raftsim.agent.raft_event_log import RAFT, EventLog
 from raftsim.network.remote_log import WINDOW_S, LogTap
 from raftsim.scenario.interactive.input_log import InputLog
 from raftsim.scenario.simulated.sim_api import SimAcl, SimAgent

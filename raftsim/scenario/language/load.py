@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from raftsim.agent import ConfigError
-from raftsim.agent.file_formats import misread_word
+from raftsim.agent.formats.yaml_errors import misread_word
 from raftsim.agent.import_state_machine import NamedMachine
 from raftsim.base.text_files import decode_text, with_plain_line_ends
 from raftsim.scenario.language.problems import BadScenario, Mistake, Problem

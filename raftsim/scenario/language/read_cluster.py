@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from raftsim.machine.acl_commands import is_uuid
-from raftsim.network.wire.frames import endpoint
+from raftsim.network.addresses import endpoint
 from raftsim.products.facts import PRODUCTS, RAFTSIM
 from raftsim.raft.settings import Settings
 from raftsim.scenario.language import bound_names

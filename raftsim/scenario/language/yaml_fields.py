@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from math import isfinite
 from typing import Any, TypeVar
 
-from raftsim.agent.file_formats import yaml_scalar
+from raftsim.agent.formats.yaml import yaml_scalar
 from raftsim.scenario.language.problems import Mistake, Problem, did_you_mean
 
 T = TypeVar("T")

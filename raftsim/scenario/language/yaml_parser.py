@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
-from raftsim.agent.file_formats import Unreadable, compose_yaml
+from raftsim.agent.formats.document import Unreadable
+from raftsim.agent.formats.yaml import compose_yaml
 from raftsim.scenario.language.problems import Mistake, Problem
 
 MAX_DEPTH: Final = 16

@@ -9,7 +9,8 @@ from threading import Thread
 from typing import Final, TypeVar
 
 from raftsim.check import Operation
-from raftsim.client.server_connection import ClientSettings, Link, LinkLost
+from raftsim.client.server_connection import Link, LinkLost
+from raftsim.client.settings import ClientSettings
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.product_node import FAILURES, ProductNode
 from raftsim.machine.variables import decode_command

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.network.wire.frames import endpoint
+from raftsim.network.addresses import endpoint
 from raftsim.raft.settings import Settings
 from raftsim.scenario.live.fault_state import DesiredFaults, LiveFaultState
 from raftsim.scenario.live.live_api import call

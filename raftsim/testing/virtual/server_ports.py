@@ -7,13 +7,14 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from raftsim.http.http_server import HttpServer
-from raftsim.network.discovery import Answer, DiscoveryRequest
+from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.network.inbound_connection import Listener
-from raftsim.network.links import RpcPort
-from raftsim.network.peer_streams import ConnectionWarnings
+from raftsim.network.limits import RpcLimits
 from raftsim.network.remote_log import LogTap, LogWanted
-from raftsim.network.settings import RpcLimits
-from raftsim.network.wire.handshake import NO_KEY, Hello
+from raftsim.network.rpc_port import RpcPort
+from raftsim.network.wire.cluster_key import NO_KEY
+from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
+from raftsim.network.wire.handshake import Hello
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.scenario.interactive.virtual_agent import Life, VirtualAgent
 from raftsim.server.change_events import Events

@@ -9,8 +9,9 @@ import pytest
 
 from raftsim.agent import ConfigError
 from raftsim.agent.config import load
+from raftsim.agent.config_document import document
 from raftsim.agent.config_schema import KEYS
-from raftsim.agent.startup import document, preamble, summary
+from raftsim.agent.startup_text import preamble, summary
 from raftsim.cli.main import main
 
 GOOD = "name: n1\ndata_dir: /data\nserver:\n  enabled: true\n  bootstrap_expect: 1\n"

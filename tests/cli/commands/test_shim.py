@@ -10,7 +10,7 @@ from urllib.request import Request, urlopen
 import pytest
 
 from raftsim import __version__
-from raftsim.agent.addresses import free_ports
+from raftsim.agent.free_ports import free_ports
 from tests.agent.processes import PATIENCE_S, wait_until
 from tests.cli.terminal import environment, run
 

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from raftsim.agent.startup import STOPS
+from raftsim.agent.startup_text import STOPS
 from tests.cli.stub import Stub
 from tests.cli.terminal import run
 from tests.ops.why.test_collect_status import N2, status

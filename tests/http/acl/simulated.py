@@ -7,17 +7,10 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from raftsim.agent.config import load
-from raftsim.agent.startup import document
-from raftsim.http.request_response import (
-    Answer,
-    HttpError,
-    HttpResponse,
-    NodeRequest,
-    SlicedResponse,
-    make_request,
-    rendered,
-    text_response,
-)
+from raftsim.agent.config_document import document
+from raftsim.http.errors import HttpError
+from raftsim.http.node_requests import rendered
+from raftsim.http.request_response import Answer, HttpResponse, NodeRequest, SlicedResponse, make_request, text_response
 from raftsim.http.routes import handle
 from raftsim.scenario.language.read_scenario import headed
 from raftsim.scenario.simulated.sim_api import SimAcl, SimAgent

@@ -15,8 +15,8 @@ from typing import Any
 import pytest
 
 from raftsim.http import routes
-from raftsim.http.endpoints.nomad_objects import absent_routes
-from raftsim.http.endpoints.status import _document
+from raftsim.http.endpoints.nomad_stubs import absent_routes
+from raftsim.http.endpoints.openapi import _document
 from tests.http.acl.server import NOBODY
 from tests.http.acl.simulated import SimulatedAclCluster
 

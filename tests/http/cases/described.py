@@ -7,11 +7,11 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from raftsim.http.endpoints import status
+from raftsim.http.endpoints import openapi
 
 Schema = Mapping[str, Any]
 
-DOCUMENT: Final[Schema] = json.loads(status._document())
+DOCUMENT: Final[Schema] = json.loads(openapi._document())
 
 
 def undescribed(method: str, target: str, status: int, body: Any) -> list[str]:

@@ -8,9 +8,10 @@ from typing import Any
 
 import pytest
 
-from raftsim.http.endpoints.acl_policies import create_role
+from raftsim.http.endpoints.acl_roles import create_role
+from raftsim.http.errors import HttpError
 from raftsim.http.http_server import HttpServer
-from raftsim.http.request_response import HttpError, NodeRequest, make_request
+from raftsim.http.request_response import NodeRequest, make_request
 from raftsim.machine.acl_machine import FULL
 from raftsim.machine.acl_records import digest
 from raftsim.server.requests import NO_LEADER, OK, TIMED_OUT, Outcome, Query

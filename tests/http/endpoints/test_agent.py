@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.http.endpoints.agent import exposition
+from raftsim.http.endpoints.metrics import exposition
 from raftsim.http.http_server import HttpServer
 from raftsim.http.request_response import HttpResponse, make_request
 from raftsim.http.routes import handle

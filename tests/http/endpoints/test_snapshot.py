@@ -14,11 +14,11 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.http import request_response
+from raftsim.http import background_work
+from raftsim.http.background_work import MAX_TRANSFERS
 from raftsim.http.endpoints import snapshot
 from raftsim.http.http_server import HttpServer
-from raftsim.http.request_response import MAX_TRANSFERS
-from raftsim.network.settings import HttpLimits
+from raftsim.network.limits import HttpLimits
 from raftsim.raft.config import of
 from raftsim.raft.log import SnapshotMeta
 from raftsim.server.requests import (
@@ -251,7 +251,7 @@ async def test_slow_clients_do_not_keep_others_from_saving(
         agent.outcome = state(*(os.urandom(1 << 20) for _ in range(12)))
         clients.append(await begun(server, slow))
         await eventually(lambda: len(work._with_clients) == len(clients))
-    monkeypatch.setattr(request_response, "CLIENT_S", 0)
+    monkeypatch.setattr(background_work, "CLIENT_S", 0)
     agent.outcome = state(b"state")
     fifth = await begun(server, GET)
     assert (await fifth.reply()).status == "HTTP/1.1 200 OK"
@@ -305,7 +305,7 @@ async def test_the_server_stops_while_it_writes(server: HttpServer, agent: FakeA
 
 @pytest.mark.linux
 async def test_a_disk_without_room(server: HttpServer, agent: FakeAgent, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(request_response, "TemporaryFile", lambda: Path("/dev/full").open("w+b"))  # noqa: SIM115 - as what it stands for
+    monkeypatch.setattr(background_work, "TemporaryFile", lambda: Path("/dev/full").open("w+b"))  # noqa: SIM115 - as what it stands for
     agent.outcome = state(b"state")
     for request, text in (
         (GET, "Raft error when taking snapshot: [Errno 28] No space left on device"),

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.http.endpoints import streams
+from raftsim.http.endpoints import event_stream, log_monitor, trace_stream
 from raftsim.http.http_server import HttpServer
 from raftsim.http.request_response import Streamed, make_request
 from raftsim.machine.acl_policy import Access, read_rules
@@ -151,7 +151,7 @@ async def test_topics_and_keys(server: HttpServer, agent: FakeAgent, query: str,
 
 
 async def test_a_quiet_stream_has_heartbeats(server: HttpServer, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(streams, "HEARTBEAT_S", 0.01)
+    monkeypatch.setattr(event_stream, "HEARTBEAT_S", 0.01)
     async with streamed(server, EVENTS) as (_, client):
         assert [await lines(client) for _ in range(3)] == [[{}], [{}], [{}]]
 
@@ -179,7 +179,7 @@ async def test_the_log_comes_in_frames(server: HttpServer, agent: FakeAgent) -> 
 
 
 async def test_the_log_comes_as_it_is(server: HttpServer, agent: FakeAgent, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(streams, "WINDOW_S", 0.001)
+    monkeypatch.setattr(log_monitor, "WINDOW_S", 0.001)
     agent.log = b"a line\nanother\n"
     for query, asked in (
         ("plain=true", ("INFO", False, False)),
@@ -238,7 +238,7 @@ def changed_variable(index: int, key: str, topic: str = "Variable", namespace: s
 
 def follow_events(agent: FakeAgent, access: Access, query: str = "topic=Variable&namespace=*") -> Streamed:
     request = make_request("GET", f"/v1/event/stream?{query}")
-    answer = streams.event_stream(request, agent)
+    answer = event_stream.event_stream(request, agent)
     request.access = access  # as the authorization does
     return answer
 
@@ -287,7 +287,7 @@ async def _events(answer: Streamed) -> Any:
 
 
 async def test_heartbeats_come_whatever_else_changes(agent: FakeAgent, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(streams, "HEARTBEAT_S", 0.01)
+    monkeypatch.setattr(event_stream, "HEARTBEAT_S", 0.01)
 
     async def change_all_the_time() -> None:
         index = 1
@@ -307,7 +307,7 @@ async def test_heartbeats_come_whatever_else_changes(agent: FakeAgent, monkeypat
 
 
 def follow_trace(agent: FakeAgent, last: str = "") -> Streamed:
-    return streams.trace_stream(make_request("GET", "/v1/raftsim/events", headers={"last-event-id": last}), agent)
+    return trace_stream.trace_stream(make_request("GET", "/v1/raftsim/events", headers={"last-event-id": last}), agent)
 
 
 async def events(answer: Streamed) -> list[dict[str, str]]:
@@ -348,8 +348,8 @@ async def test_an_unknown_last_id_gives_a_new_beginning(agent: FakeAgent) -> Non
 
 
 async def test_a_sign_of_life(agent: FakeAgent, monkeypatch: Any) -> None:
-    monkeypatch.setattr(streams, "HEARTBEAT_S", 0.01)
+    monkeypatch.setattr(event_stream, "HEARTBEAT_S", 0.01)
     answer = follow_trace(agent)
     await events(answer)
-    assert await anext(answer.chunks) == streams.TRACE_HEARTBEAT
+    assert await anext(answer.chunks) == trace_stream.TRACE_HEARTBEAT
     await answer.chunks.aclose()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.http.endpoints.variables import encode_variables
+from raftsim.http.endpoints.variable_json import encode_variables
 from raftsim.http.http_server import HttpServer
 from raftsim.machine.variables import acquire_command, delete_command, put_command, put_locked_command, release_command
 from raftsim.server.requests import (

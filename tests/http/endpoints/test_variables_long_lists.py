@@ -13,12 +13,13 @@ from urllib.parse import quote
 
 import pytest
 
-from raftsim.http.endpoints.variables import View, page_of_variables
+from raftsim.http.compression import MAX_CODED_BYTES
+from raftsim.http.endpoints.variable_pages import View, page_of_variables
+from raftsim.http.filter_expressions import request_filter
 from raftsim.http.go_json import encode
 from raftsim.http.http_server import HttpServer
-from raftsim.http.params import read_params, request_filter
+from raftsim.http.params import read_params
 from raftsim.http.query import parse_query
-from raftsim.http.responder import MAX_CODED_BYTES
 from raftsim.machine.acl_policy import EVERYTHING, Access, read_rules
 from raftsim.machine.base import at_once
 from raftsim.machine.variables import MIN_TTL_NS, Variables, acquire_command, put_command

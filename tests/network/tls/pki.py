@@ -12,10 +12,10 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
-from raftsim.network.settings import TlsSettings
 from raftsim.network.tls import certificates
 from raftsim.network.tls.certificates import Issued
-from raftsim.network.tls.contexts import write_pem
+from raftsim.network.tls.pem_files import write_pem
+from raftsim.network.tls.settings import TlsSettings
 
 
 class Past(datetime):

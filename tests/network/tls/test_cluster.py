@@ -16,8 +16,8 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.network.tls import TlsError
-from raftsim.network.tls.contexts import issuing
-from raftsim.network.wire.handshake import encode_refusal
+from raftsim.network.tls.pem_files import issuing
+from raftsim.network.wire.refusal import encode_refusal
 from tests.agent.processes import PATIENCE_S, free_base_ports, raftsim, running
 from tests.network.tls.test_https import PLAIN
 

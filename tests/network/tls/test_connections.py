@@ -15,7 +15,8 @@ import uvloop
 
 from raftsim.network.tls import TlsError, connections
 from raftsim.network.tls.connections import TlsLayer
-from raftsim.network.tls.contexts import TLS_REQUIRED, accepting, client_context
+from raftsim.network.tls.contexts import accepting, client_context
+from raftsim.network.tls.handshake_errors import TLS_REQUIRED
 from tests.network.helpers import BOUND_S, eventually
 from tests.network.tls.pki import Pki
 

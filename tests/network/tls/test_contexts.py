@@ -15,12 +15,12 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import serialization as form
 
-from raftsim.agent.addresses import free_ports
+from raftsim.agent.free_ports import free_ports
 from raftsim.client import ClientTls
-from raftsim.network.settings import TlsSettings
 from raftsim.network.tls import TlsError
-from raftsim.network.tls.connections import TlsPorts
 from raftsim.network.tls.contexts import client_context
+from raftsim.network.tls.ports import TlsPorts
+from raftsim.network.tls.settings import TlsSettings
 from tests.agent.processes import Running, raftsim, running, wait_until
 from tests.network.tls.pki import Pki
 

@@ -7,11 +7,13 @@ from contextlib import suppress
 
 import pytest
 
-from raftsim.network.discovery import Answer, DiscoveryPort, DiscoveryRequest, ask_server
+from raftsim.network.discovery_port import DiscoveryPort
+from raftsim.network.discovery_request import ask_server
 from raftsim.network.tls import TlsError
-from raftsim.network.tls import connections as tls_ports
-from raftsim.network.tls.connections import TlsPorts
-from raftsim.network.wire.handshake import ClusterKey
+from raftsim.network.tls import ports as tls_ports
+from raftsim.network.tls.ports import TlsPorts
+from raftsim.network.wire.cluster_key import ClusterKey
+from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import Assembly, Decision, RegionServer, View
 from tests.network.helpers import eventually, info_of, vote

@@ -20,9 +20,10 @@ import pytest
 
 from raftsim.cli.main import main
 from raftsim.http.http_server import HttpServer
-from raftsim.network.settings import HttpLimits, TlsSettings
-from raftsim.network.tls.connections import TlsPorts
+from raftsim.network.limits import HttpLimits
 from raftsim.network.tls.contexts import client_context
+from raftsim.network.tls.ports import TlsPorts
+from raftsim.network.tls.settings import TlsSettings
 from tests.agent.processes import wait_until
 from tests.cli.terminal import run, run_on_terminal
 from tests.http.fakes import FakeAgent, ok

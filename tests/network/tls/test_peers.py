@@ -10,12 +10,14 @@ from collections.abc import Callable
 import pytest
 
 from raftsim.client import Client, ClientTls
-from raftsim.client.server_connection import ClientError
-from raftsim.network.discovery import DiscoveryRequest, ask_server
+from raftsim.client.errors import ClientError
+from raftsim.network.discovery_request import ask_server
 from raftsim.network.tls import TlsError
-from raftsim.network.tls import connections as tls_ports
-from raftsim.network.tls.connections import TlsLayer, TlsPorts
+from raftsim.network.tls import ports as tls_ports
+from raftsim.network.tls.connections import TlsLayer
 from raftsim.network.tls.contexts import client_context
+from raftsim.network.tls.ports import TlsPorts
+from raftsim.network.wire.discovery_messages import DiscoveryRequest
 from raftsim.server.discovery import View
 from tests.network.helpers import eventually, info_of, vote
 from tests.network.peers import Member, Peers, connected, received

@@ -11,27 +11,27 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.network.discovery import Answer, DiscoveryPort, DiscoveryRequest, ask_server, encode_knock
-from raftsim.network.peer_streams import stop_listening
+from raftsim.network.addresses import endpoint, host_of
+from raftsim.network.discovery_port import DiscoveryPort
+from raftsim.network.discovery_request import ask_server
+from raftsim.network.listening import stop_listening
 from raftsim.network.remote_log import LogWanted, follow_log
-from raftsim.network.wire.frames import HEADER_BYTES, FrameDecoder, endpoint, host_of
-from raftsim.network.wire.handshake import (
+from raftsim.network.wire.cluster_key import (
     ACCEPTOR,
     ASKER,
     DIALLER,
-    HELLOS,
     NO_KEY,
     ONE_KEY,
     OTHER_KEY,
     ClusterKey,
-    Hello,
     KeyMismatch,
     Question,
-    accept_hello,
-    encode_hello,
-    encode_refusal,
 )
+from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest, encode_knock
+from raftsim.network.wire.frames import HEADER_BYTES, FrameDecoder
+from raftsim.network.wire.handshake import HELLOS, Hello, accept_hello, encode_hello
 from raftsim.network.wire.message_codec import INFOS
+from raftsim.network.wire.refusal import encode_refusal
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import Assembly, View
 from raftsim.server.ports import OLDEST_PROTOCOL, PEER_PROTOCOL, PeerInfo

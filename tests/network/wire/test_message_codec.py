@@ -9,7 +9,8 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from raftsim.network.wire.frames import MAX_FRAME_BYTES, FrameDecoder
-from raftsim.network.wire.message_codec import INFOS, decode, encode, unpack
+from raftsim.network.wire.message_codec import INFOS, decode, encode
+from raftsim.network.wire.packing import unpack
 from raftsim.raft.config import Server, initial
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.log import COMMAND, Entry, Log, SnapshotMeta

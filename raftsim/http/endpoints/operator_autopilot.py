@@ -1,4 +1,8 @@
-"""The replicated configurations of autopilot and scheduler, and the health of the servers."""
+"""/v1/operator/autopilot/: the autopilot configuration and the health of the servers.
+
+Nomad writes the configuration, and each server in the health, with a special encoder: the keys have a fixed order,
+and the JSON is never indented.
+"""
 
 from __future__ import annotations
 
@@ -7,19 +11,16 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from raftsim import __version__
+from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode_body, duration_ns, encode, is_pretty, json_response, kind, ordered_response
+from raftsim.http.go_values import duration
+from raftsim.http.node_requests import Attempt, Steps, asks
 from raftsim.http.nomad_version import semantic_version
-from raftsim.http.params import check_and_set, check_region, consistency_headers, regional_params
-from raftsim.http.query import duration
-from raftsim.http.request_response import JSON, TEXT, Attempt, HttpError, HttpRequest, HttpResponse, Steps, asks
+from raftsim.http.params import check_and_set, check_region, regional_params
+from raftsim.http.request_response import JSON, TEXT, HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
-from raftsim.machine.replicated_config import ALGORITHMS, SCHEDULER, AutopilotConfig, SchedulerConfig, set_command
+from raftsim.machine.replicated_config import AutopilotConfig, set_command
 from raftsim.server.requests import Command, Query, ReadStatus
-
-# /v1/operator/autopilot/: the configuration of the autopilot, and the health of the servers.
-#
-# Nomad writes the configuration, and each server in the health, with a special encoder: the keys have a fixed order,
-# and the JSON is never indented.
 
 _FIELDS: Final = {  # JSON key, in the order of the response: field of AutopilotConfig, type in Go
     "LastContactThreshold": ("last_contact_threshold_ns", "string"),
@@ -142,84 +143,4 @@ def _server(server: Mapping[str, Any], alive: Collection[str]) -> dict[str, Any]
         "Healthy": server["healthy"],
         "Voter": server["voter"],
         "StableSince": stable_since.strftime("%Y-%m-%dT%H:%M:%SZ"),
-    }
-
-
-# /v1/operator/scheduler/configuration: stores the configuration of Nomad's schedulers, which raftsim does not have.
-
-_FLAGS: Final = {
-    "MemoryOversubscriptionEnabled": "memory_oversubscription",
-    "PauseEvalBroker": "pause_eval_broker",
-    "RejectJobRegistration": "reject_job_registration",
-}
-_PREEMPTION: Final = {
-    "BatchSchedulerEnabled": "preempt_for_batch",
-    "ServiceSchedulerEnabled": "preempt_for_service",
-    "SysBatchSchedulerEnabled": "preempt_for_sysbatch",
-    "SystemSchedulerEnabled": "preempt_for_system",
-}
-_LIMIT: Final = "NodeLimitForFeasibilityChecks"
-
-
-@asks
-def scheduler(request: HttpRequest, facts: ServerInfo) -> Steps:
-    """GET: the configuration. PUT and POST replace all of it; keys that the body omits become false or zero."""
-    if request.method != "GET":
-        return (yield from _set_scheduler(request, facts))
-    params = regional_params(request, facts)
-    config = (yield Query((SCHEDULER.name,), params.stale)).value
-    fresh = consistency_headers(config["modify_index"], params, facts)
-    document = {
-        "Index": config["modify_index"],
-        "KnownLeader": fresh["X-Nomad-Knownleader"] == "true",
-        "LastContact": int(fresh["X-Nomad-Lastcontact"]) * 10**6,
-        "NextToken": "",
-        "SchedulerConfig": _shown_scheduler(config),
-    }
-    return json_response(request, document, fresh)
-
-
-def _set_scheduler(request: HttpRequest, facts: ServerInfo) -> Steps:
-    try:
-        config = _scheduler_config(decode_body(request, "structs.SchedulerConfiguration"))
-    except HttpError as error:
-        raise HttpError(400, f"Error parsing scheduler config: {error.text}") from None
-    if config.algorithm not in ALGORITHMS:
-        raise HttpError(400, f"invalid scheduler algorithm: {config.algorithm}")
-    cas = check_and_set(request.query)
-    check_region(request.query, facts)
-    result = (yield Command(SCHEDULER.command(config, cas))).value
-    document = {"Index": result["index"], "Updated": result["applied"]}
-    return json_response(request, document, {"X-Nomad-Index": str(result["index"])})
-
-
-def _scheduler_config(body: Mapping[str, Any]) -> SchedulerConfig:
-    preemption = _field(body, "PreemptionConfig", "object") or {}
-    preemption = {name.lower(): value for name, value in preemption.items()}
-    limit = _field(body, _LIMIT, "number") or 0
-    if limit != int(limit) or abs(limit) >= 1 << 63:
-        raise HttpError(400, f"json: cannot unmarshal {kind(limit)} into Go struct field .{_LIMIT} of type int")
-    return SchedulerConfig(
-        algorithm=_field(body, "SchedulerAlgorithm", "string") or ALGORITHMS[0],
-        node_limit_for_feasibility_checks=int(limit),
-        **{field: bool(_field(body, key, "bool")) for key, field in _FLAGS.items()},
-        **{field: bool(_field(preemption, key, "bool")) for key, field in _PREEMPTION.items()},
-    )
-
-
-def _field(body: Mapping[str, Any], key: str, wanted: str) -> Any:
-    value = body.get(key.lower())
-    if value is not None and kind(value) != wanted:
-        raise HttpError(400, f"json: cannot unmarshal {kind(value)} into Go struct field .{key} of type {wanted}")
-    return value
-
-
-def _shown_scheduler(config: Mapping[str, Any]) -> dict[str, Any]:
-    return {
-        "CreateIndex": config["create_index"],
-        "ModifyIndex": config["modify_index"],
-        "SchedulerAlgorithm": config["algorithm"],
-        _LIMIT: config["node_limit_for_feasibility_checks"],
-        "PreemptionConfig": {key: config[field] for key, field in _PREEMPTION.items()},
-        **{key: config[field] for key, field in _FLAGS.items()},
     }

@@ -1,186 +1,32 @@
-"""The discovery messages: one question and one answer between servers that may belong to different clusters.
+"""The RPC port of a server that has no cluster yet: it finds other servers and responds to them.
 
-They use the port for peers, and the connection closes after the answer. server/discovery.py has the protocol.
+`server/discovery.py` has the protocol.
 """
 
 from __future__ import annotations
 
 import asyncio
 import logging
-import socket
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, replace
 from math import inf
-from typing import Any, Final
+from typing import Final
 
-from raftsim.network import peer_streams
-from raftsim.network.peer_streams import ConnectionWarnings, FrameReader, demand_certificate
+from raftsim.network import listening
+from raftsim.network.addresses import has_name
+from raftsim.network.connection_warnings import ConnectionWarnings
+from raftsim.network.discovery_request import addresses_of, ask_server
+from raftsim.network.peer_streams import FrameReader, demand_certificate
 from raftsim.network.tls import TlsError
-from raftsim.network.tls.connections import TlsPorts
-from raftsim.network.wire import message_codec
-from raftsim.network.wire.frames import (
-    GOSSIP_PORT,
-    MAX_FIRST_BYTES,
-    RPC_PORT,
-    ForeignProtocol,
-    endpoint,
-    frame,
-    has_name,
-)
-from raftsim.network.wire.handshake import NO_KEY, ClusterKey, KeyMismatch, Question, read_hello, unrefused
-from raftsim.network.wire.message_codec import ADDRESS, DATA, FLAG, ID, INFO, NUMBER, TEXT, Family, Field, Form
+from raftsim.network.tls.ports import TlsPorts
+from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey, KeyMismatch, Question
+from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest, decode_knock, encode_knock, is_knock
+from raftsim.network.wire.foreign_protocols import ForeignProtocol
+from raftsim.network.wire.frames import MAX_FIRST_BYTES
+from raftsim.network.wire.handshake import read_hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import MAX_MET, MAX_SERVERS, Assembly, Decision, Regions, RegionServer, View
-
-KNOCK_MAGIC: Final = "raftsim-knock"
-KNOCK_VERSION: Final = 2
-
-
-@dataclass(frozen=True, slots=True)
-class DiscoveryRequest:
-    """The question, with the sender's view. `joins`: also add the sender to the receiver's cluster.
-
-    `nonce`: see `handshake.py`.
-    """
-
-    view: View
-    joins: bool = False
-    nonce: bytes = b""
-
-
-@dataclass(frozen=True, slots=True)
-class Answer:
-    """`refusal` is one sentence with the reason why the sender was not added, "" otherwise."""
-
-    view: View
-    refusal: str = ""
-
-
-def _read_server(value: Any) -> tuple[str, str]:
-    match value:
-        case (id, address):
-            return ID.read(id), ADDRESS.read(address)
-    raise ProtocolViolation("not a server of a first configuration")
-
-
-def _read_first(value: Any) -> tuple[tuple[str, str], ...]:
-    servers: tuple[tuple[str, str], ...] = _SERVERS.read(value)
-    if len({id for id, _ in servers}) < len(servers):
-        raise ProtocolViolation("a server twice in a first configuration")
-    return servers
-
-
-def _read_url(value: Any) -> str:
-    url: str = TEXT.read(value)
-    if not url.startswith(("http://", "https://")):
-        raise ProtocolViolation("not the URL of an operator API")
-    return url
-
-
-_TOO_MANY: Final = "more servers than a cluster may begin with"
-_MET: Final = message_codec.rows_of(ADDRESS, MAX_MET + 1, _TOO_MANY)
-_SERVERS: Final = message_codec.rows_of(Field(_read_server), MAX_MET + 1, _TOO_MANY)
-_REGION_SERVERS: Final = Family[RegionServer](
-    "a server of a region", Form(1, RegionServer, ID, ADDRESS, Field(_read_url))
-)
-_REGION_SERVER: Final = Field(_REGION_SERVERS.from_plain, _REGION_SERVERS.to_plain)
-_REGIONAL: Final = message_codec.rows_of(_REGION_SERVER, MAX_SERVERS + 1, "too many servers of other regions")
-_FIRST: Final = Field(_read_first)
-_VIEWS: Final = Family[View](
-    "a view",
-    Form(1, View, INFO, TEXT, NUMBER, _MET, FLAG, _FIRST, _REGIONAL, TEXT, FLAG, FLAG, later=((), "", False, False)),
-)
-_VIEW: Final = Field(_VIEWS.from_plain, _VIEWS.to_plain)
-_KNOCKS: Final = Family[DiscoveryRequest | Answer](
-    "a knock", Form(1, DiscoveryRequest, _VIEW, FLAG, DATA, later=(b"",)), Form(2, Answer, _VIEW, TEXT)
-)
-
-
-def encode_knock(knock: DiscoveryRequest | Answer) -> bytes:
-    """A question, or its answer, as a whole frame."""
-    return frame(message_codec.pack((KNOCK_MAGIC, KNOCK_VERSION, *_KNOCKS.to_plain(knock))))
-
-
-def is_knock(payload: bytes) -> bool:
-    """Whether the first frame of a connection is a discovery question, of any version."""
-    return bool(message_codec.after_magic(payload, KNOCK_MAGIC))
-
-
-def decode_knock(payload: bytes) -> DiscoveryRequest:
-    """The question in a frame's payload. Raises ProtocolViolation."""
-    knock = _decode(payload)
-    if not isinstance(knock, DiscoveryRequest):
-        raise ProtocolViolation("not a knock, but the answer to one")
-    return knock
-
-
-def decode_answer(payload: bytes) -> Answer:
-    """The answer in a frame's payload. Raises ProtocolViolation."""
-    answer = _decode(payload)
-    if not isinstance(answer, Answer):
-        raise ProtocolViolation("not the answer to a knock")
-    return answer
-
-
-def _decode(payload: bytes) -> DiscoveryRequest | Answer:
-    match unrefused(payload):
-        case (str(magic), int(version), *_) if magic == KNOCK_MAGIC and version != KNOCK_VERSION:
-            raise ProtocolViolation(f"it knocks in version {version}, this server in {KNOCK_VERSION}")
-        case (str(magic), int(), *rest) if magic == KNOCK_MAGIC:
-            return _KNOCKS.from_plain(tuple(rest))
-    raise ProtocolViolation("it does not speak the raftsim peer protocol")
-
-
-# Sends one question to the RPC port of a server that is not a peer, and returns the answer.
-
-CONNECT_S: Final = 5.0
-ANSWER_S: Final = 25.0  # a membership change waits for a leader and for other changes
-
-
-async def addresses_of(address: str) -> list[str]:
-    """The addresses that `host:port` has now. Raises socket.gaierror, and ValueError for an invalid address."""
-    if not has_name(address):
-        return [address]
-    host, port = endpoint(address)
-    found = await asyncio.to_thread(socket.getaddrinfo, host, port, type=socket.SOCK_STREAM)
-    hosts = {f"[{place[0]}]" if family == socket.AF_INET6 else place[0] for family, _, _, _, place in found}
-    return sorted(f"{host}:{port}" for host in hosts)[: 2 * MAX_MET]
-
-
-async def ask_server(
-    address: str, question: DiscoveryRequest, tls: TlsPorts | None, key: ClusterKey = NO_KEY
-) -> Answer:
-    """Ask the server at `address` (`host:port`), over TLS if `tls` is given. Both must have the same `key`.
-
-    If nothing listens at the usual port of Nomad's gossip, the usual RPC port of that host is asked. Raises OSError
-    when the server cannot be reached (also TimeoutError), ProtocolViolation for an invalid answer, and ValueError for
-    an invalid address.
-    """
-    host, port = endpoint(address)
-    try:
-        return await _ask(host, port, question, tls, key)
-    except ConnectionRefusedError:
-        if port != GOSSIP_PORT:
-            raise
-        return await _ask(host, RPC_PORT, question, tls, key)
-
-
-async def _ask(host: str, port: int, question: DiscoveryRequest, tls: TlsPorts | None, key: ClusterKey) -> Answer:
-    async with asyncio.timeout(CONNECT_S):
-        reader, writer = await peer_streams.dial(host, port, tls, any_region=True)
-    try:
-        asked = encode_knock(replace(question, nonce=key.nonce()))
-        async with asyncio.timeout(ANSWER_S):
-            answer = decode_answer(await peer_streams.ask(FrameReader(reader, MAX_FIRST_BYTES), writer, asked, key))
-        demand_certificate(writer.transport, tls, writer.write, answer.view.region)
-        return answer
-    finally:
-        writer.transport.abort()
-
-
-# The RPC port of a server without a cluster: finds other servers and answers them (server/discovery.py).
+from raftsim.server.discovery import Assembly, Decision, Regions, View
 
 ROUND_S: Final = 1.0  # interval between questions to known servers; news is sent at once
 MAX_QUESTIONS: Final = 64  # concurrent questions; more are refused
@@ -225,14 +71,14 @@ class DiscoveryPort:
 
         Returns None after `max_tries` tries (0: no limit) and the assembly's grace period.
         """
-        server = await peer_streams.listen(self._connect, *place, self._tls, self._warnings.tell, self._api_url)
+        server = await listening.listen(self._connect, *place, self._tls, self._warnings.tell, self._api_url)
         try:
             while self._assembly.decision is None and not self._gives_up(max_tries):
                 await self._round_until_decided()
             return self._assembly.decision
         finally:
             self._over = True
-            peer_streams.stop_listening(server)
+            listening.stop_listening(server)
             for task, writer in self._answering.items():
                 task.cancel()
                 writer.transport.abort()

@@ -1,86 +1,23 @@
-"""Splits and joins `host:port`, and finds free ports."""
+"""Expands go-sockaddr templates in configuration files into addresses when the agent starts.
+
+{{ GetPrivateIP }}                the address from which this machine reaches others, if it is a private one
+{{ GetInterfaceIP "eth0" }}       the IPv4 address of an interface
+{{ GetPrivateInterfaces | include "network" "10.0.0.0/8" | attr "address" }}
+                                  the first address that passes the filters; IPv6 only on Linux, if a filter asks
+"""
 
 from __future__ import annotations
 
-import os
-import random
 import re
 import socket
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from ipaddress import IPv6Address, ip_address, ip_network
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from raftsim.base import system
 from raftsim.base.system import SIOCGIFADDR, SIOCGIFFLAGS
-from raftsim.network.wire.frames import endpoint, host_of
-
-LOOPBACK = "127.0.0.1"
-HTTP_PORT = 4646
-MAX_PORT = 65535
-_CANDIDATES = range(20_000, 32_000)  # below the ports the kernel gives to outgoing connections
-_ATTEMPTS = 200
-
-
-def join_address(host: str, port: int) -> str:
-    """`127.0.0.1:4647`, `[::1]:4647`."""
-    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
-
-
-def split_address(address: str, default_port: int) -> tuple[str, int]:
-    """Host and port, `default_port` where none is given. Then an IPv6 address needs no brackets. Raises ValueError."""
-    try:
-        return host_of(address), default_port
-    except ValueError:
-        return endpoint(address)
-
-
-def free_ports(host: str, count: int) -> list[int]:
-    """`count` different free ports, each reserved by `reserve`.
-
-    They are below the range from which the kernel takes ports for outgoing connections. Otherwise the port of a stopped
-    server could be taken meanwhile, even by a peer that dials it. Raises OSError when `host` is not an address of this
-    machine or no port is found.
-    """
-    ports: list[int] = []
-    for port in random.SystemRandom().sample(_CANDIDATES, _ATTEMPTS):
-        if len(ports) == count:
-            break
-        if reserve(host, port):
-            ports.append(port)
-    if len(ports) < count:
-        raise OSError(f"no free port found on {host}")
-    return ports
-
-
-def reserve(host: str, port: int) -> bool:
-    """Whether a port is free. If so, it stays reserved for about a minute, in which a server can still listen on it.
-
-    The function makes a connection through the port and closes it. The kernel keeps the port in TIME_WAIT for a minute,
-    and only sockets with SO_REUSEADDR can bind it then: servers set that option, this function does not. Raises OSError
-    when `host` cannot be resolved.
-    """
-    with socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET) as listener:
-        try:
-            listener.bind((host, port))
-            listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # the accepted connection inherits it
-            listener.listen()
-        except socket.gaierror:
-            raise
-        except OSError:
-            return False
-        with socket.create_connection(listener.getsockname()[:2]) as client:
-            listener.accept()[0].close()  # the side that closes first gets TIME_WAIT
-            client.recv(1)
-    return True
-
-
-# Templates of go-sockaddr in configuration files: addresses that are resolved when the agent starts.
-#
-# {{ GetPrivateIP }}                the address from which this machine reaches others, if it is a private one
-# {{ GetInterfaceIP "eth0" }}       the IPv4 address of an interface
-# {{ GetPrivateInterfaces | include "network" "10.0.0.0/8" | attr "address" }}
-#                                   the first address that passes the filters; IPv6 only on Linux, if a filter asks
+from raftsim.network.addresses import LOOPBACK
 
 _TEMPLATE: Final = re.compile(r"\{\{(.*?)\}\}", re.DOTALL)
 _CALL: Final = re.compile(r"""\s*(\w+)((?:\s+(?:"[^"]*"|`[^`]*`|[0-9]{1,9}))*)\s*""")
@@ -263,40 +200,3 @@ def _asked(name: str, request: int) -> bytes:
     """The kernel's answer about an interface, a struct ifreq. Raises OSError, on Windows always."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         return bytes(system.fcntl.ioctl(probe, request, name.encode()[:_NAME_BYTES].ljust(40, b"\0")))
-
-
-# The environment variables with which programs reach local servers, and neither a proxy nor another cluster.
-
-_PROXIES: Final = frozenset({"http_proxy", "https_proxy", "all_proxy"})
-_EXCEPTIONS: Final = ("NO_PROXY", "no_proxy")  # programs differ in which of the two they prefer
-_LOCAL: Final = (LOOPBACK, "localhost")
-_OF_CLIENTS: Final = (  # the variables of Nomad's clients besides the address, and the token that `acl bootstrap` makes
-    "NOMAD_REGION",
-    "NOMAD_NAMESPACE",
-    "NOMAD_HTTP_AUTH",
-    "NOMAD_CACERT",
-    "NOMAD_CAPATH",
-    "NOMAD_CLIENT_CERT",
-    "NOMAD_CLIENT_KEY",
-    "NOMAD_TLS_SERVER_NAME",
-    "NOMAD_SKIP_VERIFY",
-)
-
-
-def client_environment(address: str, **certificates: str) -> dict[str, str]:
-    """The variables to set for clients of the local server at this URL. Those of another cluster become empty."""
-    others = {name: "" for name in _OF_CLIENTS if os.environ.get(name)}
-    return {"NOMAD_ADDR": address, **others, **certificates, **reach_loopback(os.environ)}
-
-
-def reach_loopback(environment: Mapping[str, str]) -> dict[str, str]:
-    """The variables to set so that requests to 127.0.0.1 use no proxy; none if `environment` names no proxy."""
-    if not any(value and name.lower() in _PROXIES for name, value in environment.items()):
-        return {}
-    upper, lower = (environment.get(name, "") for name in _EXCEPTIONS)
-    return {name: _with_loopback(own) for name, own in zip(_EXCEPTIONS, (upper or lower, lower or upper), strict=True)}
-
-
-def _with_loopback(exceptions: str) -> str:
-    hosts = [host.strip() for host in exceptions.split(",") if host.strip()]
-    return exceptions if "*" in hosts else ",".join(dict.fromkeys([*hosts, *_LOCAL]))

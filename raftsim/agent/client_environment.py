@@ -1,0 +1,43 @@
+"""The environment variables that point programs at a local server instead of a proxy or another cluster."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Mapping
+from typing import Final
+
+from raftsim.network.addresses import LOOPBACK
+
+_PROXIES: Final = frozenset({"http_proxy", "https_proxy", "all_proxy"})
+_EXCEPTIONS: Final = ("NO_PROXY", "no_proxy")  # programs differ in which of the two they prefer
+_LOCAL: Final = (LOOPBACK, "localhost")
+_OF_CLIENTS: Final = (  # the variables of Nomad's clients besides the address, and the token that `acl bootstrap` makes
+    "NOMAD_REGION",
+    "NOMAD_NAMESPACE",
+    "NOMAD_HTTP_AUTH",
+    "NOMAD_CACERT",
+    "NOMAD_CAPATH",
+    "NOMAD_CLIENT_CERT",
+    "NOMAD_CLIENT_KEY",
+    "NOMAD_TLS_SERVER_NAME",
+    "NOMAD_SKIP_VERIFY",
+)
+
+
+def client_environment(address: str, **certificates: str) -> dict[str, str]:
+    """The variables to set for clients of the local server at this URL. Those of another cluster become empty."""
+    others = {name: "" for name in _OF_CLIENTS if os.environ.get(name)}
+    return {"NOMAD_ADDR": address, **others, **certificates, **reach_loopback(os.environ)}
+
+
+def reach_loopback(environment: Mapping[str, str]) -> dict[str, str]:
+    """The variables to set so that requests to 127.0.0.1 use no proxy; none if `environment` names no proxy."""
+    if not any(value and name.lower() in _PROXIES for name, value in environment.items()):
+        return {}
+    upper, lower = (environment.get(name, "") for name in _EXCEPTIONS)
+    return {name: _with_loopback(own) for name, own in zip(_EXCEPTIONS, (upper or lower, lower or upper), strict=True)}
+
+
+def _with_loopback(exceptions: str) -> str:
+    hosts = [host.strip() for host in exceptions.split(",") if host.strip()]
+    return exceptions if "*" in hosts else ",".join(dict.fromkeys([*hosts, *_LOCAL]))

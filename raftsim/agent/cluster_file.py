@@ -1,0 +1,79 @@
+"""Reads and writes `<data_dir>/server/cluster.json`, which records the cluster that discovery decided on.
+
+The file is written before the server acts on the decision, and stays once the cluster has had a leader. If the log
+of an initial server is wiped, it keeps the list of initial servers but asks them for the cluster ID again. Any other
+server keeps the ID. `settings` are those that led to the decision.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, Final
+
+from raftsim.agent import ConfigError
+from raftsim.agent.formats.config_files import MAX_FILE_BYTES
+from raftsim.agent.server_files import read_file
+from raftsim.base import system
+from raftsim.raft.config import ConfigError as Impossible
+from raftsim.raft.config import Server, initial
+from raftsim.server.discovery import Decision
+from raftsim.server.storage.files import OsDirectory
+
+CLUSTER_FILE: Final = "cluster.json"
+
+
+def read_cluster_file(server_dir: Path) -> Decision | None:
+    """The decision in the file, None without a file. Raises ConfigError when the file cannot be read."""
+    path = server_dir / CLUSTER_FILE
+    content = read_file(path, MAX_FILE_BYTES)
+    try:
+        return None if content is None else _decision(json.loads(content))
+    except (ValueError, Impossible):
+        raise ConfigError(f"{path}: not the decision of a server for a cluster") from None
+
+
+def has_other_settings(server_dir: Path, settings: Mapping[str, Any]) -> bool:
+    """Whether the decision in the file was made with other settings. Earlier releases wrote none."""
+    return bool(
+        json.loads(read_file(server_dir / CLUSTER_FILE, MAX_FILE_BYTES) or "{}").get("settings", settings) != settings
+    )
+
+
+def write_cluster_file(server_dir: Path, decision: Decision, settings: Mapping[str, Any] | None = None) -> None:
+    """Write the decision durably. Raises OSError."""
+    servers = decision.first.servers if decision.first else ()
+    plain = {
+        "cluster_id": decision.cluster_id,
+        "first_servers": [{"id": server.id, "address": server.address} for server in servers],
+        **({} if settings is None else {"settings": settings}),
+    }
+    write_durably(server_dir / CLUSTER_FILE, json.dumps(plain, indent=2) + "\n")
+
+
+def _decision(document: Any) -> Decision:
+    """Raises ValueError."""
+    match document:
+        case {"cluster_id": str(cluster_id), "first_servers": list(listed)} if cluster_id:
+            servers = [_server(server) for server in listed]
+            return Decision(cluster_id, initial(servers) if servers else None)
+    raise ValueError
+
+
+def _server(row: Any) -> Server:
+    match row:
+        case {"id": str(id), "address": str(address)} if id and address:
+            return Server(id, address)
+    raise ValueError
+
+
+def write_durably(path: Path, text: str) -> None:
+    """Replace the file at `path`. A crash leaves either the old or the new content. Raises OSError."""
+    unfinished = path.with_suffix(".tmp")
+    with unfinished.open("w") as file:
+        file.write(text)
+        file.flush()
+        system.sync(file.fileno())
+    unfinished.replace(path)
+    OsDirectory(path.parent, make=False).sync()

@@ -1,0 +1,72 @@
+"""Renders the agent's configuration for /v1/agent/self."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from raftsim import __version__
+from raftsim.network.addresses import endpoint, join_address
+
+if TYPE_CHECKING:
+    from raftsim.agent.config import AgentConfig
+
+COLLECTION_INTERVAL_S: Final = 1.0  # between two samples of the metrics that are polled
+
+
+def document(config: AgentConfig) -> dict[str, object]:
+    """The configuration as /v1/agent/self returns it, with the keys that Nomad's clients know."""
+    # raftsim has no gossip (Serf). Its port is one more for the links between servers, by default the same.
+    http, rpc = config.http_bind, config.rpc_bind
+    serf = config.gossip_bind or rpc
+    advertised_serf = (
+        join_address(endpoint(config.rpc_address)[0], serf[1]) if config.gossip_bind else config.rpc_address
+    )
+    return {
+        "ACL": {"Enabled": config.acl_enabled},
+        "Addresses": {"HTTP": " ".join(config.http_hosts), "RPC": rpc[0], "Serf": serf[0]},
+        "AdvertiseAddrs": {"HTTP": config.http_address, "RPC": config.rpc_address, "Serf": advertised_serf},
+        "BindAddr": config.rpc_bind[0],
+        "Client": {"Enabled": False},
+        "DataDir": str(config.data_dir),
+        "Datacenter": config.datacenter,
+        "DevMode": config.dev,
+        "EnableDebug": config.enable_debug,
+        "HTTPAPIResponseHeaders": dict(config.http_response_headers),
+        "LeaveOnInt": config.leave_on_interrupt,
+        "LeaveOnTerm": config.leave_on_terminate,
+        "LogFile": str(config.log_file.path) if config.log_file else "",
+        "LogJson": config.log_json,
+        "LogLevel": config.log_level,
+        "NodeName": config.name,
+        "Ports": {"HTTP": http[1], "RPC": rpc[1], "Serf": serf[1]},
+        "Raftsim": True,
+        "Region": config.region,
+        "Server": {
+            "BootstrapExpect": config.bootstrap_expect,
+            "Enabled": True,
+            "RaftMultiplier": config.raft_multiplier,
+            "RaftProtocol": config.raft_protocol,
+            "ServerJoin": {
+                "RetryInterval": round(config.retry_interval_s * 1e9),
+                "RetryJoin": list(config.values["server.server_join.retry_join"]),
+                "RetryMaxAttempts": config.retry_max,
+                "StartJoin": list(config.values["server.server_join.start_join"]),
+            },
+        },
+        "TLSConfig": {
+            "CAFile": config.tls.ca_file,
+            "CertFile": config.tls.cert_file,
+            "EnableHTTP": config.tls.http,
+            "EnableRPC": config.tls.rpc,
+            "KeyFile": config.tls.key_file,
+            "TLSCipherSuites": ",".join(config.tls.cipher_suites),
+            "TLSMinVersion": config.tls.min_version,
+            "VerifyHTTPSClient": config.tls.verify_https_client,
+            "VerifyServerHostname": config.tls.verify_server_hostname,
+        },
+        "Telemetry": {
+            "CollectionInterval": f"{COLLECTION_INTERVAL_S:g}s",
+            "PrometheusMetrics": config.prometheus_metrics,
+        },
+        "Version": {"Revision": "", "Version": __version__, "VersionMetadata": "", "VersionPrerelease": ""},
+    }

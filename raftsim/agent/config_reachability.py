@@ -1,0 +1,44 @@
+"""Finds settings that are valid on their own but would keep other servers from reaching this one."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Iterator
+from ipaddress import ip_address
+
+from raftsim.agent.config_schema import KEYS
+from raftsim.agent.config_sources import Resolved
+from raftsim.network.addresses import RPC_PORT, split_address
+
+
+def unreachable(resolved: Resolved) -> Iterator[str]:
+    """The advertised addresses at which no other machine finds this one."""
+    for key in ("advertise.rpc", "advertise.http"):
+        said = resolved.said.get(key)
+        if said and _is_any(split_address(said.value, 1)[0]):
+            why = f"no other machine finds this one at {said.value}"
+            yield f"{said.place}: {key}: {why}; name the address that they use, or leave it out"
+
+
+def unlikely(resolved: Resolved) -> Iterator[str]:
+    """Settings that are right in rare cases only."""
+    from difflib import get_close_matches
+
+    region, usual = resolved.said["region"], str(KEYS["region"].default)
+    if not region.value.startswith(usual) and get_close_matches(region.value, [usual], 1, 0.8):
+        yield f'{region.place}: region: {region.value}: did you mean "{usual}"? Servers of two regions form no cluster'
+    name, port, servers = (resolved.said.get(key) for key in ("name", "ports.rpc", "raftsim.servers"))
+    if "advertise.rpc" in resolved.said or port is None or servers is None:
+        return
+    own_name = name.value if name else socket.gethostname()
+    for server in servers.value:
+        if server.get("name") == own_name and port.value not in {0, split_address(server["address"], RPC_PORT)[1]}:
+            listens = f"raftsim.servers has {server['address']} for this server, but ports.rpc is {port.value}"
+            yield f"{servers.place}: {listens}; if that port is forwarded, set advertise.rpc"
+
+
+def _is_any(host: str) -> bool:
+    try:
+        return ip_address(host).is_unspecified
+    except ValueError:
+        return False

@@ -1,0 +1,110 @@
+"""Contacts other servers by address and reports the errors. Shared by waiting servers and cluster members."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Coroutine
+from typing import Any, Final
+
+from raftsim.network.addresses import RPC_PORT, join_address, split_address
+from raftsim.network.discovery_request import addresses_of
+from raftsim.raft.errors import ProtocolViolation
+from raftsim.server.discovery import unresolved
+
+_logger: Final = logging.getLogger("raftsim.agent")
+
+
+class Contacts:
+    """Contacts other servers for an operator (`PUT /v1/agent/join`). Subclasses say what a contact is."""
+
+    def __init__(self) -> None:
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._unanswered: dict[Callable[[dict[str, Any]], None], tuple[str, ...]] = {}  # the arguments of `meet`
+
+    async def contact(self, address: str) -> str:
+        """Contact the server at `address`. Returns the reason why it refused, "" if it did not.
+
+        Raises OSError, ValueError and ProtocolViolation.
+        """
+        raise NotImplementedError
+
+    def meet(self, addresses: tuple[str, ...], done: Callable[[dict[str, Any]], None]) -> None:
+        """Contact these servers; `done` gets the value of the outcome of `ContactServers`."""
+
+        async def meet_all() -> None:
+            errors = await self.errors_of(self.contact, addresses)
+            del self._unanswered[done]
+            done({"joined": errors.count(""), "errors": [error for error in errors if error]})
+
+        self._unanswered[done] = addresses
+        self.run(meet_all())
+
+    async def replace_by(self, successor: Contacts) -> None:
+        """Cancel everything. `successor` contacts the servers of unfinished requests again, and answers these."""
+        unanswered, self._unanswered = self._unanswered, {}
+        await self.cancel()
+        for done, addresses in unanswered.items():
+            successor.meet(addresses, done)
+
+    async def errors_of(self, contact: Callable[[str], Awaitable[str]], addresses: tuple[str, ...]) -> list[str]:
+        """Call `contact` with every address of these. Returns an error message for each, "" if it worked."""
+        outcomes = await asyncio.gather(*(contact_all(contact, given, {}) for given in addresses))
+        return [error for errors in outcomes for error in errors.values()]
+
+    def run(self, coroutine: Coroutine[Any, Any, None]) -> None:
+        """Run a task that `cancel` ends."""
+        task = asyncio.get_running_loop().create_task(coroutine)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+
+    async def cancel(self) -> None:
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+
+
+async def contact_all(contact: Callable[[str], Awaitable[str]], given: str, unknown: dict[str, str]) -> dict[str, str]:
+    """The error or "" for each address that `given` has now. `unknown` keeps the reason while it has none."""
+    try:
+        addresses = await addresses_of(join_address(*split_address(given, RPC_PORT)))
+    except ValueError as error:
+        return {given: f"failed to join {given}: {error}"}
+    except OSError as error:
+        unknown[given] = _reason(error)
+        return {given: unresolved({given: unknown[given]})[0]}
+    unknown.pop(given, None)
+    errors = await asyncio.gather(*(_error_of(contact, given, address) for address in addresses))
+    return dict(zip(addresses, errors, strict=True))
+
+
+async def _error_of(contact: Callable[[str], Awaitable[str]], given: str, address: str) -> str:
+    try:
+        refusal = await contact(address)
+    except ConnectionRefusedError:
+        return f"failed to join {given}: dial tcp {address}: connect: connection refused"
+    except (OSError, ValueError, ProtocolViolation) as error:
+        return f"failed to join {given}: {_reason(error)}"
+    return f"{given}: {refusal}" if refusal else ""
+
+
+def _reason(error: Exception) -> str:
+    if isinstance(error, TimeoutError):
+        return "no answer in time"
+    return (error.strerror if isinstance(error, OSError) else None) or str(error) or type(error).__name__
+
+
+LOOK_S: Final = 1.0  # interval between two checks whether this server is cut off
+
+
+async def log_progress(waits_for: Callable[[], str | None]) -> None:
+    """Log what the bootstrap is waiting for whenever that changes, until `waits_for` returns None."""
+    logged = ""
+    while True:
+        await asyncio.sleep(LOOK_S)
+        text = waits_for()
+        if text is None:
+            return
+        if text != logged:
+            _logger.info("the cluster has not begun: %s", text)
+            logged = text

@@ -1,0 +1,51 @@
+"""Finds configuration files and picks a parser by extension: TOML, YAML, or otherwise HCL and JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+from typing import Final
+
+from raftsim.agent.formats.document import Document, Unreadable
+from raftsim.agent.formats.hcl import read_hcl
+from raftsim.agent.formats.toml import read_toml
+from raftsim.agent.formats.yaml import read_yaml
+from raftsim.base.text_files import decode_text, with_plain_line_ends
+
+MAX_FILE_BYTES: Final = 1 << 20
+_FORMS: Final[dict[str, Callable[[str], Document]]] = {
+    ".hcl": read_hcl,
+    ".json": read_hcl,
+    ".toml": read_toml,
+    ".yaml": read_yaml,
+    ".yml": read_yaml,
+}
+
+
+def files_of(path: Path) -> list[Path]:
+    """`path` itself, or the configuration files in this directory, sorted by name. Raises OSError.
+
+    As in Nomad, temporary files of editors are ignored: `.a.hcl`, `a.hcl~`, `#a.hcl#`.
+    """
+    if not path.is_dir():
+        return [path]
+    return [
+        file
+        for file in sorted(path.iterdir())
+        if file.suffix in _FORMS and not file.name.startswith((".", "#")) and file.is_file()
+    ]
+
+
+def read_document(file: Path) -> Document:
+    """Parse a file. Raises Unreadable; the message does not name the file."""
+    try:
+        with file.open("rb") as stream:
+            data = stream.read(MAX_FILE_BYTES + 1)
+        if len(data) > MAX_FILE_BYTES:
+            raise Unreadable(f"larger than {MAX_FILE_BYTES} bytes")
+        text = with_plain_line_ends(decode_text(data))
+    except OSError as error:
+        raise Unreadable(error.strerror or str(error)) from None
+    except UnicodeDecodeError as error:
+        raise Unreadable("not UTF-8: save the file in this encoding", data.count(b"\n", 0, error.start) + 1) from None
+    return _FORMS.get(file.suffix.lower(), read_hcl)(text)

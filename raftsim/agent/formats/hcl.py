@@ -1,0 +1,49 @@
+"""Parses HCL 1, the language of Nomad's configuration files, or JSON with the same keys."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from raftsim.agent.formats.document import MAX_DEPTH, Document, Unreadable, joined
+from raftsim.machine.hcl import Block, SyntaxProblem, parse_hcl
+
+
+def read_hcl(text: str) -> Document:
+    """In HCL repeated blocks are merged, and of a repeated key the last value counts. Raises Unreadable."""
+    is_json = text.lstrip().startswith(("{", "["))
+    try:
+        block = parse_hcl(text, MAX_DEPTH)
+    except SyntaxProblem as problem:
+        line = problem.line or len(text.splitlines())
+        raise Unreadable(f"not {'JSON' if is_json else 'HCL'}: {problem.reason}", line) from None
+    reader = _Reader(is_json=is_json)
+    values: dict[str, Any] = {}
+    reader.add(block, "", values)
+    return Document(values, reader.lines)
+
+
+class _Reader:
+    def __init__(self, *, is_json: bool) -> None:
+        self.lines: dict[str, int] = {}
+        self._is_json = is_json
+
+    def add(self, block: Block, key: str, values: dict[str, Any]) -> None:
+        """Add the content of `block`, which has the dotted `key`, to `values`."""
+        for (name, value), line in zip(block, block.lines, strict=True):
+            inner = joined(key, name)
+            if name in values and self._is_json:
+                raise Unreadable(f'"{name}" is there twice', line)
+            if name in values and isinstance(value, Block) != isinstance(values[name], dict):
+                raise Unreadable(f"{inner} is a block and a value", line)
+            self.lines[inner] = line
+            if isinstance(value, Block):
+                self.add(value, inner, values.setdefault(name, {}))
+            else:
+                values[name] = self._plain(value, inner)
+
+    def _plain(self, value: Any, key: str) -> Any:
+        if isinstance(value, Block):
+            values: dict[str, Any] = {}
+            self.add(value, key, values)
+            return values
+        return [self._plain(item, key) for item in value] if isinstance(value, list) else value

@@ -1,0 +1,88 @@
+"""Parses YAML 1.2, in which `no` is a string and `012` is twelve. Rejects aliases and deep nesting."""
+
+from __future__ import annotations
+
+import math
+from typing import Any, Final
+
+from raftsim.agent.formats.document import MAX_DEPTH, Document, Unreadable, joined
+from raftsim.agent.formats.yaml_errors import error_at, explain_error, misread_word
+from raftsim.base.text_files import lookalike
+
+_TAG: Final = "tag:yaml.org,2002:"
+
+
+def compose_yaml(text: str, what: str, max_depth: int) -> Any:
+    """The root node of the one document in `text`, which is `what`; None for empty text. Raises Unreadable.
+
+    Refuses aliases and deep nesting, by which a small file could need much memory or recursion.
+    """
+    from ruamel.yaml import YAML
+    from ruamel.yaml.error import MarkedYAMLError, YAMLError
+    from ruamel.yaml.events import AliasEvent, CollectionEndEvent, CollectionStartEvent
+
+    try:
+        depth = 0
+        for event in YAML(typ="safe", pure=True).parse(text):
+            if isinstance(event, AliasEvent):
+                raise error_at(event.start_mark, f"{what} has no aliases; write it out")
+            depth += isinstance(event, CollectionStartEvent) - isinstance(event, CollectionEndEvent)
+            if depth > max_depth:
+                raise error_at(event.start_mark, f"nested more than {max_depth} deep")
+        return YAML(typ="safe", pure=True).compose(text)
+    except MarkedYAMLError as error:
+        raise explain_error(error, text) from None
+    except YAMLError as error:
+        raise Unreadable(f"not YAML: {str(error).splitlines()[0]}") from None
+
+
+def read_yaml(text: str) -> Document:
+    """Raises Unreadable."""
+    root = compose_yaml(text, "a configuration", MAX_DEPTH)
+    if root is not None and lookalike(text) and (misread := misread_word(root)):
+        raise error_at(*misread)
+    lines: dict[str, int] = {}
+    values = {} if root is None else _plain(root, "", lines)
+    if not isinstance(values, dict):
+        raise Unreadable("must be a mapping")
+    return Document(values, lines)
+
+
+def _plain(node: Any, key: str, lines: dict[str, int]) -> Any:
+    if node.id == "mapping":
+        return _mapping(node, key, lines)
+    if node.id == "sequence":
+        return [_plain(item, f"{key}[{place}]", lines) for place, item in enumerate(node.value)]
+    try:
+        return yaml_scalar(str(node.tag).removeprefix(_TAG), node.value)
+    except ValueError:
+        raise Unreadable(f"not YAML: {node.value[:60]!r} is no number", node.start_mark.line + 1) from None
+
+
+def _mapping(node: Any, key: str, lines: dict[str, int]) -> dict[str, Any]:
+    values: dict[str, Any] = {}
+    for name, value in node.value:
+        line = name.start_mark.line + 1
+        if name.id != "scalar":
+            raise Unreadable("a key is a word", line)
+        if name.value in values:
+            raise Unreadable(f"{name.value!r} is there twice", line)
+        inner = joined(key, name.value)
+        lines[inner] = line
+        values[name.value] = _plain(value, inner, lines)
+    return values
+
+
+def yaml_scalar(kind: str, text: str) -> Any:
+    """The value of a scalar with this tag. An integer may be 12, 1_000, 0x1f, 0o17 or 0b11. Raises ValueError."""
+    if kind == "null":
+        return None
+    if kind == "bool":
+        return text.lower() == "true"
+    if kind == "int":
+        digits = text.replace("_", "")
+        return int(digits, 0) if digits.lstrip("+-")[:2] in {"0x", "0o", "0b"} else int(digits)
+    if kind == "float":
+        word = text.lower().replace("_", "").lstrip("+-.")
+        return math.nan if word in {"inf", "nan"} else float(text.replace("_", ""))  # no key accepts infinity
+    return text

@@ -1,0 +1,63 @@
+"""Listens on the port that Nomad uses for gossip, and forwards its connections to the RPC port.
+
+There is no gossip here, but Nomad's operators give this port in `retry_join` and `server join`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from typing import Final
+
+from raftsim.network.addresses import join_address
+from raftsim.network.listening import stop_listening
+
+_logger: Final = logging.getLogger("raftsim.agent")
+MAX_CONNECTIONS: Final = 64
+_READ_BYTES: Final = 64 << 10
+
+
+class GossipPort:
+    """`rpc`: the address of the RPC port, which limits the duration of idle connections."""
+
+    def __init__(self, listen: tuple[str, int], rpc: tuple[str, int]) -> None:
+        self._listen = listen
+        self._rpc = rpc
+        self._server: asyncio.Server | None = None
+        self._open: set[asyncio.StreamWriter] = set()
+
+    async def start(self) -> None:
+        """A port in use is only a warning: earlier versions ignored the setting."""
+        try:
+            self._server = await asyncio.start_server(self._pass_on, *self._listen)
+        except OSError as error:
+            _logger.warning("ports.serf: cannot listen on %s: %s", join_address(*self._listen), error.strerror)
+
+    def stop(self) -> None:
+        if self._server is not None:
+            stop_listening(self._server)
+        for writer in self._open:
+            writer.transport.abort()
+
+    async def _pass_on(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self._open.add(writer)
+        try:
+            if len(self._open) <= MAX_CONNECTIONS:
+                there_reader, there_writer = await asyncio.open_connection(*self._rpc)
+                try:
+                    await asyncio.gather(_copy(reader, there_writer), _copy(there_reader, writer))
+                finally:
+                    there_writer.transport.abort()
+        except OSError as error:
+            _logger.debug("a connection to the gossip port ended: %s", error)
+        finally:
+            self._open.discard(writer)
+            writer.transport.abort()
+
+
+async def _copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    while data := await reader.read(_READ_BYTES):
+        writer.write(data)
+        await writer.drain()
+    writer.close()
+    await writer.wait_closed()

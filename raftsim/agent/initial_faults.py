@@ -1,0 +1,46 @@
+"""Reads faults.json at startup: faults that were injected earlier, and settings that no configuration key has.
+
+Scenarios and fault drills write it for servers that run with `-faults`. Operators do not need it.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from dataclasses import fields, replace
+from pathlib import Path
+from typing import Any, TypeVar
+
+from raftsim.agent import ConfigError
+from raftsim.agent.server_files import FAULTS
+from raftsim.network.faults import Faults
+from raftsim.raft.settings import Settings
+from raftsim.server.ports import NodeSettings
+
+
+def read_initial_faults(
+    server_dir: Path, settings: Settings, node_settings: NodeSettings
+) -> tuple[Faults, Settings, NodeSettings]:
+    """Read the faults and settings for a start. Call it in a running loop. Raises ConfigError for a malformed file."""
+    path, faults = server_dir / FAULTS, Faults()
+    try:
+        document = json.loads(path.read_bytes())
+        given = document.pop("settings", {})
+        settings, node_settings = _changed(settings, given), _changed(node_settings, given)
+        faults.change(document)
+    except FileNotFoundError:
+        pass
+    except (OSError, ValueError, TypeError, AttributeError) as error:
+        raise ConfigError(f"{path}: {error}") from None
+    return faults, settings, node_settings
+
+
+T = TypeVar("T", Settings, NodeSettings)
+
+
+def _changed(settings: T, given: Mapping[str, Any]) -> T:
+    changes = {field.name: given[field.name] for field in fields(settings) if field.name in given}
+    for name, value in changes.items():
+        if not isinstance(value, int | float):
+            raise ValueError(f"{name} must be a number, true or false, got {value!r}")
+    return replace(settings, **changes)

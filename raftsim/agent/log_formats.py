@@ -1,0 +1,69 @@
+"""Formats log records as Nomad does, as plain lines or as JSON.
+
+2026-11-23T07:00:01.123Z [INFO]  raftsim.raft: entering leader state: term=2
+"""
+
+from __future__ import annotations
+
+import json
+import logging
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Final
+
+LEVELS = {
+    "TRACE": 5,
+    "DEBUG": logging.DEBUG,
+    "INFO": logging.INFO,
+    "WARN": logging.WARNING,
+    "ERROR": logging.ERROR,
+    "OFF": logging.CRITICAL + 1,
+}
+_NAMES = {number: name for name, number in LEVELS.items()}
+
+
+class _LineFormatter(logging.Formatter):
+    def __init__(self, *, location: bool) -> None:
+        super().__init__()
+        self._location = location
+
+    def format(self, record: logging.LogRecord) -> str:
+        level = f"[{_level_name(record)}]"
+        place = f"{_place(record)}: " if self._location else ""
+        line = f"{_timestamp(record)} {level:<7} {place}{record.name}: {record.getMessage()}"
+        return f"{line}\n{self.formatException(record.exc_info)}" if record.exc_info else line
+
+
+class _JsonFormatter(_LineFormatter):
+    def format(self, record: logging.LogRecord) -> str:
+        line = {
+            "@level": _level_name(record).lower(),
+            "@message": record.getMessage(),
+            "@module": record.name,
+            "@timestamp": _timestamp(record),
+        }
+        if self._location:
+            line["@caller"] = _place(record)
+        if record.exc_info:
+            line["error"] = self.formatException(record.exc_info)
+        return json.dumps(line)
+
+
+LAYOUTS: Final = {
+    (as_json, location): (_JsonFormatter if as_json else _LineFormatter)(location=location)
+    for as_json in (False, True)
+    for location in (False, True)
+}
+
+
+def _place(record: logging.LogRecord) -> str:
+    """The source file and line: `http/responder.py:42`."""
+    return f"{'/'.join(Path(record.pathname).parts[-2:])}:{record.lineno}"
+
+
+def _level_name(record: logging.LogRecord) -> str:
+    return _NAMES.get(record.levelno, "ERROR")
+
+
+def _timestamp(record: logging.LogRecord) -> str:
+    return datetime.fromtimestamp(record.created, UTC).strftime("%Y-%m-%dT%H:%M:%S.%f")[:-3] + "Z"

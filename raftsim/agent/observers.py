@@ -1,0 +1,22 @@
+"""Combines several observers of a server into one. An event that none of them handles costs one dict lookup."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from raftsim.server.ports import Observer
+
+Acts = Mapping[str, Callable[[Any], None]]  # the handlers of one observer, by kind of event
+
+
+def combined(*observers: Acts) -> Observer:
+    """An observer that passes each event to the handlers for its kind, in the order given."""
+    kinds = dict.fromkeys(kind for acts in observers for kind in acts)
+    table = {kind: tuple(acts[kind] for acts in observers if kind in acts) for kind in kinds}
+
+    def observe(kind: str, subject: object) -> None:
+        for act in table.get(kind, ()):
+            act(subject)
+
+    return observe

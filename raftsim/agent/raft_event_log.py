@@ -1,0 +1,71 @@
+"""Writes Raft events, such as role and configuration changes, to the agent's log."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from raftsim.raft.config import VOTER, Config
+from raftsim.raft.messages import ConfigChanged, DiskLost, RoleChanged, RolledBack
+from raftsim.server.autopilot import Wish
+from raftsim.trace import events
+
+RAFT: Final = "raftsim.raft"
+
+
+class EventLog:
+    """Logs changes of role, leader and configuration, and the reasons of the autopilot.
+
+    `acts` has the handler for each kind of event.
+    """
+
+    def __init__(self, logger: logging.Logger | None = None) -> None:
+        self._logger = logger or logging.getLogger(RAFT)
+        self._role = ""
+        self.acts: Mapping[str, Callable[[Any], None]] = {
+            events.ROLE: self._role_changed,
+            events.CONFIG: self._config_changed,
+            events.MEMORY: self._memory_lost,
+            events.AUTOPILOT_CHANGE: self._autopilot_acted,
+            events.ROLLBACK: self._rolled_back,
+        }
+
+    def _memory_lost(self, loss: DiskLost) -> None:
+        self._logger.warning(
+            "this server has lost its data: %s knows of its past. It has no vote until it has caught up", loss.witness
+        )
+
+    def _autopilot_acted(self, wish: Wish) -> None:
+        done = "promoted" if wish.op == VOTER else "removed"
+        self._logger.info("the autopilot has %s %s: %s", done, wish.id, wish.reason)
+
+    def _rolled_back(self, rollback: RolledBack) -> None:
+        self._logger.warning(
+            "rolling back a membership change that has no quorum: change-index=%d rollback-index=%d missing-voters=%s",
+            rollback.change_index,
+            rollback.rollback_index,
+            ",".join(rollback.missing_voters),
+        )
+
+    def _config_changed(self, change: ConfigChanged) -> None:
+        self._logger.info("configuration in force: index=%d %s", change.index, _members(change.config))
+        for id in change.config.returning:
+            self._logger.warning("%s came back without its data: it has no vote until it has caught up", id)
+
+    def _role_changed(self, change: RoleChanged) -> None:
+        leader = change.leader or "none"
+        if change.role == self._role:
+            self._logger.info("leader known: term=%d leader=%s", change.term, leader)
+        else:
+            self._logger.info("entering %s state: term=%d leader=%s", change.role, change.term, leader)
+        self._role = change.role
+
+
+def _members(config: Config) -> str:
+    words = [f"voters={','.join(config.voters)}"]
+    if config.outgoing:
+        words.append(f"outgoing={','.join(config.outgoing)}")
+    if config.learners:
+        words.append(f"non-voters={','.join(config.learners)}")
+    return " ".join(words)

@@ -1,0 +1,46 @@
+"""The text that an agent prints before its log, in Nomad's layout."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Final
+
+from raftsim import __version__
+from raftsim.network.addresses import join_address
+
+if TYPE_CHECKING:
+    from raftsim.agent.config import AgentConfig
+
+STARTING: Final = "==> Starting raftsim agent..."
+STARTED: Final = "==> raftsim agent started! Log data will stream in below:"
+ERROR_PREFIX: Final = "==> Error starting agent: "
+STOPS: Final = "this server stops: "  # in the log, before the reason
+_KEY_WIDTH = 18
+
+
+def preamble(config: AgentConfig) -> str:
+    """Warnings and the configuration files that were read: printed before the agent starts anything."""
+    lines = [f"==> WARNING: {warning}" for warning in config.warnings]
+    if config.sources:
+        lines.append(f"==> Loaded configuration from {', '.join(config.sources)}")
+    else:
+        lines.append("==> No configuration files loaded")
+    return "\n".join([*lines, STARTING])
+
+
+def summary(config: AgentConfig, server_id: str) -> str:
+    """The main settings, and the line that says that the agent has started."""
+    served = [join_address(host, config.http_bind[1]) for host in config.http_hosts]
+    facts: Mapping[str, str] = {
+        "Advertise Addrs": f"HTTP: {config.http_address}; RPC: {config.rpc_address}",
+        "Bind Addrs": f"HTTP: [{' '.join(served)}]; RPC: {join_address(*config.rpc_bind)}",
+        "Data Dir": str(config.data_dir),
+        "Log Level": config.log_level,
+        "Node Id": server_id,
+        "Raft Protocol": str(config.raft_protocol),
+        "Region": f"{config.region} (DC: {config.datacenter})",
+        "Server": "true",
+        "Version": __version__,
+    }
+    lines = [f"    {key:>{_KEY_WIDTH}}: {value}" for key, value in sorted(facts.items())]
+    return "\n".join(["==> raftsim agent configuration:", "", *lines, "", STARTED, ""])

@@ -1,0 +1,39 @@
+"""Reports the agent's state to a service manager with systemd's sd_notify protocol.
+
+The manager names a Unix socket in NOTIFY_SOCKET. Without it nothing is sent. An error is logged, and the agent goes
+on.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+import socket
+import time
+from typing import Final
+
+from raftsim.base import system
+
+READY: Final = "READY=1"
+STOPPING: Final = "STOPPING=1"
+_logger = logging.getLogger("raftsim.agent")
+
+
+def reloading() -> str:
+    """The message for the start of a reload; READY has to follow. The time tells the manager which reload it belongs
+    to."""
+    return f"RELOADING=1\nMONOTONIC_USEC={time.monotonic_ns() // 1000}"
+
+
+def notify(state: str) -> None:
+    """Send `state` to the service manager, if there is one."""
+    path = os.environ.get("NOTIFY_SOCKET", "")
+    if not path:
+        return
+    address = f"\0{path[1:]}" if path.startswith("@") else path  # an address in the abstract namespace
+    try:
+        with socket.socket(system.AF_UNIX, socket.SOCK_DGRAM) as sender:
+            sender.settimeout(0)
+            sender.sendto(state.encode(), address)
+    except OSError as error:
+        _logger.warning("cannot tell the service manager %s: %s", state.partition("=")[0], error.strerror or error)

@@ -1,0 +1,183 @@
+"""Stands in for the server until its cluster is known: runs discovery, and handles requests without a leader."""
+
+from __future__ import annotations
+
+import logging
+import secrets
+from collections.abc import Callable, Collection, Iterator, Mapping
+from pathlib import Path
+from random import Random
+from typing import Final
+
+from raftsim.agent import ConfigError, identity
+from raftsim.agent.config import AgentConfig
+from raftsim.agent.contacts import Contacts, log_progress
+from raftsim.machine.base import Machine
+from raftsim.network.clock import LoopClock
+from raftsim.network.discovery_port import DiscoveryPort
+from raftsim.network.tls.ports import TlsPorts
+from raftsim.raft.config import Config
+from raftsim.raft.log import Restored, SnapshotMeta
+from raftsim.raft.messages import ChunkWanted, Write
+from raftsim.server.discovery import Assembly, Decision, Regions
+from raftsim.server.node import Node
+from raftsim.server.node_view import NodeView
+from raftsim.server.planned_assembly import PlannedAssembly
+from raftsim.server.ports import PeerInfo, PeerMessage
+from raftsim.server.requests import OK, Outcome, Request
+from raftsim.server.status_types import ServerStatus
+
+_logger: Final = logging.getLogger("raftsim.agent")
+
+
+class _Nothing:
+    """The disk and the network of a node that has no members: it writes nothing and sends nothing."""
+
+    def submit(self, write: Write) -> None:
+        raise AssertionError(f"a server without a cluster has nothing to write, but wrote {write}")
+
+    def save_snapshot(self, meta: SnapshotMeta, state: Iterator[bytes]) -> None: ...
+    def read_chunk(self, wanted: ChunkWanted, max_bytes: int) -> None: ...
+    def compact(self, index: int) -> None: ...
+    def set_peers(self, addresses: Mapping[str, str]) -> None: ...
+
+    def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
+        raise AssertionError(f"there is no snapshot {meta}")
+
+    def send(self, _: PeerMessage) -> bool:
+        return False
+
+    def silences(self, _: str) -> bool:
+        return False
+
+
+class _WaitingView(NodeView):
+    def __init__(self, node: Node, assembly: Assembly) -> None:
+        super().__init__(node)
+        self._assembly = assembly
+
+    def status(self, *, measured: bool = True) -> ServerStatus:
+        status = super().status(measured=measured)
+        status["why"]["waits_for"] = self._assembly.waits_for
+        status["why"]["waits_for_join"] = self._assembly.waits_for_join
+        return status
+
+
+class WaitingServer(Contacts):
+    """`met`: the servers that an operator has named. `plan`: the initial configuration, if it's already known."""
+
+    faults = None
+
+    def __init__(
+        self,
+        config: AgentConfig,
+        info: PeerInfo,
+        machine: Machine,
+        regions: Regions,
+        tls: TlsPorts | None,
+        plan: Config | None = None,
+    ) -> None:
+        super().__init__()
+        self.met: list[str] = []
+        self._config = config
+        self._clock = LoopClock()
+        nothing = _Nothing()
+        self._node = Node(
+            info,
+            Restored(),
+            machine,
+            disk=nothing,
+            network=nothing,
+            clock=self._clock,
+            rng=Random(),
+            settings=config.settings,
+            node_settings=config.node_settings,
+        )
+        process = secrets.token_hex(8)
+        if plan is None:
+            self._assembly = Assembly(info, config.bootstrap_expect, config.retry_join, (regions.mine,), process)
+        else:
+            self._assembly = PlannedAssembly(info, plan, (regions.mine,), process)
+        self.node = _WaitingView(self._node, self._assembly)
+        self._has_plan = plan is not None
+        self._max_tries = _max_discovery_tries(config, info, plan)
+        # With a plan, `log_progress` reports every change, so the periodic reports would only repeat it.
+        self._tell: Callable[[str], None] = _logger.debug if self._has_plan else _logger.info
+        self._port = DiscoveryPort(self._assembly, config.retry_interval_s, self._report, tls, regions, config.key)
+
+    async def start(self) -> None:
+        self._clock.start(self._node.turn)
+        self._node.start()
+        if self._has_plan:
+            self.run(log_progress(lambda: self._assembly.waits_for))
+
+    async def stop(self) -> None:
+        await self.cancel()
+        self._clock.stop()
+        self._node.stop()
+
+    def hand_over(self, take: Callable[[Request, Callable[[Outcome], None]], None]) -> None:
+        """Pass on the requests that wait for a leader. `take`: `client_request` of this server as a member."""
+        for job in self._node.router.jobs.withdraw():
+            take(job.request, job.done)
+
+    async def leave(self) -> Outcome:
+        return Outcome(OK)
+
+    async def decide(self, server_dir: Path, tell: Callable[[str], None] | None) -> Decision:
+        """Wait until the cluster is known, then record the decision in the data directory and return it.
+
+        `tell` gets a progress message for each try, None: the log. Raises ConfigError after `retry_max` tries or when
+        the file cannot be read, StorageError, and OSError when the port cannot be opened.
+        """
+        config = self._config
+        self._tell = tell or self._tell
+        decision = await self._port.run(config.rpc_bind, self._max_tries)
+        if decision is None:
+            raise ConfigError(f"gave up after {config.retry_max} tries: {self._assembly.waits_for}")
+        decision = _as_named(decision, config.cluster_id)
+        identity.record_decision(config, server_dir, decision)
+        if decision.running:
+            _logger.warning(
+                "this server has no data, so it joins the existing cluster %r without a vote. That's expected if "
+                "you're adding or replacing a server. If you meant to bootstrap a new cluster, stop all servers, move "
+                "every data directory away, and start them again",
+                decision.cluster_id,
+            )
+        return decision
+
+    def _report(self, text: str) -> None:
+        self._tell(text)
+
+    async def contact(self, address: str) -> str:
+        obstacle = await self._port.meet(address)
+        if not obstacle:
+            self.met.append(address)
+        return obstacle
+
+    def client_request(self, request: Request, done: Callable[[Outcome], None]) -> None:
+        self._node.request(request, done)
+
+    def clients_gone(self, waited: Collection[Callable[[Outcome], None]]) -> None:
+        self._node.clients_gone(waited)
+
+
+def _max_discovery_tries(config: AgentConfig, info: PeerInfo, plan: Config | None) -> int:
+    """Return how often discovery tries to reach other servers, or 0 for no limit."""
+    if not config.retry_join:
+        return 0
+    if plan is None:
+        return config.retry_max
+    # `retry_max` limits the tries at the addresses in `retry_join`, but this server queries the addresses in its plan.
+    are_same = {info.address, *config.retry_join} == {server.address for server in plan.servers}
+    return config.retry_max if are_same else 0
+
+
+def _as_named(decision: Decision, name: str) -> Decision:
+    """The decision with the configured cluster id, if this server begins a cluster. Raises ConfigError for another
+    cluster."""
+    if name in ("", decision.cluster_id):
+        return decision
+    if decision.first is None:
+        raise ConfigError(f"the servers of retry_join belong to cluster {decision.cluster_id!r}, not to {name!r}")
+    return Decision(name, decision.first)

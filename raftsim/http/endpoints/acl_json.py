@@ -1,0 +1,90 @@
+"""Renders ACL tokens, policies, and roles as Nomad's JSON."""
+
+from __future__ import annotations
+
+from base64 import b64encode
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from typing import Any, Final
+
+from raftsim.http.go_json import ordered_response
+from raftsim.http.go_values import duration
+from raftsim.http.request_response import HttpRequest, HttpResponse
+from raftsim.machine.acl_commands import Role, plain_policies, role_ids
+from raftsim.machine.acl_policy import rules_json
+
+ZERO_TIME: Final = "0001-01-01T00:00:00Z"
+
+
+def token_response(
+    request: HttpRequest, token: Mapping[str, Any], roles: Mapping[str, str] | None, headers: Mapping[str, str]
+) -> HttpResponse:
+    """A whole token with its secret."""
+    return ordered_response(request, whole(token, roles), headers)
+
+
+def whole(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:
+    """A token with its secret. The keys have Nomad's order."""
+    ttl = duration(token["ttl_ns"]) if token["ttl_ns"] else ""
+    return {"ExpirationTTL": ttl, "AccessorID": token["accessor"], "SecretID": token["secret"], **stub(token, roles)}
+
+
+def stub(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:
+    """A token without its secret, for lists. `roles`: the names of the roles that exist, by id; None if not known."""
+    ids = role_ids(token["policies"])
+    links = [{"ID": id, "Name": roles[id] if roles else ""} for id in ids if roles is None or id in roles]
+    return {
+        "AccessorID": token["accessor"],
+        "Name": token["name"],
+        "Type": token["type"],
+        "Policies": plain_policies(token["policies"]) or None,
+        "Roles": links or None,
+        "Global": token["is_global"],
+        "Hash": _hash(token),
+        "CreateTime": time(token["create_ns"]) or ZERO_TIME,
+        "ExpirationTime": time(token["expires_ns"]),
+        "CreateIndex": token["create_index"],
+        "ModifyIndex": token["modify_index"],
+    }
+
+
+def whole_policy(policy: Mapping[str, Any]) -> dict[str, Any]:
+    """A policy with its rules."""
+    return {**policy_stub(policy), "Rules": policy["text"], "RulesJSON": rules_json(policy["text"])}
+
+
+def shown_role(role: Role) -> dict[str, Any]:
+    return {
+        "CreateIndex": role.create_index,
+        "Description": role.description,
+        "Hash": b64encode(role.hash).decode(),
+        "ID": role.id,
+        "ModifyIndex": role.modify_index,
+        "Name": role.name,
+        "Policies": [{"Name": name} for name in role.policies],
+    }
+
+
+def policy_stub(policy: Mapping[str, Any]) -> dict[str, Any]:
+    """A policy without its rules."""
+    return {
+        "CreateIndex": policy["create_index"],
+        "Description": policy["description"],
+        "Hash": _hash(policy),
+        "JobACL": None,
+        "ModifyIndex": policy["modify_index"],
+        "Name": policy["name"],
+    }
+
+
+def time(ns: int) -> str | None:
+    """Nanoseconds since 1970 in RFC 3339, without trailing zeros; None for 0, which means no time."""
+    if not ns:
+        return None
+    seconds, fraction = divmod(ns, 10**9)
+    text = datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%S")
+    return text + (f".{fraction:09d}".rstrip("0") if fraction else "") + "Z"
+
+
+def _hash(record: Mapping[str, Any]) -> str | None:
+    return b64encode(record["hash"]).decode() if record["hash"] else None

@@ -1,0 +1,132 @@
+"""Parses and validates the body of a request that creates or updates an ACL token."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Any, Final
+
+from raftsim.http.endpoints import acl_json
+from raftsim.http.endpoints.acl_common import invalid
+from raftsim.http.errors import HttpError
+from raftsim.http.go_json import check_fields, check_texts, decode_body, duration_ns, kind
+from raftsim.http.go_values import duration
+from raftsim.http.request_response import HttpRequest
+from raftsim.http.server_interface import AclFacts, ServerInfo
+from raftsim.machine import acl_commands
+from raftsim.machine.acl_commands import MAX_POLICIES_OF_TOKEN, Role, is_uuid
+from raftsim.machine.acl_records import CLIENT, MANAGEMENT, Token
+
+_TOKEN_TYPE: Final = "structs.ACLToken"
+_KINDS: Final = {  # of the fields of a body, in lower case as they are read
+    "accessorid": "string",
+    "secretid": "string",
+    "name": "string",
+    "type": "string",
+    "policies": "array",
+    "roles": "array",
+    "global": "bool",
+    "expirationtime": "string",
+}
+
+
+def token_body(request: HttpRequest) -> Mapping[str, Any]:
+    """The fields of the body by lower-case name, with checked JSON types. Raises HttpError."""
+    body = decode_body(request, _TOKEN_TYPE)
+    check_fields(body, _TOKEN_TYPE, **_KINDS)
+    check_texts(body.get("policies") or [], f"{_TOKEN_TYPE}.policies")
+    return {**body, "policies": acl_commands.stored_policies(body.get("policies") or [])}
+
+
+def with_links(body: Mapping[str, Any], known: Mapping[str, Role]) -> Mapping[str, Any]:
+    """`body` with its roles among its policies, as they are stored. Raises HttpError if one is not in `known`."""
+    policies = list(body.get("policies") or [])
+    for given in body["roles"]:
+        link = {name.lower(): value for name, value in given.items()} if isinstance(given, dict) else {}
+        id, name = link.get("id"), link.get("name")
+        role_ids = [role.id for role in known.values() if (role.id == id if id else role.name == name)]
+        if not role_ids:
+            raise HttpError(400, f"cannot find role {id or name or ''}")
+        policies.append(acl_commands.policy_name(role_ids[0]))
+    return {**body, "policies": policies}
+
+
+def new_token(acl: AclFacts, facts: ServerInfo, body: Mapping[str, Any]) -> Token:
+    """The token that `body` describes, with a new accessor and secret. Only a client token may have own ones in `body`.
+
+    Raises HttpError if it is invalid.
+    """
+    accessor, secret = (body.get("accessorid") or "").lower(), (body.get("secretid") or "").lower()
+    if not accessor:
+        if secret:
+            raise invalid("token", "a secret ID needs an accessor ID")
+        accessor, secret = facts.new_id(), facts.new_id()
+    elif body.get("type") != CLIENT:
+        raise invalid("token", "only a client token can be created with its own ids")
+    elif not (is_uuid(accessor) and is_uuid(secret)):
+        raise invalid("token", "accessor ID and secret ID must be UUIDs")
+    return _token(acl, facts.wall_ns(), body, accessor, secret)
+
+
+def check_unchanged(body: Mapping[str, Any], old: Mapping[str, Any]) -> None:
+    """Raise HttpError if `body` changes the secret or the expiry of the token `old`. Missing fields keep them."""
+    if (body.get("secretid") or old["secret"]).lower() != old["secret"]:
+        raise invalid("token", "cannot update secret ID")
+    if _ttl(body) not in (0, old["ttl_ns"]):
+        raise invalid("token", "cannot update expiration TTL")
+    if _time(body) not in (0, _time({"expirationtime": acl_json.time(old["expires_ns"])})):
+        raise invalid("token", "cannot update expiration time")
+
+
+def _token(acl: AclFacts, now_ns: int, body: Mapping[str, Any], accessor: str, secret: str) -> Token:
+    name, type, policies, is_global = meaning(body)
+    ttl_ns, expires_ns = _ttl(body), _time(body)
+    if ttl_ns and not expires_ns:
+        expires_ns = now_ns + ttl_ns
+    if expires_ns and expires_ns < now_ns + acl.min_ttl_ns:
+        raise invalid("token", f"expiration time cannot be less than {duration(acl.min_ttl_ns)} in the future")
+    if expires_ns > now_ns + acl.max_ttl_ns:
+        raise invalid("token", f"expiration time cannot be more than {duration(acl.max_ttl_ns)} in the future")
+    return Token(accessor, secret, name, type, policies, is_global, now_ns, expires_ns, ttl_ns)
+
+
+def meaning(body: Mapping[str, Any]) -> tuple[str, str, tuple[str, ...], bool]:
+    """Name, type, policies, and whether the token is global. Raises HttpError if they are invalid."""
+    name, type = body.get("name") or "", body.get("type") or ""
+    policies = tuple(dict.fromkeys(body.get("policies") or []))
+    if len(name) > acl_commands.MAX_NAME_CHARS:
+        raise invalid("token", "token name too long")
+    if type == CLIENT and not policies:
+        raise invalid("token", "client token missing policies or roles")
+    if type == MANAGEMENT and policies:
+        raise invalid("token", "management token cannot be associated with policies or roles")
+    if type not in (CLIENT, MANAGEMENT):
+        raise invalid("token", "token type must be client or management")
+    if len(policies) > MAX_POLICIES_OF_TOKEN:
+        raise invalid("token", f"a token has at most {MAX_POLICIES_OF_TOKEN} policies")
+    return name, type, policies, bool(body.get("global"))
+
+
+def _ttl(body: Mapping[str, Any]) -> int:
+    """Nanoseconds, given as a number or as a text with units."""
+    given = body.get("expirationttl") or 0
+    if isinstance(given, str):
+        given = duration_ns(given)
+    if not isinstance(given, int | float) or given != int(given):
+        raise HttpError(400, f"json: cannot unmarshal {kind(given)} into Go struct field {_TOKEN_TYPE}.ExpirationTTL")
+    if given < 0:
+        raise invalid("token", f"token expiration TTL '{duration(int(given))}' should not be negative")
+    return int(given)
+
+
+def _time(body: Mapping[str, Any]) -> int:
+    text = body.get("expirationtime") or ""
+    if not text:
+        return 0
+    try:
+        at = datetime.fromisoformat(text)
+        if at.tzinfo is None:
+            raise ValueError
+        return int(at.timestamp()) * 10**9 + at.microsecond * 1000
+    except (ValueError, OverflowError):
+        raise HttpError(400, f'parsing time "{text[:40]}": it is no time in RFC 3339') from None

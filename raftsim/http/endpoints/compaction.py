@@ -1,0 +1,39 @@
+"""/v1/raftsim/compaction: reads and changes the thresholds for taking a snapshot."""
+
+from __future__ import annotations
+
+from dataclasses import fields
+from typing import Final
+
+from raftsim.http.errors import HttpError
+from raftsim.http.go_json import decode_body, json_response
+from raftsim.http.node_requests import Attempt, Steps, asks
+from raftsim.http.outcome_errors import failure
+from raftsim.http.request_response import HttpRequest
+from raftsim.http.server_interface import ServerInfo
+from raftsim.server.requests import INVALID, OK, SetCompaction
+
+_POLICY: Final = tuple(field.name for field in fields(SetCompaction))
+
+
+@asks
+def compaction(request: HttpRequest, facts: ServerInfo) -> Steps:
+    """The thresholds for snapshots. PUT changes the given ones until the server restarts."""
+    if request.method == "GET":
+        return json_response(request, facts.node.status()["compaction"])
+    outcome = yield Attempt(_policy(request))
+    if outcome.kind == OK:
+        return json_response(request, outcome.value)
+    if outcome.reason == INVALID:
+        raise HttpError(400, outcome.detail)
+    return failure(outcome)
+
+
+def _policy(request: HttpRequest) -> SetCompaction:
+    given = decode_body(request, "raftsim.Compaction")
+    for name, value in given.items():
+        if name not in _POLICY:
+            raise HttpError(400, f'"{name}" is no part of the policy: {", ".join(_POLICY)}')
+        if type(value) is not float or not value.is_integer():
+            raise HttpError(400, f'"{name}" must be a whole number')
+    return SetCompaction(**{name: int(value) for name, value in given.items()})

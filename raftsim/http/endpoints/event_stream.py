@@ -1,0 +1,141 @@
+"""/v1/event/stream: streams the changes to this server's state machine, one JSON line per log entry.
+
+A client sees the changes of a variable only if its token may list it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncGenerator, Mapping
+from functools import lru_cache
+from typing import Any, Final
+
+from raftsim.http.endpoints.acl_json import shown_role, whole, whole_policy
+from raftsim.http.endpoints.stream_common import Heartbeat, Rights
+from raftsim.http.endpoints.variable_json import encode_variables
+from raftsim.http.errors import HttpError
+from raftsim.http.go_values import MAX_UINT64, parse_int, quote
+from raftsim.http.params import check_region, namespace
+from raftsim.http.request_response import JSON, HttpRequest, Streamed
+from raftsim.http.server_interface import ServerInfo
+from raftsim.machine.acl_machine import POLICIES, ROLES, TOKENS
+from raftsim.machine.acl_policy import LIST, Access
+from raftsim.machine.base import Change
+from raftsim.machine.variables import TOPIC as VARIABLES
+from raftsim.server.change_events import ANY, AT_ONCE, Batch, Gap, Wanted
+
+HEARTBEAT_S: Final = 30.0
+HEARTBEAT: Final = b"{}\n"
+
+
+def event_stream(request: HttpRequest, facts: ServerInfo) -> Streamed:
+    """The stream ends if the client is too slow or has missed changes, and if the rights of its token have changed.
+
+    The client must then send a new request.
+    """
+    index = _index(request.query.first("index") or "0")
+    wanted = Wanted(_topics(request.query.get("topic", [])), namespace(request.query))
+    check_region(request.query, facts)
+    headers = {"Content-Type": JSON, "Cache-Control": "no-cache"}
+    return Streamed(_event_lines(request, facts, wanted, index), headers=headers, endless=True)
+
+
+def _index(text: str) -> int:
+    """Parses a signed number, as Go's Atoi does. A negative one becomes a uint64, as by Go's conversion."""
+    index = parse_int(text, bits=64)
+    if isinstance(index, str):
+        raise HttpError(400, f"Unable to parse index: strconv.Atoi: parsing {quote(text)}: {index}")
+    return index & MAX_UINT64
+
+
+def _topics(texts: list[str]) -> dict[str, frozenset[str]]:
+    """Keys by topic, from texts `Topic` or `Topic:key`. No texts: all keys of all topics."""
+    topics: dict[str, frozenset[str]] = {}
+    for text in texts or [ANY]:
+        topic, *keys = text.split(":")
+        if len(keys) > 1:
+            raise HttpError(
+                400, f"Invalid topic query: error parsing topics: Invalid key value pair for topic, topic: {text}"
+            )
+        topics[topic] = topics.get(topic, frozenset()) | frozenset(keys or [ANY])
+    return topics
+
+
+async def _event_lines(
+    request: HttpRequest, facts: ServerInfo, wanted: Wanted, index: int
+) -> AsyncGenerator[bytes, None]:
+    access = request.access  # set by now: the stream begins after the authorization
+    news = asyncio.Event()
+    follower = facts.events.follow(wanted, index, news.set)
+    rights = Rights(facts, access, news.set)
+    heartbeat = Heartbeat(HEARTBEAT_S)
+    try:
+        yield HEARTBEAT
+        while True:
+            news.clear()
+            if rights.changed():
+                return
+            batches = follower.take()
+            lines = [_line(seen, locks=access.management) for batch in batches if (seen := _visible(batch, access))]
+            if heartbeat.due():
+                lines.append(HEARTBEAT)
+            if lines:
+                yield b"".join(lines)
+            elif batches:
+                await asyncio.sleep(0)  # other tasks get their turn
+            else:
+                await heartbeat.wait(news)
+    except Gap:
+        return
+    finally:
+        follower.leave()
+
+
+def _visible(batch: Batch, access: Access) -> Batch | None:
+    """The batch without the variables that the token may not list; None if nothing is left."""
+    if access.management:
+        return batch
+    changes = [
+        change
+        for change in batch.changes
+        if change.topic != VARIABLES or access.variable(change.namespace, change.key, LIST)
+    ]
+    if len(changes) == len(batch.changes):
+        return batch
+    return Batch(batch.index, changes) if changes else None
+
+
+@lru_cache(maxsize=2 * AT_ONCE)  # all followers are at about the same position
+def _line(batch: Batch, *, locks: bool) -> bytes:
+    """`locks`: with the locks of variables. Their ids are secrets: a client with the id holds the lock."""
+    events = [_event(change, locks=locks) for change in batch.changes]
+    return encode_variables({"Events": events, "Index": batch.index}) + b"\n"
+
+
+def _event(change: Change, *, locks: bool) -> dict[str, Any]:
+    return {
+        "FilterKeys": list(change.filter_keys) or None,
+        "Index": change.index,
+        "Key": change.key,
+        "Namespace": change.namespace,
+        "Payload": _payload(change, locks=locks),
+        "Topic": change.topic,
+        "Type": change.type,
+    }
+
+
+def _payload(change: Change, *, locks: bool) -> Mapping[str, Any]:
+    if change.topic == TOKENS:
+        return {TOKENS: whole(change.payload[TOKENS], {})}
+    if change.topic == POLICIES:
+        return {POLICIES: whole_policy(change.payload[POLICIES]) | {"RulesJSON": None}}
+    if change.topic == ROLES:
+        return {ROLES: shown_role(change.payload[ROLES])}
+    return change.payload if locks else _without_lock(change.payload)
+
+
+def _without_lock(payload: Mapping[str, Any]) -> dict[str, Any]:
+    metadata = payload.get("Metadata")
+    if not isinstance(metadata, dict):
+        return dict(payload)
+    return {**payload, "Metadata": {key: value for key, value in metadata.items() if key != "Lock"}}

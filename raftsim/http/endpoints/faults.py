@@ -1,0 +1,51 @@
+"""/v1/raftsim/fault and /v1/raftsim/fault/link: injects faults into a server that was started with `-faults`."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from raftsim.http.errors import HttpError
+from raftsim.http.go_json import decode_body, json_response
+from raftsim.http.request_response import HttpRequest, HttpResponse
+from raftsim.http.server_interface import ServerInfo
+
+if TYPE_CHECKING:
+    from raftsim.network.faults import Faults
+
+
+def link_fault(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
+    """GET: the blocked peers and the number of dropped messages. PUT replaces the set of blocked peers."""
+    faults = _allowed_faults(request, facts).links
+    if request.method == "PUT":
+        faults.block(_peer_ids(request))
+    return json_response(request, {"blocked": sorted(faults.blocked), "dropped": faults.dropped})
+
+
+def fault(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
+    """GET: the effects of the injected faults so far. PUT changes the faults."""
+    faults = _allowed_faults(request, facts)
+    if request.method == "PUT":
+        try:
+            faults.change(decode_body(request, "raftsim.Fault"))
+        except ValueError as error:
+            raise HttpError(400, str(error)) from None
+    return json_response(request, faults.report())
+
+
+def _allowed_faults(request: HttpRequest, facts: ServerInfo) -> Faults:
+    if facts.faults is None:
+        raise HttpError(403, "this server was started without -faults")
+    if not is_loopback(request.remote):
+        raise HttpError(403, "faults can be injected from the machine of this server only")
+    return facts.faults
+
+
+def _peer_ids(request: HttpRequest) -> list[str]:
+    ids = decode_body(request, "raftsim.LinkFault").get("block")
+    if not isinstance(ids, list) or not all(isinstance(id, str) for id in ids):
+        raise HttpError(400, '"block" must be a list of server ids')
+    return ids
+
+
+def is_loopback(remote: str) -> bool:
+    return remote == "::1" or remote.removeprefix("::ffff:").startswith("127.")

@@ -1,0 +1,88 @@
+"""/v1/operator/keyring/ and /.well-known/jwks.json: a single root key that doesn't encrypt or sign anything.
+
+It exists because operators rehearse key rotation, and because clients wait until there is a public key.
+"""
+
+from __future__ import annotations
+
+import uuid
+from base64 import urlsafe_b64encode
+from collections.abc import Mapping, Sequence
+from hashlib import shake_256
+from typing import Any, Final
+
+from raftsim.http.blocking_queries import blocking_query
+from raftsim.http.endpoints.acl_common import STORED_OBJECTS, object_id, policies_changed
+from raftsim.http.errors import HttpError
+from raftsim.http.go_json import json_response
+from raftsim.http.node_requests import Steps, asks
+from raftsim.http.params import consistency_headers, regional_params
+from raftsim.http.request_response import HttpRequest
+from raftsim.http.server_interface import ServerInfo
+from raftsim.machine.acl_commands import objects, put_object_command
+from raftsim.server.requests import Command, ReadMembership
+
+KEYRING: Final = "/v1/operator/keyring/"
+_ROOT_KEY: Final = "RootKey"
+_KEY_BYTES: Final = 256
+
+
+@asks
+def keyring(request: HttpRequest, facts: ServerInfo) -> Steps:
+    """`keys` lists the key, `rotate` replaces it, and `key/ID` can delete no key, because there is no older one."""
+    action = (request.method.replace("POST", "PUT"), *request.path.removeprefix(KEYRING).split("/"))
+    params = regional_params(request, facts)
+    match action:
+        case ("GET", "keys"):
+            found = (yield blocking_query(STORED_OBJECTS.query, params)).value
+            key = _root_key(found["policies"], facts)
+            return json_response(request, [key], consistency_headers(found["index"], params, facts))
+        case ("PUT", "rotate"):
+            if request.query.first("publish_time") not in ("", "0"):
+                raise HttpError(501, "raftsim has one root key and publishes none in advance: rotate it now")
+            content = {_ROOT_KEY: facts.new_id(), "CreateTime": facts.wall_ns()}
+            done = (yield Command(put_object_command(object_id(_ROOT_KEY), "", content))).value
+            headers = policies_changed(done).headers
+            key = _root_key((yield STORED_OBJECTS).value["policies"], facts)
+            return json_response(request, {"Index": done["index"], "Key": key}, headers)
+        case ("DELETE", "key", id):
+            if id == _root_key((yield STORED_OBJECTS).value["policies"], facts)["KeyID"]:
+                raise HttpError(500, "active root key cannot be deleted - call rotate first")
+            raise HttpError(500, "root key not found")
+    raise HttpError(405, "Invalid method")
+
+
+def _root_key(policies: Sequence[Mapping[str, Any]], facts: ServerInfo) -> dict[str, Any]:
+    """The key of the last rotation. The first one follows from the id of the cluster, and has no time."""
+    first = {_ROOT_KEY: str(uuid.uuid5(uuid.NAMESPACE_OID, facts.cluster_id)), "CreateTime": 0, "modify_index": 1}
+    [key] = objects(policies, _ROOT_KEY) or [first]
+    return {
+        "Algorithm": "aes256-gcm",
+        "CreateIndex": key["modify_index"],
+        "CreateTime": key["CreateTime"],
+        "KeyID": key[_ROOT_KEY],
+        "ModifyIndex": key["modify_index"],
+        "PublishTime": 0,
+        "State": "active",
+    }
+
+
+@asks
+def signing_keys(request: HttpRequest, facts: ServerInfo) -> Steps:
+    """The public keys for Nomad's workload identities. raftsim signs nothing, but clients wait until there is a key.
+
+    So there is one key with a valid format, the same on all servers. It is a hash of the cluster id and no product of
+    two known primes, so it has no private key.
+    """
+    params = regional_params(request, facts)
+    index = (yield ReadMembership(stale=params.stale)).value["index"]
+    return json_response(request, {"keys": [_key(facts.cluster_id)]}, consistency_headers(index, params, facts))
+
+
+def _key(cluster_id: str) -> dict[str, str]:
+    drawn = bytearray(shake_256(cluster_id.encode()).digest(_KEY_BYTES))
+    drawn[0] |= 0x80  # full length, and odd like every product of two large primes
+    drawn[-1] |= 1
+    modulus = urlsafe_b64encode(drawn).rstrip(b"=").decode()
+    kid = uuid.uuid5(uuid.NAMESPACE_OID, cluster_id)
+    return {"alg": "RS256", "e": "AQAB", "kid": str(kid), "kty": "RSA", "n": modulus, "use": "sig"}

@@ -1,0 +1,151 @@
+"""/v1/agent/monitor: streams the log of this server or another one, until the token's permissions change."""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import logging
+from collections.abc import AsyncGenerator, Callable
+from contextlib import aclosing, closing, suppress
+from typing import Any, Final
+
+from raftsim.http import request_response
+from raftsim.http.endpoints.stream_common import Rights
+from raftsim.http.errors import HttpError
+from raftsim.http.go_json import encode
+from raftsim.http.go_values import parse_bool, quote
+from raftsim.http.outcome_errors import failure
+from raftsim.http.query import Query
+from raftsim.http.request_response import JSON, HttpRequest, HttpResponse, ResponseHead, Streamed
+from raftsim.http.server_interface import ServerInfo
+from raftsim.network.remote_log import LEVELS, WINDOW_S, LogTap
+from raftsim.raft.errors import ProtocolViolation
+from raftsim.server.change_events import Gap
+from raftsim.server.known_servers import LEFT
+from raftsim.server.requests import REFUSED, UNREACHABLE, Outcome
+
+LOGGER: Final = logging.getLogger("raftsim.http")
+FRAME_BYTES: Final = 1024  # of lines
+_HEARTBEAT: Final = b"{}"
+_HEARTBEAT_WINDOWS: Final = 5  # one every second
+
+Windows = AsyncGenerator[bytes, None]  # the lines of each WINDOW_S, perhaps none
+
+
+def monitor(request: HttpRequest, facts: ServerInfo) -> Streamed | request_response.BackgroundResponse:
+    """Accepts any method. Sends `plain` lines, or JSON objects with lines in base64, without separators."""
+    query = request.query
+    level = (query.first("log_level") or "INFO").upper()
+    if level not in LEVELS:
+        raise HttpError(400, f"Unknown log level: {query.first('log_level')}")
+    as_json = _flag(query.first("log_json"), "log json")
+    plain = _flag(query.first("plain"), "plain")
+    location = _flag(query.first("log_include_location"), "log_include_location")
+    other = _other_server(query, facts)
+    laid_out = _lines if plain else _frames
+    headers = {"Content-Type": "text/plain" if plain else JSON}
+    if other:
+        windows = _while_allowed(request, facts, facts.follow_log_of(other, level, as_json=as_json, location=location))
+        return request_response.BackgroundResponse(
+            lambda _: _relayed(other, windows, laid_out, headers), stale=True, endless=True
+        )
+
+    def follow() -> LogTap:
+        tap = facts.follow_log(level, as_json=as_json, location=location)
+        LOGGER.debug("the log is followed: address=%s level=%s", request.remote, level)
+        return tap
+
+    return Streamed(laid_out(_while_allowed(request, facts, _own(follow))), headers=headers, endless=True)
+
+
+def _flag(text: str, name: str) -> bool:
+    flag = parse_bool(text or "false")
+    if flag is None:
+        raise HttpError(400, f"Unknown option for {name}: strconv.ParseBool: parsing {quote(text)}: invalid syntax")
+    return flag
+
+
+def _other_server(query: Query, facts: ServerInfo) -> str:
+    """The address of the server in the query, "" for this one. There are no client nodes."""
+    node, server = query.first("node_id"), query.first("server_id")
+    if node and server:
+        raise HttpError(400, "Cannot target node and server simultaneously")
+    if node:
+        raise HttpError(400, f"Unknown node {node}")
+    if not server:
+        return ""
+    status = facts.node.status()
+    if server == "leader":
+        if not status["leader"]:
+            raise HttpError(500, "No cluster leader")
+        server = status["leader"]
+    known: dict[str, dict[str, Any]] = {
+        name: member
+        for member in facts.node.members()
+        if member["status"] != LEFT
+        for name in (member["name"], member["id"])
+    }
+    if server not in known:
+        raise HttpError(400, f"unknown Nomad server {server}")
+    address: str = known[server]["address"]
+    return "" if known[server]["id"] == status["id"] else address
+
+
+async def _while_allowed(request: HttpRequest, facts: ServerInfo, windows: Windows) -> Windows:
+    with closing(Rights(facts, request.access, lambda: None)) as rights, suppress(Gap):
+        async with aclosing(windows):
+            async for text in windows:
+                if rights.changed():
+                    return
+                yield text
+
+
+async def _own(follow: Callable[[], LogTap]) -> Windows:
+    with closing(follow()) as tap:
+        while True:
+            await asyncio.sleep(WINDOW_S)
+            yield tap.take()
+
+
+async def _relayed(
+    address: str, windows: Windows, laid_out: Callable[[Windows], Windows], headers: dict[str, str]
+) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
+    """The log of the server at `address`, or an error if it cannot be reached."""
+    async with aclosing(laid_out(windows)) as pieces:
+        try:
+            await anext(windows)
+        except OSError:
+            yield failure(Outcome(REFUSED, reason=UNREACHABLE, detail=address))
+            return
+        except ProtocolViolation as error:
+            raise HttpError(500, f"rpc error: {error}") from None
+        yield ResponseHead(headers)
+        try:
+            async for piece in pieces:
+                yield piece
+        except (OSError, ProtocolViolation) as error:
+            LOGGER.info("the log of %s ends: %s", address, error or "nothing comes any more")
+
+
+async def _lines(windows: Windows) -> AsyncGenerator[bytes, None]:
+    async with aclosing(windows):
+        async for text in windows:
+            if text:
+                yield text
+
+
+async def _frames(windows: Windows) -> AsyncGenerator[bytes, None]:
+    count = 0
+    async with aclosing(windows):
+        async for text in windows:
+            count += 1
+            frames = [_frame(text[start : start + FRAME_BYTES]) for start in range(0, len(text), FRAME_BYTES)]
+            if count % _HEARTBEAT_WINDOWS == 0:
+                frames.append(_HEARTBEAT)
+            if frames:
+                yield b"".join(frames)
+
+
+def _frame(text: bytes) -> bytes:
+    # Nomad's key is FileEvent. Earlier releases had File, which stays the last one.
+    return encode({"Data": base64.b64encode(text).decode(), "FileEvent": "log", "File": "log"}, sort_keys=False)

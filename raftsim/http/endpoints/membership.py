@@ -1,0 +1,69 @@
+"""/v1/raftsim/members: reads and changes the voters and non-voters. In Nomad, only the autopilot can change them."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from raftsim.http.errors import HttpError
+from raftsim.http.go_json import decode_body, json_response
+from raftsim.http.node_requests import Attempt, Steps, asks
+from raftsim.http.outcome_errors import failure, not_found
+from raftsim.http.params import check_region, regional_params
+from raftsim.http.request_response import HttpRequest, HttpResponse
+from raftsim.http.server_interface import ServerInfo
+from raftsim.machine.acl_commands import is_uuid
+from raftsim.network.addresses import endpoint
+from raftsim.raft.config import LEARNER, REMOVE, VOTER
+from raftsim.server import requests
+from raftsim.server.requests import OK, ChangeMembership, ReadMembership
+
+MAX_CHANGES: Final = 25  # in one request
+_OPS: Final = {"voter": VOTER, "non-voter": LEARNER, "remove": REMOVE}
+_KEYS: Final = ("op", "id", "address")
+
+
+@asks
+def members(request: HttpRequest, facts: ServerInfo) -> Steps:
+    """GET: the members. PUT: apply all changes in the body in one step, and respond when they are committed."""
+    if request.method == "GET":
+        stale = regional_params(request, facts).stale
+        return json_response(request, (yield ReadMembership(stale=stale)).value)
+    changes = _changes(request, facts)
+    check_region(request.query, facts)
+    outcome = yield Attempt(ChangeMembership(changes))
+    if outcome.kind == OK:
+        return HttpResponse()
+    if outcome.reason == requests.INVALID:
+        raise HttpError(400, f"nothing was done: {outcome.detail}")
+    if outcome.reason == requests.NOT_FOUND:
+        raise HttpError(400, not_found(**outcome.detail))
+    return failure(outcome)
+
+
+def _changes(request: HttpRequest, facts: ServerInfo) -> tuple[tuple[str, str, str], ...]:
+    given = decode_body(request, "raftsim.Changes").get("changes")
+    if not isinstance(given, list) or not 0 < len(given) <= MAX_CHANGES:
+        raise HttpError(400, f'"changes" must be a list of 1 to {MAX_CHANGES} objects')
+    return tuple(_change(number, item, facts.raft_protocol) for number, item in enumerate(given, 1))
+
+
+def _change(number: int, item: Any, dialect: int) -> tuple[str, str, str]:
+    if not isinstance(item, dict) or not item.keys() <= set(_KEYS):
+        raise HttpError(400, f"change {number}: it must be an object with {', '.join(_KEYS)}")
+    op, id, address = (item.get(key, "") for key in _KEYS)
+    if not isinstance(op, str) or op not in _OPS:
+        raise HttpError(400, f'change {number}: "op" must be one of {", ".join(_OPS)}')
+    if not isinstance(id, str) or not isinstance(address, str) or not (id or address):
+        raise HttpError(400, f'change {number}: "id" or "address" must name the server')
+    is_address = dialect == 2 and not is_uuid(id)  # a UUID: a server with raft protocol 3
+    try:
+        for text in filter(None, (address, id if is_address else "")):
+            if op != "remove":  # an earlier version may have added a server with a wrong address
+                endpoint(text)
+    except ValueError as error:
+        raise HttpError(400, f"change {number}: {error}") from None
+    if is_address:
+        if id and address and id != address:
+            raise HttpError(400, f"change {number}: with raft_protocol 2 the id of a server is its address")
+        id = address = id or address
+    return _OPS[op], id, address

@@ -1,0 +1,137 @@
+"""/v1/namespaces and /v1/namespace/: lists, describes, and deletes namespaces.
+
+A namespace doesn't need an entry to hold variables. An entry only describes it.
+"""
+
+from __future__ import annotations
+
+import json
+from base64 import b64encode
+from collections.abc import Mapping, Sequence
+from hashlib import sha256
+from typing import Any, Final
+
+from raftsim.http import request_response
+from raftsim.http.absent_objects import ENTERPRISE
+from raftsim.http.blocking_queries import blocking_query
+from raftsim.http.endpoints.acl_common import STORED_OBJECTS, object_id, policies_changed
+from raftsim.http.endpoints.pagination import list_response
+from raftsim.http.errors import HttpError, multierror
+from raftsim.http.go_json import check_fields, check_texts, decode_body, json_response
+from raftsim.http.go_values import quote
+from raftsim.http.node_requests import Steps, asks
+from raftsim.http.params import check_region, consistency_headers, regional_params
+from raftsim.http.request_response import HttpRequest
+from raftsim.http.server_interface import ServerInfo
+from raftsim.machine import acl_commands
+from raftsim.machine.acl_commands import MAX_NAME_CHARS, objects, policy_name, put_object_command
+from raftsim.machine.acl_policy import MAX_RULES_BYTES
+from raftsim.server.requests import Command, Query
+
+NAMESPACE: Final = "/v1/namespace/"
+_USED: Final = Query(("list", "*", ""), stale=True)
+_KIND: Final = "Namespace"  # of the stored objects
+_DESCRIBED: Final = ("Capabilities", "Meta")
+_LICENSED: Final = ("ConsulConfiguration", "NodePoolConfiguration", "VaultConfiguration")
+_LIMITS: Final = ("DisabledNetworkModes", "DisabledTaskDrivers", "EnabledNetworkModes", "EnabledTaskDrivers")
+_DEFAULT: Final = "default"
+
+
+@asks
+def list_namespaces(request: HttpRequest, facts: ServerInfo) -> Steps:
+    """The described namespaces, and all with variables. A token sees those that its policies mention."""
+    params = regional_params(request, facts)
+    found = (yield blocking_query(STORED_OBJECTS.query, params)).value
+    known = _namespaces(found["policies"], (yield _USED).value["variables"].namespaces())
+    access = request.access
+    shown = [known[name] for name in sorted(known) if name.startswith(params.prefix) and access.any_variable(name)]
+    headers = consistency_headers(found["index"], params, facts)
+    return list_response(request, shown, params, lambda space: str(space["Name"]), headers)
+
+
+@asks
+def one_namespace(request: HttpRequest, facts: ServerInfo) -> Steps:
+    """PUT and POST describe a namespace, also at /v1/namespace."""
+    name = request.path.removeprefix(NAMESPACE.rstrip("/")).removeprefix("/")
+    if not name and request.path == NAMESPACE:
+        raise HttpError(400, "Missing Namespace Name")
+    if request.method in ("PUT", "POST"):
+        return (yield from _describe(request, facts, name))
+    params = regional_params(request, facts)
+    # The token is read like the first query, so a change must not begin with a stale one.
+    found = (yield STORED_OBJECTS if request.method == "DELETE" else blocking_query(STORED_OBJECTS.query, params)).value
+    used = (yield _USED).value["variables"].namespaces()
+    if request.method == "DELETE":
+        return (yield from _delete(name, _namespaces(found["policies"], ()), used))
+    headers = consistency_headers(found["index"], params, facts)
+    if (space := _namespaces(found["policies"], used).get(name)) is None:
+        return request_response.text_response(404, "Namespace not found", headers)
+    return json_response(request, space, headers)
+
+
+def _describe(request: HttpRequest, facts: ServerInfo, wanted: str) -> Steps:
+    body = _namespace_body(request)
+    name, description = body.get("name") or "", body.get("description") or ""
+    if wanted and name != wanted:
+        raise HttpError(400, "Namespace name does not match request path")
+    check_region(request.query, facts)
+    problem = f"description longer than {MAX_NAME_CHARS}" if len(description) > MAX_NAME_CHARS else ""
+    if not acl_commands.is_policy_name(name):
+        problem = f"invalid name {quote(name)}. Must match regex ^[a-zA-Z0-9-]{{1,128}}$"
+    if any(body.get(key.lower()) for key in _LICENSED):
+        problem = f"{' or '.join(_LICENSED)}: {ENTERPRISE}"
+    content = {_KIND: name, **{key: body[key.lower()] for key in _DESCRIBED if body.get(key.lower())}}
+    if len(json.dumps(content)) > MAX_RULES_BYTES:
+        problem = f"longer than {MAX_RULES_BYTES} bytes"
+    if problem:
+        raise HttpError(500, f"Invalid namespace {quote(name)}: {multierror(problem)}")
+    if quota := body.get("quota"):
+        raise HttpError(500, f"namespace {quote(name)} using non-existent quota {quote(quota)}")
+    return policies_changed((yield Command(put_object_command(object_id(_KIND, name), description, content))).value)
+
+
+def _namespace_body(request: HttpRequest) -> dict[str, Any]:
+    """Its fields by lower-case name. With one of a wrong type Go's clients could not read the list of namespaces."""
+    go = "structs.Namespace"
+    body = decode_body(request, go)
+    check_fields(body, go, name="string", description="string", quota="string", meta="object", capabilities="object")
+    given = {key.lower(): words for key, words in (body.get("capabilities") or {}).items()}
+    check_fields(given, f"{go}Capabilities", **dict.fromkeys(_LIMITS, "array"))
+    limits = {key: given.get(key.lower()) for key in _LIMITS}
+    for key, texts in {"Meta": (body.get("meta") or {}).values(), **limits}.items():
+        check_texts(texts or (), f"{go}.{key}")
+    return {**body, "capabilities": limits if given else None}
+
+
+def _delete(name: str, known: Mapping[str, Any], used: Sequence[str]) -> Steps:
+    if name == _DEFAULT:
+        raise HttpError(500, "can not delete default namespace")
+    if name in used:
+        raise HttpError(500, multierror(f"namespace {quote(name)} has variables associated with it"))
+    if name not in known:
+        raise HttpError(500, "namespace not found")
+    return policies_changed(
+        (yield Command(acl_commands.delete_policies_command([policy_name(object_id(_KIND, name))]))).value
+    )
+
+
+def _namespaces(policies: Sequence[Mapping[str, Any]], used: Sequence[str]) -> dict[str, dict[str, Any]]:
+    """The namespaces by name. `used`: the names of those with variables."""
+    plain: dict[str, Any] = dict.fromkeys(_DESCRIBED + _LICENSED)
+    plain |= {"CreateIndex": 1, "ModifyIndex": 1, "Description": "", "Quota": ""}
+    known = {
+        name: {**plain, "Name": name, "Hash": b64encode(sha256(name.encode()).digest()).decode()}
+        for name in (*used, _DEFAULT)
+    }
+    known[_DEFAULT]["Description"] = "Default shared namespace"
+    for stored in objects(policies, _KIND):
+        known[stored[_KIND]] = {
+            **plain,
+            "Name": stored[_KIND],
+            "Description": stored["description"],
+            "CreateIndex": stored["create_index"],
+            "ModifyIndex": stored["modify_index"],
+            "Hash": b64encode(stored["hash"]).decode(),
+            **{key: stored[key] for key in _DESCRIBED if key in stored},
+        }
+    return known

@@ -1,0 +1,113 @@
+"""Stub endpoints for Nomad features that raftsim doesn't have, such as jobs and client nodes.
+
+Lists are empty, lookups find nothing, and changes are rejected with the reason.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import partial
+from typing import Any, Final
+
+from raftsim.http import request_response
+from raftsim.http.absent_objects import ABSENT, ENTERPRISE, Absent
+from raftsim.http.blocking_queries import blocking_query
+from raftsim.http.endpoints.acl_common import require_acl
+from raftsim.http.errors import HttpError
+from raftsim.http.filter_expressions import Fields, request_filter
+from raftsim.http.go_json import decode_body, json_response
+from raftsim.http.go_values import MAX_INT64
+from raftsim.http.node_requests import Steps, asks
+from raftsim.http.params import check_region, consistency_headers, regional_params, require_method
+from raftsim.http.request_response import Answer, HttpRequest, HttpResponse
+from raftsim.http.server_interface import ServerInfo
+from raftsim.server.requests import ReadMembership
+
+_WITH_UUIDS: Final = ("allocations", "client nodes", "deployments", "evaluations")  # as names
+_NO_FIELDS: Final = Fields((), ())
+
+
+def absent_routes() -> Iterator[tuple[str, Callable[[HttpRequest, ServerInfo], Answer]]]:
+    """The handlers by path. A slash at the end means a subtree."""
+    yield from (("/v1/search", search), ("/v1/search/fuzzy", search), ("/v1/agent/keyring/", gossip_keyring))
+    for kind in ABSENT:
+        yield from ((f"/v1/{path}", partial(_list, kind)) for path in kind.lists.split())
+        yield from ((f"/v1/{path}", partial(_one, kind)) for path in kind.others.split())
+
+
+@asks
+def _list(kind: Absent, request: HttpRequest, facts: ServerInfo) -> Steps:
+    """An error if there is no leader. A blocking query waits for its whole time, because nothing ever changes."""
+    if request.method != "GET":
+        raise _refusal(kind, request)
+    params = regional_params(request, facts)
+    if "/acl/" in request.path:
+        require_acl(request, facts)
+    request_filter(params.filter, _NO_FIELDS)
+    if kind.name in _WITH_UUIDS and (strange := re.search("[^0-9a-f-]", params.prefix)):
+        problem = f"Invalid UUID: encoding/hex: invalid byte: U+{ord(strange[0]):04X} '{strange[0]}'"
+        raise HttpError(500, f"{kind.one} lookup failed: index error: {problem}")
+    yield blocking_query(("acl-bootstrap",), replace(params, index=MAX_INT64 if params.index else 0))
+    rows = [_pool(name, text) for name, text in kind.always.items() if name.startswith(params.prefix)]
+    return json_response(request, rows, consistency_headers(kind.index, params, facts))
+
+
+@asks
+def _one(kind: Absent, request: HttpRequest, facts: ServerInfo) -> Steps:
+    if request.method != "GET" or not kind.one:
+        raise _refusal(kind, request)
+    params = regional_params(request, facts)
+    yield ReadMembership(stale=params.stale)
+    headers = consistency_headers(kind.index, params, facts)
+    *parents, name = request.path.split("/")
+    if len(parents) > 3 and any(name in other.lists.split() for other in ABSENT):  # such as /v1/job/ID/allocations
+        return json_response(request, [], headers)
+    if name in kind.always:
+        return json_response(request, _pool(name, kind.always[name]), headers)
+    return request_response.text_response(404, f"{kind.one} not found", headers)
+
+
+def _refusal(kind: Absent, request: HttpRequest) -> HttpError:
+    """Nomad changes no list but that of the jobs."""
+    is_list = request.path.removeprefix("/v1/") in kind.lists.split()
+    return HttpError(405, "Invalid method") if is_list and kind is not ABSENT[0] else HttpError(501, kind.reason)
+
+
+def _pool(name: str, description: str) -> dict[str, Any]:
+    empty = dict.fromkeys(("Hash", "Meta", "SchedulerConfiguration"))
+    indexes = {"CreateIndex": 1, "ModifyIndex": 1}
+    return {**empty, **indexes, "Description": description, "Name": name, "NodeIdentityTTL": 24 * 3600 * 10**9}
+
+
+@asks
+def search(request: HttpRequest, facts: ServerInfo) -> Steps:
+    """`nomad status ID` looks for the ID among all kinds of objects: there are none."""
+    require_method(request, "PUT", "POST")
+    context = decode_body(request, "structs.SearchRequest").get("context") or "all"
+    params = regional_params(request, facts)
+    yield ReadMembership(stale=params.stale)
+    contexts = [context] if isinstance(context, str) and context != "all" else []
+    answer = {"Index": 0, "KnownLeader": True, "LastContact": 0, "NextToken": ""}
+    found = {"Matches": dict.fromkeys(contexts), "Truncations": dict.fromkeys(contexts, False)}
+    return json_response(request, answer | found, consistency_headers(0, params, facts))
+
+
+def gossip_keyring(_: HttpRequest, facts: ServerInfo) -> HttpResponse:
+    """As in Nomad without encrypted gossip. The key in `server.encrypt` changes with the configuration only."""
+    members = len(facts.node.members())
+    raise HttpError(500, f"{members}/{members} nodes reported failure")
+
+
+def nothing_to_do(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
+    """Garbage collection and summaries of jobs: there are no jobs."""
+    check_region(request.query, facts)
+    return HttpResponse()
+
+
+def license(request: HttpRequest, _: ServerInfo) -> HttpResponse:
+    """An endpoint of Nomad Enterprise."""
+    if request.method == "PUT":
+        raise HttpError(501, ENTERPRISE)
+    return HttpResponse(204)

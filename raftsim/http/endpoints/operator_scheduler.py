@@ -1,0 +1,92 @@
+"""/v1/operator/scheduler/configuration: stores the settings of Nomad's schedulers, which raftsim doesn't have."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from raftsim.http.errors import HttpError
+from raftsim.http.go_json import decode_body, json_response, kind
+from raftsim.http.node_requests import Steps, asks
+from raftsim.http.params import check_and_set, check_region, consistency_headers, regional_params
+from raftsim.http.request_response import HttpRequest
+from raftsim.http.server_interface import ServerInfo
+from raftsim.machine.replicated_config import ALGORITHMS, SCHEDULER, SchedulerConfig
+from raftsim.server.requests import Command, Query
+
+_FLAGS: Final = {
+    "MemoryOversubscriptionEnabled": "memory_oversubscription",
+    "PauseEvalBroker": "pause_eval_broker",
+    "RejectJobRegistration": "reject_job_registration",
+}
+_PREEMPTION: Final = {
+    "BatchSchedulerEnabled": "preempt_for_batch",
+    "ServiceSchedulerEnabled": "preempt_for_service",
+    "SysBatchSchedulerEnabled": "preempt_for_sysbatch",
+    "SystemSchedulerEnabled": "preempt_for_system",
+}
+_LIMIT: Final = "NodeLimitForFeasibilityChecks"
+
+
+@asks
+def scheduler(request: HttpRequest, facts: ServerInfo) -> Steps:
+    """GET: the configuration. PUT and POST replace all of it; keys that the body omits become false or zero."""
+    if request.method != "GET":
+        return (yield from _set_scheduler(request, facts))
+    params = regional_params(request, facts)
+    config = (yield Query((SCHEDULER.name,), params.stale)).value
+    fresh = consistency_headers(config["modify_index"], params, facts)
+    document = {
+        "Index": config["modify_index"],
+        "KnownLeader": fresh["X-Nomad-Knownleader"] == "true",
+        "LastContact": int(fresh["X-Nomad-Lastcontact"]) * 10**6,
+        "NextToken": "",
+        "SchedulerConfig": _shown_scheduler(config),
+    }
+    return json_response(request, document, fresh)
+
+
+def _set_scheduler(request: HttpRequest, facts: ServerInfo) -> Steps:
+    try:
+        config = _scheduler_config(decode_body(request, "structs.SchedulerConfiguration"))
+    except HttpError as error:
+        raise HttpError(400, f"Error parsing scheduler config: {error.text}") from None
+    if config.algorithm not in ALGORITHMS:
+        raise HttpError(400, f"invalid scheduler algorithm: {config.algorithm}")
+    cas = check_and_set(request.query)
+    check_region(request.query, facts)
+    result = (yield Command(SCHEDULER.command(config, cas))).value
+    document = {"Index": result["index"], "Updated": result["applied"]}
+    return json_response(request, document, {"X-Nomad-Index": str(result["index"])})
+
+
+def _scheduler_config(body: Mapping[str, Any]) -> SchedulerConfig:
+    preemption = _field(body, "PreemptionConfig", "object") or {}
+    preemption = {name.lower(): value for name, value in preemption.items()}
+    limit = _field(body, _LIMIT, "number") or 0
+    if limit != int(limit) or abs(limit) >= 1 << 63:
+        raise HttpError(400, f"json: cannot unmarshal {kind(limit)} into Go struct field .{_LIMIT} of type int")
+    return SchedulerConfig(
+        algorithm=_field(body, "SchedulerAlgorithm", "string") or ALGORITHMS[0],
+        node_limit_for_feasibility_checks=int(limit),
+        **{field: bool(_field(body, key, "bool")) for key, field in _FLAGS.items()},
+        **{field: bool(_field(preemption, key, "bool")) for key, field in _PREEMPTION.items()},
+    )
+
+
+def _field(body: Mapping[str, Any], key: str, wanted: str) -> Any:
+    value = body.get(key.lower())
+    if value is not None and kind(value) != wanted:
+        raise HttpError(400, f"json: cannot unmarshal {kind(value)} into Go struct field .{key} of type {wanted}")
+    return value
+
+
+def _shown_scheduler(config: Mapping[str, Any]) -> dict[str, Any]:
+    return {
+        "CreateIndex": config["create_index"],
+        "ModifyIndex": config["modify_index"],
+        "SchedulerAlgorithm": config["algorithm"],
+        _LIMIT: config["node_limit_for_feasibility_checks"],
+        "PreemptionConfig": {key: config[field] for key, field in _PREEMPTION.items()},
+        **{key: config[field] for key, field in _FLAGS.items()},
+    }

@@ -1,0 +1,62 @@
+"""Splits a sorted list into pages, according to `per_page` and `next_token`."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from raftsim.http.go_json import is_pretty, list_in_slices
+from raftsim.http.go_values import parse_uint
+from raftsim.http.params import ReadParams
+from raftsim.http.request_response import JSON, HttpRequest, SlicedResponse
+from raftsim.machine.base import Slices
+
+
+def list_response(
+    request: HttpRequest,
+    items: Iterable[dict[str, Any] | None],
+    params: ReadParams,
+    token_of: Callable[[dict[str, Any]], str],
+    headers: dict[str, str],
+) -> SlicedResponse:
+    """The page that begins at `params.next_token`. `items` are sorted by token. None: it is not shown."""
+
+    def body() -> Slices[list[bytes]]:
+        listed = []
+        for item in items:
+            if item is not None:
+                listed.append(item)
+            yield
+        page, next_token = _page(listed, params, token_of)
+        if next_token:
+            headers["X-Nomad-Nexttoken"] = next_token
+        return (yield from list_in_slices(page, pretty=is_pretty(request)))
+
+    headers["Content-Type"] = JSON
+    return SlicedResponse(body(), headers)
+
+
+def _page(
+    items: list[dict[str, Any]], params: ReadParams, token_of: Callable[[dict[str, Any]], str]
+) -> tuple[list[dict[str, Any]], str]:
+    """The page, and the token of the next one. A page is found even if its first item was deleted."""
+
+    def position(item: dict[str, Any]) -> tuple[int, str]:
+        return _position(token_of(item))
+
+    start, wanted = 0, _position(params.next_token)
+    if params.next_token and items:
+        if position(items[0]) > position(items[-1]):  # descending
+            start = len(items) - bisect_right(items[::-1], wanted, key=position)
+        else:
+            start = bisect_left(items, wanted, key=position)
+    end = start + params.per_page if params.per_page > 0 else len(items)
+    return items[start:end], token_of(items[end]) if end < len(items) else ""
+
+
+def _position(token: str) -> tuple[int, str]:
+    """The sort key of a page token `<index>.<id>` or `<id>`."""
+    number, dot, rest = token.partition(".")
+    index = parse_uint(number)
+    return (index, rest) if dot and isinstance(index, int) else (0, token)

@@ -1,0 +1,71 @@
+"""/v1/raftsim/events: streams this server's trace records as server-sent events.
+
+The first event, `begin`, has the header of a trace and the present state of the server. Each later event is one
+record, with the record's number as its id. A client that reconnects in time with its last id misses no record.
+Otherwise it gets a new `begin`, and so does a client that is too slow.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncGenerator
+from typing import Final
+
+from raftsim import __version__
+from raftsim.http.endpoints.stream_common import Heartbeat, Rights
+from raftsim.http.request_response import HttpRequest, Streamed
+from raftsim.http.server_interface import ServerInfo
+from raftsim.server.change_events import Gap
+from raftsim.trace.event_json import compact
+from raftsim.trace.file import Header
+from raftsim.trace.server_event_buffer import Missed
+
+TRACE_HEARTBEAT_S: Final = 15.0
+TRACE_HEARTBEAT: Final = b":\n\n"
+TRACE_WINDOW_S: Final = 0.05  # records of this time are sent together
+RECORDS_AT_ONCE: Final = 500  # records
+
+
+def trace_stream(request: HttpRequest, facts: ServerInfo) -> Streamed:
+    last = request.headers.get("last-event-id", "")
+    headers = {"Content-Type": "text/event-stream", "Cache-Control": "no-cache"}
+    begin = int(last) if last.isascii() and last.isdigit() and len(last) < 16 else -1
+    return Streamed(_events(request, facts, begin), headers=headers, endless=True)
+
+
+async def _events(request: HttpRequest, facts: ServerInfo, last: int) -> AsyncGenerator[bytes, None]:
+    """The records after number `last`. The stream ends when the rights of the token have changed."""
+    news = asyncio.Event()
+    tape = facts.tape
+    tape.follow(news.set, heartbeats=request.query.first("heartbeats") != "false")
+    rights = Rights(facts, request.access, news.set)
+    heartbeat = Heartbeat(TRACE_HEARTBEAT_S)
+    try:
+        while not rights.changed():
+            news.clear()
+            try:
+                records = tape.since(last)[:RECORDS_AT_ONCE]
+            except Missed:
+                last = tape.last
+                yield f"event: begin\nid: {last}\ndata: {_begin(facts)}\n\n".encode()
+                continue
+            if records:
+                last = records[-1][0]
+                yield "".join(f"id: {seq}\ndata: {line}\n\n" for seq, line in records).encode()
+                await asyncio.sleep(TRACE_WINDOW_S)
+            elif heartbeat.due():
+                yield TRACE_HEARTBEAT
+            else:
+                await heartbeat.wait(news)
+    except Gap:
+        return
+    finally:
+        rights.close()
+        tape.leave(news.set)
+
+
+def _begin(facts: ServerInfo) -> str:
+    """The header of a trace, with the present state of the server as `events`."""
+    header = Header(file="", scenario="", seed=0, servers={facts.name: facts.node.id}, version=__version__)
+    state = [facts.tape.now(kind, subject) for kind, subject in facts.node.state_as_events()]
+    return compact({**header.plain(), "events": state})

@@ -1,0 +1,104 @@
+"""Parses a variable from a request body, and renders variables and their locks as Nomad's JSON."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from raftsim.http import errors, request_response
+from raftsim.http.errors import HttpError
+from raftsim.http.go_json import check_fields, check_texts, decode_body, duration_ns, encode, is_pretty
+from raftsim.http.go_values import MAX_INT64, duration, quote
+from raftsim.http.request_response import JSON, HttpRequest, HttpResponse
+from raftsim.machine.acl_policy import READ, Access
+
+_KINDS: Final = {
+    **dict.fromkeys(("namespace", "path"), "string"),
+    **dict.fromkeys(("createindex", "createtime", "modifyindex", "modifytime"), "number"),
+    **dict.fromkeys(("items", "lock"), "object"),
+}
+_LOCK_KINDS: Final = {"id": "string", "ttl": "string number", "lockdelay": "string number"}
+_TYPE: Final = "structs.VariableDecrypted"
+_LOCK_TYPE: Final = "structs.VariableLock"
+# The lock of a variable in encoded JSON. No other text matches: quotes in strings are escaped, and items are strings.
+_LOCK: Final = re.compile(
+    rb'"Lock":( ?)\{\s*"ID": ?("(?:[^"\\]|\\.)*"),\s*"LockDelay": ?([0-9]+),\s*"TTL": ?([0-9]+)\s*\}'
+)
+
+
+def decode_variable(request: HttpRequest) -> dict[str, Any]:
+    """The variable in the body, with lower-case keys, also in its `lock`. Raises HttpError 400 with Go's message."""
+    body = decode_body(request, _TYPE)
+    if len(body) == 1 and type(body.get("items")) is dict:  # the usual body
+        return body
+    check_fields(body, _TYPE, **_KINDS)
+    lock = body.get("lock")
+    if lock is not None:
+        body["lock"] = lock = {name.lower(): value for name, value in lock.items()}
+        check_fields(lock, _LOCK_TYPE, **_LOCK_KINDS)
+    return body
+
+
+def items_of(body: Mapping[str, Any]) -> dict[str, str]:
+    items = {key: "" if value is None else value for key, value in (body.get("items") or {}).items()}
+    check_texts(items.values(), f"{_TYPE}.items")
+    return items
+
+
+def duration_of(lock: Mapping[str, Any], name: str) -> int:
+    """Nanoseconds, given as a number or as a text with units; 0 if missing."""
+    given = lock.get(name) or 0
+    if isinstance(given, str):
+        return duration_ns(given)
+    if abs(given) > MAX_INT64:
+        raise HttpError(400, f"time: invalid duration {quote(str(given))}")
+    return int(given)
+
+
+def encode_variables(value: object, *, pretty: bool = False) -> bytes:
+    """As `encode`, but locks have Nomad's key order and durations as texts."""
+    encoded = encode(value, pretty=pretty)
+    return _LOCK.sub(_in_words, encoded) if b'"Lock":' in encoded else encoded
+
+
+def variable_response(request: HttpRequest, value: object, headers: Mapping[str, str]) -> HttpResponse:
+    """200 with one variable or a list of them."""
+    body = encode_variables(value, pretty=is_pretty(request))
+    return HttpResponse(200, {"Content-Type": JSON, **headers}, body)
+
+
+def conflict(request: HttpRequest, variable: object, space: str, path: str, headers: Mapping[str, str]) -> HttpResponse:
+    """409 with the present variable: JSON as text/plain, because Nomad writes the status before the type."""
+    nothing = {"CreateIndex": 0, "CreateTime": 0, "ModifyIndex": 0, "ModifyTime": 0, "Namespace": space, "Path": path}
+    body = encode_variables(variable or nothing, pretty=is_pretty(request))
+    return HttpResponse(409, {"Content-Type": request_response.TEXT, **headers}, body, sniffed=True)
+
+
+def readable(request: HttpRequest, variable: Mapping[str, Any]) -> Mapping[str, Any]:
+    """A stored variable, without its items if the token of the request may write but not read it."""
+    return (
+        variable if request.access.variable(variable["Namespace"], variable["Path"], READ) else without_items(variable)
+    )
+
+
+def without_items(variable: Mapping[str, Any]) -> dict[str, Any]:
+    return {key: field for key, field in variable.items() if key != "Items"}
+
+
+def _in_words(match: re.Match[bytes]) -> bytes:
+    space, id, delay, ttl = match.groups()
+    words = [duration(int(ns)).encode() if int(ns) else b"" for ns in (ttl, delay)]
+    return b'"Lock":%b{"TTL":"%b","LockDelay":"%b","ID":%b}' % (space, *words, id)
+
+
+Metadata = dict[str, Any]
+
+
+def without_secrets(variable: Metadata, access: Access) -> Metadata:
+    """A client with the id of a lock holds the lock, so only management tokens see it in a variable."""
+    return variable if access.management else {key: field for key, field in variable.items() if key != "Lock"}
+
+
+def invalid_variable(text: str) -> HttpError:
+    return errors.ErrorAfterAuthorization(400, f"RPC Error:: 400,{text}")

@@ -1,0 +1,116 @@
+"""Builds the pages of /v1/vars in parts, so that a long list doesn't hold up other requests.
+
+The parts of a list never change (machine/variable_table.py), and each keeps its JSON. So equal requests share the
+work, and after a write only the changed part is encoded again.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple, Protocol
+
+from raftsim.http import go_json, request_response
+from raftsim.http.endpoints.variable_json import (
+    Metadata,
+    encode_variables,
+    without_secrets,
+)
+from raftsim.http.filter_expressions import Test
+from raftsim.http.params import ReadParams
+from raftsim.http.request_response import JSON
+from raftsim.machine.acl_policy import LIST, Access
+from raftsim.machine.base import Slices
+from raftsim.machine.variable_table import BLOCK, VariableList
+
+
+@dataclass(frozen=True, slots=True)
+class View:
+    """The variables that a client sees, and their form. Equal views of a part have equal JSON."""
+
+    access: Access
+    filter: str
+    passes: Test = field(compare=False)  # the compiled filter
+    pretty: bool
+
+
+class Shown(NamedTuple):
+    """The variables of a part that a client sees."""
+
+    number: int
+    json: bytes  # the items of a list
+
+
+class Part(Protocol):
+    """See `variable_table.Part`."""
+
+    def metadata(self) -> list[Metadata]: ...
+    def result(self, key: object) -> Any: ...
+    def keep(self, key: object, result: Shown) -> Shown: ...
+
+
+def page_of_variables(
+    listed: Sequence[Metadata], view: View, params: ReadParams, headers: dict[str, str]
+) -> request_response.SlicedResponse:
+    """The page that begins at the token `<namespace>.<path>`, with the token of the next page."""
+    headers["Content-Type"] = JSON
+    return request_response.SlicedResponse(_page(listed, view, params, headers), headers)
+
+
+def _page(listed: Sequence[Metadata], view: View, params: ReadParams, headers: dict[str, str]) -> Slices[list[bytes]]:
+    namespace, _, path = params.next_token.partition(".")
+    left = params.per_page if params.per_page > 0 else sys.maxsize
+    lists = []
+    for part in _parts(listed, (namespace, path)):
+        shown = part.result(view) or part.keep(view, _encoded((yield from _seen(part, view)), view))
+        if shown.number > left:  # the page ends in this part
+            seen = yield from _seen(part, view)
+            headers["X-Nomad-Nexttoken"] = f"{seen[left]['Namespace']}.{seen[left]['Path']}"
+            if left:
+                lists.append(_encoded(seen[:left], view).json)
+            break
+        if shown.number:
+            lists.append(shown.json)
+        left -= shown.number
+        yield
+    return go_json.joined(lists, pretty=view.pretty)
+
+
+def _seen(part: Part, view: View) -> Slices[list[Metadata]]:
+    """The variables of the part that the client may list and that pass its filter."""
+    access = view.access
+    if access.management and not view.filter:
+        return part.metadata()
+    seen = []
+    for metadata in part.metadata():
+        if access.variable(metadata["Namespace"], metadata["Path"], LIST) and view.passes(metadata):
+            seen.append(without_secrets(metadata, access))
+        yield
+    return seen
+
+
+def _encoded(seen: list[Metadata], view: View) -> Shown:
+    pretty = view.pretty
+    return Shown(len(seen), go_json.items(encode_variables(seen, pretty=pretty), pretty=pretty) if seen else b"")
+
+
+class _PlainPart(list[Metadata]):
+    """A part of a list from a machine that has no `VariableList`."""
+
+    def metadata(self) -> list[Metadata]:
+        return self
+
+    def result(self, _key: object) -> None:
+        return None
+
+    def keep(self, _key: object, result: Shown) -> Shown:
+        return result
+
+
+def _parts(listed: Sequence[Metadata], start: tuple[str, str]) -> Iterable[Part]:
+    """The variables from `start` on, in short parts."""
+    if isinstance(listed, VariableList):
+        return listed.parts(start)
+    rest = [metadata for metadata in listed if (metadata["Namespace"], metadata["Path"]) >= start]
+    return [_PlainPart(rest[first : first + BLOCK]) for first in range(0, len(rest), BLOCK)]

@@ -1,0 +1,205 @@
+"""Parses the `filter` parameter of list endpoints: a subset of go-bexpr over strings, numbers, and booleans.
+
+    expression = comparison | "not" expression | expression ("and" | "or") expression | "(" expression ")"
+    comparison = field ("==" | "!=" | ["not"] ("contains" | "matches")) value | value ["not"] "in" field
+               | field "is" ["not"] "empty"
+
+A value is "quoted", `quoted` or a bare word. After `matches` it is a regular expression. Python's take time without
+bound, so only those are accepted that try few ways to match a text.
+https://developer.hashicorp.com/nomad/api-docs#filtering
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from typing import Any, Final, NamedTuple
+
+from raftsim.http.errors import ErrorAfterAuthorization
+from raftsim.http.go_values import parse_bool, parse_uint, quote
+
+MAX_CHARS: Final = 2048
+MAX_DEPTH: Final = 32  # of parentheses and nots
+MAX_BRANCHES: Final = 3  # in a regular expression: repetitions and alternatives
+
+Test = Callable[[Mapping[str, Any]], bool]
+
+
+class Fields(NamedTuple):
+    """The fields that an expression may use. `texts` are texts or lists of texts. `prefix` may precede each name."""
+
+    texts: tuple[str, ...]
+    numbers: tuple[str, ...]
+    booleans: tuple[str, ...] = ()
+    prefix: str = ""
+
+
+VARIABLE: Final = Fields(
+    ("Namespace", "Path"),
+    ("CreateIndex", "CreateTime", "ModifyIndex", "ModifyTime"),
+    prefix="VariableMetadata.",  # Nomad wants it, earlier releases had only the bare names
+)
+_TOKEN: Final = re.compile(r'\s*(?:(==|!=|[()])|"([^"\\]*)"|`([^`]*)`|([\w/.~-]+))', re.ASCII)
+_END: Final = ("", "end")
+
+
+def request_filter(text: str, fields: Fields = VARIABLE) -> Test:
+    """The test for the parameter `filter` of a request; without one every record passes. Raises HttpError."""
+    if not text:
+        return lambda _: True
+    try:
+        return parse_filter(text, fields)
+    except ValueError as error:
+        problem = f"failed to create result paginator: failed to read filter expression: {error}"
+        raise ErrorAfterAuthorization(400, problem) from None
+
+
+def parse_filter(text: str, fields: Fields = VARIABLE) -> Test:
+    """Compile `text` to a test for records with these fields.
+
+    Raises ValueError with a message for the user. The test raises KeyError if a record lacks a field.
+    """
+    if len(text) > MAX_CHARS:
+        raise ValueError(f"the expression is longer than {MAX_CHARS} characters")
+    parser = _Parser(text, fields)
+    test = parser.either(0)
+    if parser.next != _END:
+        raise parser.unexpected("and, or, or the end")
+    return test
+
+
+class _Parser:
+    """A token is its text and its kind: "mark", "quoted", "word" or "end"."""
+
+    def __init__(self, text: str, fields: Fields) -> None:
+        self._text = text
+        self._fields = fields
+        self._position = 0
+        self.next = _END
+        self._take()
+
+    def unexpected(self, wanted: str) -> ValueError:
+        found = "the end" if self.next == _END else quote(self.next[0])
+        return ValueError(f"expected {wanted}, found {found}")
+
+    def either(self, depth: int) -> Test:
+        tests = [self._both(depth)]
+        while self._skip("or"):
+            tests.append(self._both(depth))
+        return tests[0] if len(tests) == 1 else lambda record: any(test(record) for test in tests)
+
+    def _both(self, depth: int) -> Test:
+        tests = [self._one(depth)]
+        while self._skip("and"):
+            tests.append(self._one(depth))
+        return tests[0] if len(tests) == 1 else lambda record: all(test(record) for test in tests)
+
+    def _one(self, depth: int) -> Test:
+        if depth > MAX_DEPTH:
+            raise ValueError(f"the expression is nested deeper than {MAX_DEPTH}")
+        if self._skip("not"):
+            return _negated(self._one(depth + 1))
+        if self._skip("(", "mark"):
+            test = self.either(depth + 1)
+            if not self._skip(")", "mark"):
+                raise self.unexpected('")"')
+            return test
+        return self._comparison()
+
+    def _comparison(self) -> Test:
+        first = self._value("a field or a value")
+        if self._skip("==", "mark"):
+            return self._equals(first, self._value("a value"))
+        if self._skip("!=", "mark"):
+            return _negated(self._equals(first, self._value("a value")))
+        if self._skip("is"):
+            negated = self._skip("not")
+            if not self._skip("empty"):
+                raise self.unexpected("empty")
+            return _negated(self._is_empty(first), yes=negated)
+        negated = self._skip("not")
+        if self._skip("contains"):
+            return _negated(self._contains(first, self._value("a value")), yes=negated)
+        if self._skip("in"):
+            return _negated(self._contains(self._value("a field"), first), yes=negated)
+        if self._skip("matches"):
+            return _negated(self._matches(first, self._value("a regular expression")), yes=negated)
+        raise self.unexpected("==, !=, contains, matches, in or is")
+
+    def _value(self, wanted: str) -> str:
+        text, kind = self.next
+        if kind not in ("quoted", "word"):
+            raise self.unexpected(wanted)
+        self._take()
+        return text.removeprefix(self._fields.prefix) if kind == "word" else text
+
+    def _skip(self, text: str, kind: str = "word") -> bool:
+        if self.next != (text, kind):
+            return False
+        self._take()
+        return True
+
+    def _take(self) -> None:
+        token = _TOKEN.match(self._text, self._position)
+        if token:
+            self._position = token.end()
+            kind = ("mark", "quoted", "quoted", "word")[(token.lastindex or 1) - 1]
+            self.next = (token[token.lastindex or 1], kind)
+        elif rest := self._text[self._position :].strip():
+            raise ValueError(f"cannot read {quote(rest[:20])}")
+        else:
+            self.next = _END
+
+    def _equals(self, field: str, value: str) -> Test:
+        if field in self._fields.texts:
+            return lambda record: bool(record[field] == value)
+        if field in self._fields.booleans:
+            flag = parse_bool(value)
+            if flag is None:
+                raise ValueError(f"{field} is true or false, and {quote(value)} is neither")
+            return lambda record: record[field] is flag
+        if field not in self._fields.numbers:
+            raise self._no_field(field)
+        number = parse_uint(value)
+        if isinstance(number, str):
+            raise ValueError(f"{field} is a number, and {quote(value)} is none")
+        return lambda record: bool(record[field] == number)
+
+    def _contains(self, field: str, value: str) -> Test:
+        self._check_text(field)
+        return lambda record: value in record[field]
+
+    def _matches(self, field: str, text: str) -> Test:
+        self._check_text(field)
+        if re.search(r"\)[*+?{]", text) or len(re.findall(r"[*+?{|]", text)) > MAX_BRANCHES:
+            few = f"at most {MAX_BRANCHES} of * + ? {{ |, none of them after a group"
+            raise ValueError(f"the expression {quote(text)} may take too long: it can have {few}")
+        try:
+            search = re.compile(text).search
+        except (re.error, OverflowError, RecursionError) as error:
+            raise ValueError(f"{quote(text)} is no regular expression: {error}") from None
+        return lambda record: any(search(value) for value in _texts(record[field]))
+
+    def _is_empty(self, field: str) -> Test:
+        self._check_text(field)
+        return lambda record: not record[field]
+
+    def _check_text(self, field: str) -> None:
+        if field in self._fields.numbers:
+            raise ValueError(f"{field} is a number: only == and != are for it")
+        if field in self._fields.booleans:
+            raise ValueError(f"{field} is true or false: only == and != are for it")
+        if field not in self._fields.texts:
+            raise self._no_field(field)
+
+    def _no_field(self, field: str) -> ValueError:
+        known = sorted((*self._fields.texts, *self._fields.numbers, *self._fields.booleans))
+        return ValueError(f"there is no field {quote(field)}: use one of {', '.join(known)}")
+
+
+def _texts(value: str | list[str]) -> list[str]:
+    return [value] if isinstance(value, str) else value
+
+
+def _negated(test: Test, *, yes: bool = True) -> Test:
+    return (lambda record: not test(record)) if yes else test

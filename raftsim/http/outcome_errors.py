@@ -1,0 +1,89 @@
+"""Turns a failed outcome into an HTTP error, with the Nomad messages that operators and client libraries know.
+
+As in Nomad, a text with status 500 has the prefix `rpc error: ` if another server sent the error, or if the
+connection to it failed. The header `X-Raft-Outcome` says `refused` (nothing happened) or `unknown`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Final
+
+from raftsim.http.go_values import quote
+from raftsim.http.request_response import HttpResponse, text_response
+from raftsim.server import requests
+from raftsim.server.requests import UNKNOWN, Outcome
+
+_TEXTS: Final[Mapping[str, Callable[[Outcome], str]]] = {
+    requests.NO_LEADER: lambda _: "No cluster leader",
+    requests.NOT_READY: lambda _: "Not ready to serve consistent reads",
+    requests.NOT_LEADER: lambda _: "node is not the leader",
+    requests.LEADERSHIP_LOST: lambda _: "leadership lost while committing log",
+    requests.LINK_LOST: lambda _: "EOF",
+    requests.STOPPED: lambda _: "raft is already shutdown",
+    requests.INVALID: lambda outcome: f"RPC Error:: 400,{outcome.detail}",
+    requests.BUSY: lambda outcome: f"too busy, nothing was done: {outcome.detail} is reached",
+    requests.UNREACHABLE: lambda outcome: f"failed to get conn: dial tcp {outcome.detail}: connect: connection refused",
+    requests.NOT_FOUND: lambda outcome: not_found(**outcome.detail),
+    requests.LAGGING: lambda outcome: f"refused, nothing was done: {outcome.detail}",
+    requests.NOT_A_VOTER: lambda _: _not_handed_over("node is not a voter"),
+    requests.TRANSFERRING: lambda _: _not_handed_over("leadership transfer in progress"),
+    requests.NOT_TAKEN: lambda outcome: _not_taken(outcome.kind == UNKNOWN),
+    requests.LAST_VOTER: lambda outcome: _last_voter(outcome.detail),
+    requests.TIMED_OUT: lambda outcome: _timed_out(outcome.kind == UNKNOWN),
+    requests.TOO_LARGE: lambda outcome: f"the answer has {outcome.detail} bytes, more than fit into a message",
+    requests.TOO_OLD: lambda outcome: _too_old(**outcome.detail),
+}
+_CODES: Final = {requests.INVALID: 400, requests.BUSY: 429}
+_ON_THE_WAY: Final = (requests.UNREACHABLE, requests.LINK_LOST, requests.TIMED_OUT)
+
+
+def failure(outcome: Outcome) -> HttpResponse:
+    """The response for an outcome that is refused or unknown."""
+    rollback = requests.rollback_of(outcome)
+    text = _TEXTS[outcome.reason](outcome) if rollback is None else _rolled_back(outcome, rollback)
+    status = _CODES.get(outcome.reason, 500)
+    failed_on_the_way = outcome.reason in _ON_THE_WAY and rollback is None
+    if status == 500 and (outcome.forwarded or failed_on_the_way):
+        text = f"rpc error: {text}"
+    response = text_response(status, text)
+    response.headers["X-Raft-Outcome"] = outcome.kind
+    return response
+
+
+def not_found(id: str | None = None, address: str | None = None) -> str:
+    wanted = f"address {quote(address)}" if address is not None else f"id {quote(id or '')}"
+    return f"{wanted} was not found in the Raft configuration"
+
+
+def _rolled_back(outcome: Outcome, rollback: Mapping[str, Any]) -> str:
+    cause = f"the new configuration had no quorum without {', '.join(rollback['missing_voters'])}"
+    if rollback["committed"]:
+        return f"membership change rolled back: {cause}. The previous configuration is in effect"
+    return (
+        f"{_TEXTS[outcome.reason](outcome)}. The membership change was rolled back because {cause},"
+        " but the rollback isn't committed. Check the configuration once there is a leader"
+    )
+
+
+def _last_voter(rest: Sequence[tuple[str, str]]) -> str:
+    remaining = " ".join(f"{{Nonvoter {id} {address}}}" for id, address in rest)
+    return f"need at least one voter in configuration: {{[{remaining}]}}"
+
+
+def _too_old(needed: int, servers: Sequence[str]) -> str:
+    behind = ", ".join(servers)
+    return f"refused, nothing was done: it takes peer protocol {needed} on every server, not yet on {behind}"
+
+
+def _not_handed_over(error: str) -> str:
+    return f"failed to transfer leadership in 3 attempts. last error: {error}"
+
+
+def _not_taken(unknown: bool) -> str:
+    return _not_handed_over("leadership transfer timeout") + ("; the target may still take over" if unknown else "")
+
+
+def _timed_out(unknown: bool) -> str:
+    end = "the outcome is unknown" if unknown else "nothing was changed"
+    return f"timed out waiting for the leader's answer; {end}"

@@ -1,0 +1,97 @@
+"""Forwards a request with a `region` parameter to a server in that region.
+
+The header `Via` says that a request was forwarded, so no server forwards it again. Otherwise it would go round in
+circles when the servers disagree on their regions.
+"""
+
+from __future__ import annotations
+
+from collections.abc import AsyncGenerator
+from typing import TYPE_CHECKING, Final
+
+from raftsim.http.errors import HttpError
+from raftsim.http.outcome_errors import failure
+from raftsim.http.request_response import BackgroundResponse, HttpRequest, HttpResponse, ResponseHead
+from raftsim.http.server_interface import OtherRegion, ServerInfo
+from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, Outcome
+
+if TYPE_CHECKING:
+    from aiohttp import ClientResponse, ClientSession
+
+CONNECT_S: Final = 5.0
+_REGIONAL: Final = (  # all others are about the agent that is asked
+    *("/v1/acl/", "/v1/agent/health", "/v1/agent/monitor", "/v1/event/stream", "/v1/nodes", "/v1/operator/"),
+    *("/v1/raftsim/members", "/v1/status/", "/v1/system/", "/v1/var"),
+)
+_VIA: Final = "1.1 raftsim"
+_ENDLESS: Final = ("/v1/agent/monitor", "/v1/event/stream")
+# Headers about one connection or its encoding, and those that each server adds itself.
+_OWN_OF_REQUESTS: Final = {
+    *("accept-encoding", "connection", "content-length", "expect", "host", "transfer-encoding", "via"),
+}
+_OWN_OF_RESPONSES: Final = {
+    *("connection", "content-encoding", "content-length", "date", "transfer-encoding", "vary"),
+    *("raftsim", "x-raft-commit-index", "x-raft-term"),
+}
+
+
+def forwarded(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse | None:
+    """The response of another region that this server knows; None if the request is not for one."""
+    region = request.query.first("region")
+    if region in ("", facts.region) or not request.raw_path.startswith(_REGIONAL):
+        return None
+    if _VIA in request.headers.get("via", ""):  # it was forwarded already
+        return None
+    other = facts.regions.get(region)
+    if other is None:
+        return None
+    return BackgroundResponse(lambda _: _forward(request, other), stale=True, endless=request.raw_path in _ENDLESS)
+
+
+async def _forward(
+    request: HttpRequest, region: OtherRegion
+) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
+    from aiohttp import ClientError, ClientSession, ClientTimeout
+
+    timeout = ClientTimeout(total=None, sock_connect=CONNECT_S)
+    async with ClientSession(timeout=timeout) as session:
+        try:
+            response = await _first_response(session, request, region)
+            whole = response.status != 200 or "Content-Length" in response.headers
+            body = await response.read() if whole else b""
+        except ClientError:  # the connection was lost after the request was sent, so a write may have been done
+            yield failure(Outcome(REFUSED if request.method == "GET" else UNKNOWN, reason=LINK_LOST))
+            return
+        async with response:
+            headers = {name: text for name, text in response.headers.items() if name.lower() not in _OWN_OF_RESPONSES}
+            if whole:
+                yield HttpResponse(response.status, headers, body)
+                return
+            yield ResponseHead(headers)
+            async for data in response.content.iter_any():
+                yield data
+
+
+async def _first_response(session: ClientSession, request: HttpRequest, region: OtherRegion) -> ClientResponse:
+    """The response of the first server that accepts a connection. Raises HttpError if there is none."""
+    from aiohttp import ClientConnectorError, ConnectionTimeoutError
+    from yarl import URL
+
+    headers = {name: text for name, text in request.headers.items() if name.lower() not in _OWN_OF_REQUESTS}
+    headers["Via"] = ", ".join(filter(None, (request.headers.get("via"), _VIA)))
+    reasons = []
+    for url in region.urls:
+        secured = url.startswith("https:")
+        try:
+            return await session.request(
+                request.method,
+                URL(f"{url}{request.raw_path}?{request.raw_query}", encoded=True),
+                headers=headers,
+                data=request.upload.pieces() if request.upload else request.body or None,
+                allow_redirects=False,
+                ssl=region.tls() if secured else True,
+                server_hostname=region.server_name if secured else None,
+            )
+        except (ClientConnectorError, ConnectionTimeoutError) as error:
+            reasons.append(str(error))
+    raise HttpError(500, f"rpc error: failed to get conn: {'; '.join(reasons)}")

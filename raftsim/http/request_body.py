@@ -1,0 +1,66 @@
+"""Reads the body of an HTTP request, enforcing limits on its size and on how long it takes to arrive."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+
+from aiohttp import web
+
+from raftsim.http.client_connection import LATE, ClientConnection
+from raftsim.http.errors import HttpError, bad_request
+
+
+class RequestBody:
+    """A body of at most `most` bytes. Its methods raise HttpError if it is too large, malformed, incomplete or late."""
+
+    def __init__(self, request: web.BaseRequest, connection: ClientConnection, most: int, limit_s: float) -> None:
+        self._content = request.content
+        self._connection = connection
+        self._most = most
+        self._limit_s = limit_s
+        if (request.content_length or 0) > most:
+            raise self._too_large()
+
+    async def read(self) -> bytes:
+        """The whole body, which must arrive within `limit_s`."""
+        if self._content.is_eof() and self._content.total_bytes <= self._most:
+            return self._content.read_nowait()
+        async with self._arriving():
+            body = b""
+            async for piece in self._content.iter_any():
+                body += piece
+                if len(body) > self._most:
+                    raise self._too_large()
+            return body
+
+    async def pieces(self) -> AsyncIterator[bytes]:
+        """The body while it arrives. Each piece may take `limit_s`."""
+        size = 0
+        while True:
+            async with self._arriving():
+                piece = await self._content.readany()
+            if not piece:
+                return
+            size += len(piece)
+            if size > self._most:
+                raise self._too_large()
+            yield piece
+
+    @asynccontextmanager
+    async def _arriving(self) -> AsyncIterator[None]:
+        try:
+            async with asyncio.timeout(self._limit_s) as limit:
+                self._connection.when_half_closed(lambda: limit.reschedule(0))
+                yield
+                self._connection.when_half_closed(None)
+        except TimeoutError:
+            if self._connection.half_closed:
+                raise HttpError(400, "failed to read stream: unexpected EOF") from None
+            raise HttpError(408, LATE, closes=True) from None
+        except web.RequestPayloadError:
+            raise bad_request() from None
+
+    def _too_large(self) -> HttpError:
+        return HttpError(413, f"the request body is larger than {self._most} bytes", closes=True)

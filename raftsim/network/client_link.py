@@ -1,0 +1,114 @@
+"""The server's side of the client protocol: passes one client's requests to the node and sends the responses.
+
+Requests go to the node as they arrive, many in one turn. Responses are sent together at the end of each iteration of
+the event loop. A client with too many pending requests is slowed down by TCP: the server stops reading from it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from functools import partial
+
+from raftsim.network.rpc_port import RpcPort
+from raftsim.network.wire import client_protocol
+from raftsim.network.wire.client_protocol import Answer, ClientHello, Dismissal, Welcome, encode_answer
+from raftsim.raft.errors import ProtocolViolation
+from raftsim.server.requests import REFUSED, TOO_LARGE, UNKNOWN, Command, Outcome
+
+
+class ClientLink:
+    """The connection with one client. The listener calls its methods for each event of the connection."""
+
+    def __init__(self, transport: asyncio.Transport, port: RpcPort) -> None:
+        self._transport = transport
+        self._service = port.service
+        self._limits = port.limits
+        self._time_slices = port.time_slices
+        self._waiting: dict[int, Callable[[Outcome], None]] = {}  # callbacks for the outcomes, by request number
+        self._encoding: dict[int, asyncio.Task[None]] = {}  # answers with lists, by request number
+        self._answers: list[bytes] = []  # frames to send at the end of this iteration of the loop
+        self._congested = False
+        self._closed = False
+
+    @property
+    def idle(self) -> bool:
+        return not self._waiting and not self._answers
+
+    def greet(self, payload: bytes, cluster_id: str, server_id: str) -> None:
+        """Answer the hello. Raises ProtocolViolation for a client of another cluster, after telling it the reason."""
+        try:
+            hello = client_protocol.decode_hello(payload)
+            if not isinstance(hello, ClientHello):
+                raise ProtocolViolation("a server's answer where a client's hello was expected")
+            if hello.cluster_id not in {"", cluster_id}:
+                raise ProtocolViolation(f"it looks for cluster {hello.cluster_id!r}, this is {cluster_id!r}")
+        except ProtocolViolation as violation:
+            self._transport.write(client_protocol.encode_hello(Dismissal(str(violation))))
+            raise
+        self._transport.write(
+            client_protocol.encode_hello(Welcome(cluster_id, server_id, self._service.leader_address()))
+        )
+
+    def take(self, payload: bytes) -> None:
+        """Pass a request to the node. Raises ProtocolViolation."""
+        number, request = client_protocol.decode_request(payload)
+        if number in self._waiting:
+            raise ProtocolViolation(f"request {number} is on its way already")
+        done = self._waiting[number] = partial(self._answer, number, isinstance(request, Command))
+        if len(self._waiting) == self._limits.max_client_requests:
+            self._transport.pause_reading()
+        self._service.client_request(request, done)
+
+    def congested(self, *, yes: bool) -> None:
+        """Stop reading requests while the client does not read its responses."""
+        self._congested = yes
+        self._read_on()
+
+    def closed(self) -> None:
+        """The connection has ended. The node may still carry out requests of this client."""
+        self._closed = True
+        self._answers.clear()
+        for task in self._encoding.values():
+            task.cancel()
+        if self._waiting:
+            self._service.clients_gone(set(self._waiting.values()))
+
+    def _answer(self, number: int, changes: bool, outcome: Outcome) -> None:
+        if self._closed or number not in self._waiting or number in self._encoding:
+            return
+        answer = Answer(number, outcome, self._service.leader_address() if outcome.forwarded else "")
+        if client_protocol.has_list(outcome.value):
+            self._encoding[number] = asyncio.get_running_loop().create_task(self._encode(answer))
+        else:
+            self._send(answer, encode_answer(answer), changes=changes)
+
+    async def _encode(self, answer: Answer) -> None:
+        frame = await self._time_slices.run(client_protocol.encode_list(answer))
+        del self._encoding[answer.number]
+        self._send(answer, frame, changes=False)
+
+    def _send(self, answer: Answer, frame: bytes, *, changes: bool) -> None:
+        """Send the frame with the others of this iteration. `changes`: the request may have changed something."""
+        del self._waiting[answer.number]
+        if len(frame) > self._limits.max_frame_bytes:
+            instead = Outcome(UNKNOWN if changes else REFUSED, reason=TOO_LARGE, detail=len(frame))
+            frame = encode_answer(Answer(answer.number, instead, answer.leader_address))
+        if not self._answers:
+            asyncio.get_running_loop().call_soon(self._flush)
+        self._answers.append(frame)
+
+    def _flush(self) -> None:
+        if self._closed or not self._answers:
+            return
+        self._transport.write(b"".join(self._answers))
+        self._answers.clear()
+        self._read_on()
+
+    def _read_on(self) -> None:
+        if self._closed or self._transport.is_closing():
+            return
+        if self._congested or len(self._waiting) >= self._limits.max_client_requests:
+            self._transport.pause_reading()
+        else:
+            self._transport.resume_reading()

@@ -1,0 +1,51 @@
+"""Rate-limits the warnings about connections that were closed because of an error.
+
+Without the limit, anyone who can open connections could fill the disk with log lines.
+"""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Callable
+from typing import Final
+
+MAX_LINES: Final = 10
+WINDOW_S: Final = 10.0
+REPEAT_S: Final = 300.0  # between warnings about the same persistent problem
+MAX_PERSISTENT: Final = 64  # persistent problems that are remembered
+
+
+class ConnectionWarnings:
+    """Logs at most MAX_LINES warnings in WINDOW_S. The next window begins with the number of the others."""
+
+    def __init__(self, logger: logging.Logger, now: Callable[[], float] = time.monotonic) -> None:
+        self._logger = logger
+        self._now = now
+        self._window_ends_s = 0.0
+        self._lines = 0
+        self._kept_back = 0
+        self._last_logged_s: dict[str, float] = {}  # by the reason of a persistent problem
+
+    def tell_persistent(self, who: str, why: str) -> None:
+        """Log like `tell`, but only once in REPEAT_S for each reason. Use it for problems that recur at every retry."""
+        now_s = self._now()
+        self._last_logged_s = {reason: at_s for reason, at_s in self._last_logged_s.items() if now_s - at_s < REPEAT_S}
+        if why in self._last_logged_s:
+            return
+        self.tell(who, why)
+        if len(self._last_logged_s) < MAX_PERSISTENT:
+            self._last_logged_s[why] = now_s
+
+    def tell(self, who: str, why: str) -> None:
+        """Log that the connection with `who` was closed, and the reason."""
+        now_s = self._now()
+        if now_s >= self._window_ends_s:
+            if self._kept_back:
+                self._logger.warning("closed %d more connections that are not listed here", self._kept_back)
+            self._window_ends_s, self._lines, self._kept_back = now_s + WINDOW_S, 0, 0
+        if self._lines < MAX_LINES:
+            self._lines += 1
+            self._logger.warning("closed the connection with %s: %s", who, why)
+        else:
+            self._kept_back += 1

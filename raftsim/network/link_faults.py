@@ -1,0 +1,144 @@
+"""Link faults of a live server: delays, duplicates, or drops sent messages, and holds or drops received ones.
+
+The TCP connections stay open. To the protocol a cut looks like a partition: no messages arrive. Delays, losses and
+duplicates follow the models of the simulated network (`raftsim.server.faults.link_model`). The sending end loses,
+duplicates and delays messages; the receiving end cuts, clogs and holds.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
+from math import inf
+from random import Random
+from typing import Final
+
+from raftsim.raft.errors import ProtocolViolation
+from raftsim.raft.messages import Message
+from raftsim.server.faults import link_model
+from raftsim.server.faults.link_model import Link, LinkModel, LossReason, Match, NetworkModel
+from raftsim.server.ports import Observer, PeerMessage
+from raftsim.trace.events import DROP, DUPLICATE
+
+MAX_HELD: Final = 10_000  # messages; further ones are not held
+
+Act = Callable[[PeerMessage], object]  # the final step for a message: send it or deliver it
+
+
+class Hold:
+    """Received messages that are held back, each under a growing number with the time of its arrival."""
+
+    def __init__(self, match: Match, limit: int | None) -> None:
+        self.caught = 0
+        self.held: dict[int, tuple[float, PeerMessage, Act]] = {}
+        self._match = match
+        self._limit = MAX_HELD if limit is None else limit
+
+    def takes(self, message: PeerMessage, act: Act) -> bool:
+        """Whether this hold keeps `message`. If so, the hold calls `act` later."""
+        if not isinstance(message, Message) or self.caught >= self._limit or not self._match.fits(message):
+            return False
+        self.caught += 1
+        self.held[self.caught] = (time.monotonic(), message, act)
+        return True
+
+
+class LinkFaults:
+    """The link faults of one server. `blocked` are the ids of peers without any traffic, in both directions.
+
+    `cuts`: links cut in one direction; `clogs`: link -> the time at which it delivers again; `models`: peer -> the
+    model of the link to it; `holds`: by name. `felt` counts the effects by link, `dropped` the messages lost to cuts.
+    """
+
+    def __init__(self) -> None:
+        self.blocked: frozenset[str] = frozenset()
+        self.cuts: frozenset[Link] = frozenset()
+        self.clogs: Mapping[Link, float] = {}
+        self.models: Mapping[str, NetworkModel] = {}
+        self.holds: dict[str, Hold] = {}
+        self.dropped = 0
+        self.felt: Counter[tuple[Link, str]] = Counter()
+        self.observer: Observer | None = None
+        self._journeys = LinkModel(Random())
+
+    def block(self, peer_ids: Iterable[str]) -> None:
+        """Block exactly these peers; an empty list unblocks all."""
+        self.blocked = frozenset(peer_ids)
+
+    def send(self, message: PeerMessage, transmit: Callable[[PeerMessage], bool]) -> bool:
+        """Call `transmit` for every copy of `message` when it is due. False: the message was certainly not sent."""
+        if self._is_cut(message, message.dst):
+            return True  # the sender cannot notice a partition
+        model = self.models.get(message.dst)
+        if model is None:
+            return transmit(message)
+        link, now = (message.src, message.dst), time.monotonic()
+        self.felt[link, link_model.SENT] += 1
+        if type(message) in link_model.RELAYED:
+            self._later(self._journeys.in_order(link, model, now), transmit, message)
+            return True
+        copies = self._journeys.send(link, model, message, now)
+        if len(copies) > 1:
+            self.felt[link, DUPLICATE] += 1
+            self._tell(DUPLICATE, message)
+        for copy in copies:
+            if isinstance(copy, str):
+                self._lose(message, copy)
+                continue
+            self.felt[link, link_model.THIN] += model.bytes_per_s < inf
+            self._later(copy, transmit, message)
+        return True
+
+    def arrive(self, message: PeerMessage, hand_in: Act) -> None:
+        """Call `hand_in` for a received message: at once, later or never."""
+        if any(hold.takes(message, hand_in) for hold in self.holds.values()):
+            return
+        link = (message.src, message.dst)
+        until = self.clogs.get(link, -inf)
+        if until > time.monotonic():
+            self.felt[link, link_model.CLOG] += 1
+            self._later(until, lambda message: self.arrive(message, hand_in), message)
+        elif not self._is_cut(message, message.src):
+            hand_in(message)
+
+    def silences(self, peer: str) -> bool:
+        """Whether no signal of this peer gets through, not even a refused connection."""
+        return peer in self.blocked or any(link[0] == peer for link in self.cuts)
+
+    def release(self, name: str, verb: str, numbers: Iterable[int]) -> None:
+        """Deliver, drop or duplicate (`verb`) these messages of a hold. Numbers that it does not have are ignored."""
+        hold = self.holds[name]
+        for number in [number for number in numbers if number in hold.held]:
+            _, message, hand_in = hold.held[number] if verb == "duplicate" else hold.held.pop(number)
+            if verb == "drop":
+                self._lose(message, link_model.DROPPED)
+            else:
+                _do(hand_in, message)
+
+    def _is_cut(self, message: PeerMessage, peer: str) -> bool:
+        blocked = peer in self.blocked
+        if not blocked and (message.src, message.dst) not in self.cuts:
+            return False
+        self.dropped += 1
+        self._lose(message, link_model.BLOCKED if blocked else link_model.CUT)
+        return True
+
+    def _lose(self, message: PeerMessage, why: LossReason) -> None:
+        self.felt[(message.src, message.dst), why] += 1
+        self._tell(DROP, (message, why))
+
+    def _tell(self, kind: str, subject: object) -> None:
+        if self.observer is not None:
+            self.observer(kind, subject)
+
+    def _later(self, when: float, act: Act, message: PeerMessage) -> None:
+        asyncio.get_running_loop().call_later(when - time.monotonic(), _do, act, message)
+
+
+def _do(act: Act, message: PeerMessage) -> None:
+    """Run `act`. Ignore a ProtocolViolation, because the connection that brought the message has read on."""
+    with suppress(ProtocolViolation):
+        act(message)

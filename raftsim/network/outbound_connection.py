@@ -1,0 +1,76 @@
+"""The dialing end of a connection between two servers.
+
+The dialer sends a Hello and the acceptor responds with its own. After that, messages flow only from the dialer to the
+acceptor.
+"""
+
+from __future__ import annotations
+
+import asyncio
+
+from raftsim.network.connection import Connection
+from raftsim.network.rpc_port import RpcPort
+from raftsim.network.wire import cluster_key, refusal
+from raftsim.network.wire.frames import HEADER_BYTES
+from raftsim.network.wire.handshake import accept_hello, encode_hello
+from raftsim.raft.errors import ProtocolViolation
+from raftsim.server.ports import PeerInfo
+
+
+class Outbound(Connection):
+    """The dialling end. `greeted` resolves to the peer, or fails with the reason why there is no connection."""
+
+    def __init__(self, port: RpcPort, peer_id: str) -> None:
+        super().__init__(port)
+        self._peer: PeerInfo  # once its Hello is accepted
+        self.peer_id = peer_id
+        self.greeted: asyncio.Future[PeerInfo] = asyncio.get_running_loop().create_future()
+        self.violation: ProtocolViolation | None = None
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        super().connection_made(transport)
+        self.transport.write(encode_hello(self.mine))
+
+    def data_received(self, data: bytes) -> None:
+        try:
+            for payload in self.frames.feed(data):
+                if self.greeted.done():
+                    refusal.unrefused(payload)
+                    raise ProtocolViolation("it sent something after its hello, against the direction of the link")
+                self._take(payload)
+        except ProtocolViolation as violation:
+            self.violation = violation
+            if not self.greeted.done():
+                # Not as IdentityTaken, which stops this server: the other side has not proved the key.
+                is_unproved = isinstance(violation, refusal.IdentityTaken)
+                self.greeted.set_exception(ProtocolViolation(str(violation)) if is_unproved else violation)
+            self.abort()
+
+    def _take(self, payload: bytes) -> None:
+        """Take the Hello of the peer, then its proof if both servers have a key. Raises ProtocolViolation."""
+        if self.hellos:
+            self.key.check(payload, cluster_key.ACCEPTOR, *self.hellos)
+            self.transport.write(self.key.proof(cluster_key.DIALLER, *self.hellos))
+        else:
+            hello = accept_hello(payload, self.mine, expected=self.peer_id)
+            self.key.demand(hello.nonce)
+            self._peer = hello.info
+            if self.key.secret and hello.nonce:
+                self.hellos = encode_hello(self.mine)[HEADER_BYTES:], payload
+                return
+        self.greeted.set_result(self._peer)
+
+    def connection_lost(self, error: Exception | None) -> None:
+        if not self.greeted.done():
+            self.greeted.set_exception(error or ConnectionResetError("closed during the handshake"))
+        super().connection_lost(error)
+
+    async def close(self) -> None:
+        """Close after everything is sent, or after `linger_s`."""
+        self.transport.close()
+        try:
+            async with asyncio.timeout(self.limits.linger_s):
+                await self.ended.wait()
+        except TimeoutError:
+            self.abort()
+            await self.ended.wait()

@@ -1,0 +1,165 @@
+"""The link to one peer: a connection that this server dials, and redials when it breaks."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import math
+from collections.abc import Callable
+from random import Random
+from typing import Final
+
+from raftsim.network.addresses import endpoint
+from raftsim.network.outbound_connection import Outbound
+from raftsim.network.rpc_port import RpcPort
+from raftsim.network.tls import TlsError
+from raftsim.network.wire import refusal
+from raftsim.network.wire.refusal import encode_refusal
+from raftsim.raft.errors import ProtocolViolation
+from raftsim.server.ports import PeerInfo
+
+_DIAL_S: Final = 60.0
+logger: Final = logging.getLogger("raftsim.rpc")
+
+
+class Link:
+    """Dials at once. `up` is called for every new connection, `lost` for every one that breaks. `refused` is called
+    when the peer refuses the next connection after a break: its process has ended. `rejected` gets the
+    reason when one of the two servers does not accept the other.
+
+    Without `port.tls` nothing is encrypted. `task` ends after the link is closed and everything is cleaned up.
+    """
+
+    def __init__(
+        self,
+        port: RpcPort,
+        peer_id: str,
+        address: str,
+        rng: Random,
+        *,
+        up: Callable[[PeerInfo], None],
+        lost: Callable[[str], None],
+        refused: Callable[[str], None],
+        rejected: Callable[[str, Exception], None],
+    ) -> None:
+        self.peer_id = peer_id
+        self.address = address
+        self.used = False  # set by `send`
+        self._port = port
+        self._limits = port.limits
+        self._rng = rng
+        self._on_up, self._on_lost, self._on_refused, self._on_rejected = up, lost, refused, rejected
+        self._was_up = False  # a connection broke, and the link does not know yet whether the peer's process has ended
+        self._loop = asyncio.get_running_loop()
+        self._connection: Outbound | None = None  # None while the link is down
+        self._queue: list[bytes] = []  # the frames of this turn, to be sent together
+        self._queued_bytes = 0
+        self._redial = asyncio.Event()
+        self.task = self._loop.create_task(self._run(), name=f"link to {peer_id}")
+
+    @property
+    def up(self) -> bool:
+        return self._transport() is not None
+
+    def send(self, frame: bytes) -> bool:
+        """Send `frame` together with the others of this turn. False: the link is down or its buffer is full."""
+        self.used = True
+        transport = self._transport()
+        if transport is None:
+            return False
+        if self._queued_bytes + transport.get_write_buffer_size() + len(frame) > self._limits.max_outgoing_bytes:
+            return False
+        if not self._queue:
+            self._loop.call_soon(self._flush)
+        self._queue.append(frame)
+        self._queued_bytes += len(frame)
+        return True
+
+    def redial(self) -> None:
+        """Dial at once instead of waiting for the next attempt: the peer is known to run."""
+        self._redial.set()
+
+    def close(self) -> None:
+        """Close the link after the queued frames are sent."""
+        self._flush()
+        self.task.cancel()
+
+    def abort(self) -> None:
+        """Close the link at once."""
+        if self._connection is not None:
+            self._connection.abort()
+        self.task.cancel()
+
+    def _transport(self) -> asyncio.Transport | None:
+        connection = self._connection
+        return None if connection is None or connection.transport.is_closing() else connection.transport
+
+    def _flush(self) -> None:
+        frames, self._queue, self._queued_bytes = self._queue, [], 0
+        transport = self._transport()
+        if frames and transport is not None:
+            transport.writelines(frames)
+
+    async def _run(self) -> None:
+        wait_s = self._limits.reconnect_min_s
+        hurried_s = -math.inf
+        while True:
+            self._redial.clear()
+            try:
+                await self._carry(await self._dial())
+                wait_s = self._limits.reconnect_min_s
+                now_s = self._loop.time()
+                if now_s - hurried_s >= wait_s:  # otherwise a peer that closes at once would keep this loop busy
+                    hurried_s = now_s
+                    continue
+            except refusal.OtherCluster as error:
+                self._port.warnings.tell_persistent(f"{self.peer_id!r} at {self.address}", str(error))
+                self._on_rejected(self.peer_id, error)
+            except (ProtocolViolation, TlsError) as error:
+                self._port.warnings.tell(f"{self.peer_id!r} at {self.address}", str(error))
+                self._on_rejected(self.peer_id, error)
+            except (OSError, ValueError) as error:
+                logger.debug("cannot reach %r at %s: %s", self.peer_id, self.address, error or type(error).__name__)
+                if self._was_up and isinstance(error, ConnectionRefusedError):
+                    self._was_up = False
+                    self._on_refused(self.peer_id)
+            try:
+                # Jitter: servers that lost each other at the same moment should not dial at the same moment.
+                async with asyncio.timeout(wait_s * self._rng.uniform(0.5, 1.0)):
+                    await self._redial.wait()
+                wait_s = self._limits.reconnect_min_s
+            except TimeoutError:
+                wait_s = min(2 * wait_s, self._limits.reconnect_max_s)
+
+    async def _dial(self) -> Outbound:
+        host, port = endpoint(self.address)
+        connection = Outbound(self._port, self.peer_id)
+        try:
+            async with asyncio.timeout(min(self._limits.handshake_timeout_s, _DIAL_S)):
+                await self._loop.create_connection(lambda: self._secured(connection), host, port)
+                await connection.greeted
+        except BaseException:
+            connection.greeted.cancel()
+            connection.abort()
+            raise
+        return connection
+
+    def _secured(self, connection: Outbound) -> asyncio.Protocol:
+        return connection if self._port.tls is None else self._port.tls.dial_peer(connection, refusal=encode_refusal)
+
+    async def _carry(self, connection: Outbound) -> None:
+        """Use an open connection until it ends."""
+        logger.info("connected to %r at %s", self.peer_id, self.address)
+        self._was_up = False
+        self._connection = connection
+        try:
+            self._on_up(connection.greeted.result())
+            await connection.ended.wait()
+        finally:
+            self._connection = None
+            await connection.close()
+        logger.info("lost the connection to %r at %s", self.peer_id, self.address)
+        self._was_up = True
+        self._on_lost(self.peer_id)
+        if connection.violation:
+            raise connection.violation

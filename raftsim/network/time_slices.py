@@ -1,0 +1,79 @@
+"""Runs long jobs on the event loop in time slices, so that they don't hold up heartbeats and other requests.
+
+Invariant: in one iteration of the loop all works together take about two slices. One is for new works, which have not
+taken as much as a slice yet: most of them are short and end before. The other is for one long work at a time. Each of
+these has its turn for a while, so that the next one finds the results that both can use, and then goes to the end of
+the queue.
+
+A slice is CPU time. On a busy machine, short work would otherwise count as long because other programs interrupt it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time  # not its functions by name: browsers import this module, and lack `thread_time`
+from contextlib import closing
+from typing import Final, TypeVar
+
+from raftsim.machine.base import Slices
+
+T = TypeVar("T")
+
+SLICE_S: Final = 0.002
+TURN_S: Final = 0.1
+
+
+class TimeSlices:
+    """`run` may be called by many tasks of one event loop."""
+
+    def __init__(self) -> None:
+        self._left_s = SLICE_S  # of the slice for new works in this iteration of the loop
+        self._renewal = asyncio.Event()
+        self._turn = asyncio.Lock()
+
+    async def run(self, work: Slices[T]) -> T:
+        """Do the work, and return its result. Each `next` of the generator should take much less than a slice."""
+        with closing(work):
+            end, taken_s = None, 0.0
+            while end is None and taken_s < SLICE_S:
+                while self._left_s <= 0:
+                    await self._renewal.wait()
+                before_s = self._left_s
+                end = self._begin(work)
+                taken_s += before_s - self._left_s
+            while end is None:
+                async with self._turn:
+                    until = time.thread_time() + TURN_S
+                    while end is None and time.thread_time() < until:
+                        await asyncio.sleep(0)
+                        end = _go_on(work, SLICE_S)
+        return end[0]
+
+    def _begin(self, work: Slices[T]) -> tuple[T] | None:
+        if self._left_s == SLICE_S:
+            asyncio.get_running_loop().call_soon(self._renew)
+        began = time.thread_time()
+        try:
+            return _go_on(work, self._left_s)
+        finally:
+            self._left_s -= time.thread_time() - began
+
+    def _renew(self) -> None:
+        self._left_s = SLICE_S
+        self._renewal.set()
+        self._renewal.clear()
+
+
+def _go_on(work: Slices[T], for_s: float) -> tuple[T] | None:
+    """Go on with the work for this CPU time. Returns its result in a tuple, or None before the end."""
+    end_s, look_s = time.thread_time() + for_s, time.perf_counter() + for_s  # CPU time takes much longer to read
+    try:
+        while True:
+            next(work)
+            if time.perf_counter() >= look_s:
+                left_s = end_s - time.thread_time()
+                if left_s <= 0:
+                    return None
+                look_s = time.perf_counter() + left_s
+    except StopIteration as end:
+        return (end.value,)

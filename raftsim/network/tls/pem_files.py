@@ -1,0 +1,58 @@
+"""Names, reads, and writes certificate and key files, using Nomad's filenames."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from types import ModuleType
+from typing import TYPE_CHECKING
+
+from raftsim.network.tls import TlsError
+
+if TYPE_CHECKING:
+    from raftsim.network.tls.certificates import Issued
+
+MAX_FILE_BYTES = 1 << 20
+
+
+def ca_files(domain: str) -> tuple[str, str]:
+    """The file names of an authority's certificate and key."""
+    return f"{domain}-agent-ca.pem", f"{domain}-agent-ca-key.pem"
+
+
+def certificate_files(role: str, region: str, domain: str) -> tuple[str, str]:
+    """The file names of a certificate and its key."""
+    return f"{region}-{role}-{domain}.pem", f"{region}-{role}-{domain}-key.pem"
+
+
+def issuing() -> ModuleType:
+    """The module `certificates`. Raises TlsError when the library `cryptography` is not installed."""
+    try:
+        from raftsim.network.tls import certificates
+    except ImportError:
+        raise TlsError(
+            "certificates need the library cryptography, which is not installed: pip install 'raftsim[tls]'"
+        ) from None
+    return certificates
+
+
+def read_pem(path: Path) -> bytes:
+    """The bytes of a PEM file. Raises TlsError."""
+    try:
+        with path.open("rb") as file:
+            data = file.read(MAX_FILE_BYTES + 1)
+    except OSError as error:
+        raise TlsError(f"{path}: {error.strerror}") from None
+    if len(data) > MAX_FILE_BYTES:
+        raise TlsError(f"{path}: larger than {MAX_FILE_BYTES} bytes")
+    return data
+
+
+def write_pem(issued: Issued, certificate: Path, key: Path) -> None:
+    """Create both files, which must not exist; only the owner can read the key. Raises TlsError."""
+    for path, data, mode in ((key, issued.key, 0o600), (certificate, issued.certificate, 0o644)):
+        try:
+            with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as file:
+                file.write(data)
+        except OSError as error:
+            raise TlsError(f"{path}: {error.strerror}") from None

@@ -1,0 +1,117 @@
+"""The discovery messages: one request and one response between servers that may belong to different clusters.
+
+They use the RPC port, and the connection closes after the response. `server/discovery.py` has the protocol.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any, Final
+
+from raftsim.network.wire import packing, records
+from raftsim.network.wire.frames import (
+    frame,
+)
+from raftsim.network.wire.message_codec import ADDRESS, INFO
+from raftsim.network.wire.records import DATA, FLAG, ID, NUMBER, TEXT, Family, Field, Form
+from raftsim.network.wire.refusal import unrefused
+from raftsim.raft.errors import ProtocolViolation
+from raftsim.server.discovery import MAX_MET, MAX_SERVERS, RegionServer, View
+
+KNOCK_MAGIC: Final = "raftsim-knock"
+KNOCK_VERSION: Final = 2
+
+
+@dataclass(frozen=True, slots=True)
+class DiscoveryRequest:
+    """The question, with the sender's view. `joins`: also add the sender to the receiver's cluster.
+
+    `nonce`: see `handshake.py`.
+    """
+
+    view: View
+    joins: bool = False
+    nonce: bytes = b""
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """`refusal` is one sentence with the reason why the sender was not added, "" otherwise."""
+
+    view: View
+    refusal: str = ""
+
+
+def _read_server(value: Any) -> tuple[str, str]:
+    match value:
+        case (id, address):
+            return ID.read(id), ADDRESS.read(address)
+    raise ProtocolViolation("not a server of a first configuration")
+
+
+def _read_first(value: Any) -> tuple[tuple[str, str], ...]:
+    servers: tuple[tuple[str, str], ...] = _SERVERS.read(value)
+    if len({id for id, _ in servers}) < len(servers):
+        raise ProtocolViolation("a server twice in a first configuration")
+    return servers
+
+
+def _read_url(value: Any) -> str:
+    url: str = TEXT.read(value)
+    if not url.startswith(("http://", "https://")):
+        raise ProtocolViolation("not the URL of an operator API")
+    return url
+
+
+_TOO_MANY: Final = "more servers than a cluster may begin with"
+_MET: Final = records.rows_of(ADDRESS, MAX_MET + 1, _TOO_MANY)
+_SERVERS: Final = records.rows_of(Field(_read_server), MAX_MET + 1, _TOO_MANY)
+_REGION_SERVERS: Final = Family[RegionServer](
+    "a server of a region", Form(1, RegionServer, ID, ADDRESS, Field(_read_url))
+)
+_REGION_SERVER: Final = Field(_REGION_SERVERS.from_plain, _REGION_SERVERS.to_plain)
+_REGIONAL: Final = records.rows_of(_REGION_SERVER, MAX_SERVERS + 1, "too many servers of other regions")
+_FIRST: Final = Field(_read_first)
+_VIEWS: Final = Family[View](
+    "a view",
+    Form(1, View, INFO, TEXT, NUMBER, _MET, FLAG, _FIRST, _REGIONAL, TEXT, FLAG, FLAG, later=((), "", False, False)),
+)
+_VIEW: Final = Field(_VIEWS.from_plain, _VIEWS.to_plain)
+_KNOCKS: Final = Family[DiscoveryRequest | Answer](
+    "a knock", Form(1, DiscoveryRequest, _VIEW, FLAG, DATA, later=(b"",)), Form(2, Answer, _VIEW, TEXT)
+)
+
+
+def encode_knock(knock: DiscoveryRequest | Answer) -> bytes:
+    """A question, or its answer, as a whole frame."""
+    return frame(packing.pack((KNOCK_MAGIC, KNOCK_VERSION, *_KNOCKS.to_plain(knock))))
+
+
+def is_knock(payload: bytes) -> bool:
+    """Whether the first frame of a connection is a discovery question, of any version."""
+    return bool(packing.after_magic(payload, KNOCK_MAGIC))
+
+
+def decode_knock(payload: bytes) -> DiscoveryRequest:
+    """The question in a frame's payload. Raises ProtocolViolation."""
+    knock = _decode(payload)
+    if not isinstance(knock, DiscoveryRequest):
+        raise ProtocolViolation("not a knock, but the answer to one")
+    return knock
+
+
+def decode_answer(payload: bytes) -> Answer:
+    """The answer in a frame's payload. Raises ProtocolViolation."""
+    answer = _decode(payload)
+    if not isinstance(answer, Answer):
+        raise ProtocolViolation("not the answer to a knock")
+    return answer
+
+
+def _decode(payload: bytes) -> DiscoveryRequest | Answer:
+    match unrefused(payload):
+        case (str(magic), int(version), *_) if magic == KNOCK_MAGIC and version != KNOCK_VERSION:
+            raise ProtocolViolation(f"it knocks in version {version}, this server in {KNOCK_VERSION}")
+        case (str(magic), int(), *rest) if magic == KNOCK_MAGIC:
+            return _KNOCKS.from_plain(tuple(rest))
+    raise ProtocolViolation("it does not speak the raftsim peer protocol")

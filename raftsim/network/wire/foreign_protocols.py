@@ -1,0 +1,56 @@
+"""Detects programs that speak HTTP or TLS at the RPC port, and HTTP servers that were dialed by mistake."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from raftsim.network.addresses import RPC_PORT
+from raftsim.raft.errors import ProtocolViolation
+
+# The first four bytes of each protocol. As the length of a frame they exceed every limit.
+HEAD_BYTES: Final = 4
+_REQUESTS: Final = tuple(
+    method[:HEAD_BYTES]
+    for method in (b"GET ", b"HEAD", b"POST", b"PUT ", b"DELETE", b"OPTIONS", b"PATCH", b"CONNECT", b"TRACE", b"PRI ")
+)
+HTTP_RESPONSE: Final = b"HTTP"
+_TLS: Final = b"\x16\x03"
+
+HTTP_PORT: Final = f"it answers in HTTP: this is an HTTP port, and servers join at the RPC port, by default {RPC_PORT}"
+
+
+class ForeignProtocol(ProtocolViolation):
+    """The other side speaks no peer protocol. `requests`: it sent an HTTP request, and can read an HTTP response."""
+
+    def __init__(self, text: str, *, requests: bool = False) -> None:
+        super().__init__(text)
+        self.requests = requests
+
+    def at_rpc_port(self, api_url: str) -> str:
+        """The reason with the place of the HTTP API, for the side that accepted the connection."""
+        return f"{self}: this is the RPC port{_api_at(api_url)}"
+
+    def response(self, api_url: str) -> bytes:
+        """The HTTP response to a request; nothing for another protocol."""
+        return _response(f"This is the RPC port of a server{_api_at(api_url)}") if self.requests else b""
+
+
+def foreign_protocol(head: bytes) -> ForeignProtocol | None:
+    """The protocol that begins with `head`, None if it may be that of peers."""
+    if head.startswith(_REQUESTS):
+        return ForeignProtocol("it sent an HTTP request", requests=True)
+    if head.startswith(HTTP_RESPONSE):
+        return ForeignProtocol(HTTP_PORT)
+    if head.startswith(_TLS):
+        return ForeignProtocol("it speaks TLS, which is not spoken here")
+    return None
+
+
+def _api_at(url: str) -> str:
+    return f"; the API is at {url}" if url else ""
+
+
+def _response(text: str) -> bytes:
+    body = f"{text}\n".encode()
+    head = "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n"
+    return f"{head}Content-Length: {len(body)}\r\n\r\n".encode() + body

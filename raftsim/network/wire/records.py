@@ -1,0 +1,144 @@
+"""Converts dataclasses to flat tuples `(tag, field, ...)` and back, checking every received field.
+
+A form has the checks for the fields of one dataclass, in order, and the conversion of fields that are not plain data.
+A family is a set of forms with different tags. Received data is always checked.
+
+New fields can be added at the end of a form. An older server ignores them, and its own messages lack them: they get
+default values. So a field may be added only if it is safe to ignore.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable
+from dataclasses import fields
+from operator import attrgetter, call
+from typing import Any, Final, Generic, NamedTuple, NoReturn, TypeVar
+
+from raftsim.raft.errors import ProtocolViolation
+
+T = TypeVar("T")
+
+MAX_NUMBER: Final = (1 << 63) - 1  # numbers can be incremented once and still be sent
+
+
+class Field(NamedTuple):
+    read: Callable[[Any], Any]  # converts to the value in the record; raises ProtocolViolation
+    write: Callable[[Any], Any] | None = None  # converts to plain data; None: it is plain already
+
+
+class Form(Generic[T]):
+    """The encoding of one dataclass under one tag.
+
+    `later`: default values of the fields that were added last, for messages from older servers.
+    """
+
+    def __init__(self, tag: int, type: type[T], *columns: Field, later: tuple[Any, ...] = ()) -> None:
+        self.tag = tag
+        self.type = type
+        names = tuple(field.name for field in fields(type))  # type: ignore[arg-type]
+        assert len(names) == len(columns), type
+        self.values = _getter(names)
+        self.reads = tuple(column.read for column in columns)
+        self.writes = [(place, column.write) for place, column in enumerate(columns, 1) if column.write]
+        self.length = len(columns) + 1
+        self.later = later
+
+    def fitted(self, plain: tuple[Any, ...]) -> tuple[Any, ...] | None:
+        """The tuple of a server of another version with this version's length; None if required fields are missing."""
+        missing = self.length - len(plain)
+        if missing > len(self.later):
+            return None
+        return plain[: self.length] if missing <= 0 else plain + self.later[-missing:]
+
+
+class Family(Generic[T]):
+    """A set of forms with different tags."""
+
+    def __init__(self, what: str, *forms: Form[Any]) -> None:
+        self._what = what
+        self._by_tag = {form.tag: form for form in forms}
+        self._by_type = {form.type: form for form in forms}
+        assert len(self._by_tag) == len(self._by_type) == len(forms)
+
+    def to_plain(self, record: T) -> tuple[Any, ...]:
+        form = self._by_type[type(record)]
+        plain = [form.tag, *form.values(record)]
+        for place, write in form.writes:
+            plain[place] = write(plain[place])
+        return tuple(plain)
+
+    def from_plain(self, plain: Any) -> T:
+        """The record. Raises ProtocolViolation if `plain` fits none of the forms."""
+        if type(plain) is not tuple or not plain or type(plain[0]) is not int:
+            refuse(self._what)
+        form = self._by_tag.get(plain[0])
+        if form is not None and len(plain) != form.length:
+            plain = form.fitted(plain)
+        if form is None or plain is None:
+            refuse(self._what)
+        record: T = form.type(*map(call, form.reads, plain[1:]))
+        return record
+
+
+def _getter(names: tuple[str, ...]) -> Callable[[Any], tuple[Any, ...]]:
+    """A function that returns these attributes of a record, in one call if possible, because every message uses it."""
+    return attrgetter(*names) if len(names) > 1 else lambda record: tuple(getattr(record, name) for name in names)
+
+
+def refuse(what: str) -> NoReturn:
+    raise ProtocolViolation(f"not {what}")
+
+
+def _number(value: Any) -> int:
+    if type(value) is int and 0 <= value <= MAX_NUMBER:
+        return value
+    refuse("a number that counts something")
+
+
+def _seconds(value: Any) -> float:
+    if type(value) is float and 0 <= value < math.inf:
+        return value
+    refuse("a number of seconds")
+
+
+def _of_type(wanted: type, what: str) -> Field:
+    return Field(lambda value: value if type(value) is wanted else refuse(what))
+
+
+def _optional(field: Field) -> Field:
+    return Field(lambda value: None if value is None else field.read(value))
+
+
+def one_of(what: str, *texts: str) -> Field:
+    return Field(lambda value: value if type(value) is str and value in texts else refuse(what))
+
+
+def rows_of(item: Field, most: int, too_many: str) -> Field:
+    """A tuple of at most `most` items. `too_many`: the error for a longer one."""
+
+    def read(value: Any) -> tuple[Any, ...]:
+        if len(ROW.read(value)) > most:
+            raise ProtocolViolation(too_many)
+        return tuple(map(item.read, value))
+
+    write = item.write
+    return Field(read, write and (lambda items: tuple(map(write, items))))
+
+
+def _id(value: Any) -> str:
+    if type(value) is str and value:
+        return value
+    refuse("an id")
+
+
+NUMBER: Final = Field(_number)
+OPTIONAL_NUMBER: Final = _optional(NUMBER)
+SECONDS: Final = Field(_seconds, float)
+FLAG: Final = _of_type(bool, "a flag")
+ID: Final = Field(_id)
+TEXT: Final = _of_type(str, "a text")
+OPTIONAL_TEXT: Final = _optional(TEXT)
+DATA: Final = _of_type(bytes, "bytes")
+ROW: Final = _of_type(tuple, "a row of values")
+PLAIN: Final = Field(lambda value: value)  # any result of `unpack`

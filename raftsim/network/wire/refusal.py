@@ -1,0 +1,39 @@
+"""The refusal frame, which a server sends instead of a Hello to say why it rejects a connection."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from raftsim.network.wire.frames import frame
+from raftsim.network.wire.packing import pack, unpack
+from raftsim.raft.errors import ProtocolViolation
+
+_MAGIC: Final = "raftsim-refusal"
+_IDENTITY_TAKEN: Final = "identity taken"
+_MAX_CHARS: Final = 500  # limits a stranger's text in the log
+
+
+class IdentityTaken(ProtocolViolation):
+    """A peer refuses this process because another one runs with the identity of the same server."""
+
+
+class OtherCluster(ProtocolViolation):
+    """The peer belongs to another cluster. Every retry fails the same way until an operator steps in."""
+
+
+def encode_refusal(why: str, *, identity_taken: bool = False) -> bytes:
+    """The refusal as a whole frame. `identity_taken`: the other side gets IdentityTaken."""
+    return frame(pack((_MAGIC, why, _IDENTITY_TAKEN) if identity_taken else (_MAGIC, why)))
+
+
+NO_CLEARTEXT: Final = encode_refusal("TLS is required here")
+
+
+def unrefused(payload: bytes) -> Any:
+    """The unpacked payload. Raises ProtocolViolation if it is a refusal."""
+    match plain := unpack(payload):
+        case (str(magic), str(why), str(kind)) if magic == _MAGIC and kind == _IDENTITY_TAKEN:
+            raise IdentityTaken(why[:_MAX_CHARS] if why.isprintable() else repr(why[:_MAX_CHARS]))
+        case (str(magic), str(why)) if magic == _MAGIC:
+            raise ProtocolViolation(f"it refuses this side: {why[:_MAX_CHARS]!r}")
+    return plain
