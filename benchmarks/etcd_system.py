@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from benchmarks.grpcbytes import field
-from benchmarks.processes import Processes, ask
+from benchmarks.processes import ProcessCluster, Processes, ask
 from benchmarks.systems import GRPC, HTTP, SERVERS, Server, http_request, value, wait_for
 from raftsim.agent.free_ports import free_ports
 
@@ -31,14 +31,7 @@ class Etcd:
         made = [Server(f"e{number}", port) for number, port in enumerate(ports[:servers], start=1)]
         peer_urls = {server.name: _URL.format(port) for server, port in zip(made, ports[servers:], strict=True)}
         commands = {server.name: self._command(server, peer_urls, directory) for server in made}
-        cluster = EtcdCluster(made, Processes(directory, commands), self.protocol)
-        try:
-            cluster.processes.start_all()
-            cluster.leader()
-        except BaseException:
-            cluster.stop()
-            raise
-        return cluster
+        return EtcdCluster(made, Processes(directory, commands), self.protocol).start()
 
     def _command(self, server: Server, peer_urls: dict[str, str], directory: Path) -> list[str]:
         client_url = _URL.format(server.port)
@@ -59,12 +52,7 @@ class Etcd:
         return ["etcd", *(f"--{name}={value}" for name, value in options.items())]
 
 
-class EtcdCluster:
-    def __init__(self, servers: list[Server], processes: Processes, protocol: str) -> None:
-        self.servers = servers
-        self.processes = processes
-        self.protocol = protocol
-
+class EtcdCluster(ProcessCluster):
     def leader(self) -> Server:
         return wait_for(self._find_leader, "etcd: no leader")
 
@@ -81,15 +69,3 @@ class EtcdCluster:
             return field(1, key) + field(2, text)  # etcdserverpb.PutRequest
         body = {"key": base64.b64encode(key).decode(), "value": base64.b64encode(text).decode()}
         return http_request("POST", "/v3/kv/put", server.port, json.dumps(body, separators=(",", ":")).encode())
-
-    def pid(self, server: Server) -> int:
-        return self.processes.pid(server.name)
-
-    def kill(self, server: Server) -> None:
-        self.processes.kill(server.name)
-
-    def restart(self, server: Server) -> None:
-        self.processes.start(server.name)
-
-    def stop(self) -> None:
-        self.processes.stop()

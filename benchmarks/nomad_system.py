@@ -7,10 +7,9 @@ import shutil
 from dataclasses import dataclass
 from pathlib import Path
 
-from benchmarks.etcd_system import EtcdCluster
-from benchmarks.processes import Processes, ask
+from benchmarks.processes import ProcessCluster, Processes, ask
 from benchmarks.raftsim_system import put_variable
-from benchmarks.systems import HTTP, SERVERS, Server, wait_for
+from benchmarks.systems import SERVERS, Server, wait_for
 from raftsim.agent.free_ports import free_ports
 
 _HOST = "127.0.0.1"
@@ -42,17 +41,10 @@ class Nomad:
             (directory / f"{name}.json").write_text(json.dumps(config))
         commands = {name: ["nomad", "agent", f"-config={directory / name}.json"] for name in ports}
         made = [Server(name, its["http"]) for name, its in ports.items()]
-        cluster = NomadCluster(made, Processes(directory, commands), HTTP)
-        try:
-            cluster.processes.start_all()
-            cluster.leader()
-        except BaseException:
-            cluster.stop()
-            raise
-        return cluster
+        return NomadCluster(made, Processes(directory, commands)).start()
 
 
-class NomadCluster(EtcdCluster):
+class NomadCluster(ProcessCluster):
     def leader(self) -> Server:
         return wait_for(self._find_leader, "Nomad: no leader that takes writes")
 

@@ -6,14 +6,49 @@ import json
 import os
 import signal
 import subprocess
+from abc import ABC, abstractmethod
 from http.client import HTTPConnection, HTTPException
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
-from benchmarks.systems import ROOT
+from benchmarks.systems import HTTP, ROOT, Server, stopped_on_error
 
 _TIMEOUT_S = 1.0
 _KILL_WAIT_S = 10.0
+
+
+class ProcessCluster(ABC):
+    """A cluster with one process per server. Subclasses know how to find the leader and how to write."""
+
+    def __init__(self, servers: list[Server], processes: Processes, protocol: str = HTTP) -> None:
+        self.servers = servers
+        self.processes = processes
+        self.protocol = protocol
+
+    @abstractmethod
+    def leader(self) -> Server: ...
+
+    @abstractmethod
+    def put_request(self, server: Server, number: int) -> bytes: ...
+
+    def start(self) -> Self:
+        """Start all servers and wait for a leader. Raises BenchmarkError."""
+        with stopped_on_error(self):
+            self.processes.start_all()
+            self.leader()
+        return self
+
+    def pid(self, server: Server) -> int:
+        return self.processes.pid(server.name)
+
+    def kill(self, server: Server) -> None:
+        self.processes.kill(server.name)
+
+    def restart(self, server: Server) -> None:
+        self.processes.start(server.name)
+
+    def stop(self) -> None:
+        self.processes.stop()
 
 
 class Processes:

@@ -7,8 +7,8 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 
-from benchmarks.processes import Processes, ask
-from benchmarks.systems import HTTP, SERVERS, Server, http_request, value, wait_for
+from benchmarks.processes import ProcessCluster, Processes, ask
+from benchmarks.systems import SERVERS, Server, http_request, value, wait_for
 from raftsim.agent.free_ports import free_ports
 
 
@@ -32,23 +32,10 @@ class PySyncObj:
             journal = directory / f"{server.name}.journal"
             command = [sys.executable, "-m", "benchmarks.pysyncobj_server", str(server.port), address, peers]
             commands[server.name] = [*command, str(journal), "sync" if self.sync else "nosync"]
-        cluster = PySyncObjCluster(made, Processes(directory, commands))
-        try:
-            cluster.processes.start_all()
-            cluster.leader()
-        except BaseException:
-            cluster.stop()
-            raise
-        return cluster
+        return PySyncObjCluster(made, Processes(directory, commands)).start()
 
 
-class PySyncObjCluster:
-    protocol = HTTP
-
-    def __init__(self, servers: list[Server], processes: Processes) -> None:
-        self.servers = servers
-        self.processes = processes
-
+class PySyncObjCluster(ProcessCluster):
     def leader(self) -> Server:
         return wait_for(self._find_leader, "PySyncObj: no leader that is ready")
 
@@ -60,15 +47,3 @@ class PySyncObjCluster:
 
     def put_request(self, server: Server, number: int) -> bytes:
         return http_request("PUT", f"/{number}", server.port, value(number).encode())
-
-    def pid(self, server: Server) -> int:
-        return self.processes.pid(server.name)
-
-    def kill(self, server: Server) -> None:
-        self.processes.kill(server.name)
-
-    def restart(self, server: Server) -> None:
-        self.processes.start(server.name)
-
-    def stop(self) -> None:
-        self.processes.stop()

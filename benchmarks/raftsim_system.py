@@ -9,7 +9,17 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from benchmarks.systems import FRAMES, HTTP, SERVERS, START_TIMEOUT_S, BenchmarkError, Server, http_request, value
+from benchmarks.systems import (
+    FRAMES,
+    HTTP,
+    SERVERS,
+    START_TIMEOUT_S,
+    BenchmarkError,
+    Server,
+    http_request,
+    stopped_on_error,
+    value,
+)
 from raftsim.agent.config_sources import check_layer
 from raftsim.local_cluster.cluster import LEADER, LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
@@ -43,11 +53,8 @@ class Raftsim:
         except ClusterError as error:
             raise BenchmarkError(str(error)) from None
         cluster = RaftsimCluster(local, self.protocol)
-        try:
+        with stopped_on_error(cluster):
             cluster.leader()
-        except BaseException:
-            cluster.stop()
-            raise
         return cluster
 
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import base64
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Protocol, TypeVar
@@ -73,6 +74,16 @@ class System(Protocol):
 
         Raises BenchmarkError.
         """
+
+
+@contextmanager
+def stopped_on_error(cluster: Cluster) -> Iterator[None]:
+    """Stop the cluster if the block that starts it fails or is interrupted."""
+    try:
+        yield
+    except BaseException:
+        cluster.stop()
+        raise
 
 
 def http_request(method: str, path: str, port: int, body: bytes) -> bytes:

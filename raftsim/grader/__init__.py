@@ -1,17 +1,26 @@
-"""`raftsim test`: judges a Raft implementation of the user, in the same simulation as raftsim's own servers.
+"""`raftsim test`: tests a user's Raft implementation in the same simulator as raftsim's own servers.
 
-The contract is in `implementation.py`: a class `Raft` with the methods `receive`, `timeout` and `request`, and the
-object `node` that it is given. An implementation in another language is a class with the same methods, too.
+Loading an implementation:
 
-- `implementation.py`: loads the class from a file, finds out which facts it shows, and which rules these allow to check
-- `user_host.py`: a simulated machine with an implementation on it, in place of `sim/host.py`
-- `cluster.py`: the settings that all machines share, the commands of clients, the state machine that answers them, and
-  the events that report how the state of an implementation changes
-- `state_facts.py`: reads term, role, vote, commit index and log, and recognises the messages of Figure 2 of the paper
-- `user_run.py`: draws the faults of a run from its seed, and plays the run
-- `shortest_run.py`: leaves out faults that a failure does not need, and records the run
-- `judgement.py`: plays seeds until one fails, and has the result; it does so for the editor on the page, too
-- `program.py`: a program in another language behind such a class, with a limit for the time of each call
-- `lab.py`, `go/`: make such a program of a solution of the MIT lab
+- `contract.py`: the class `Raft`, with the methods `receive`, `timeout`, and `request`, and the `Node` that it calls
+- `implementation.py`: loads the class from a file; `trial_runs.py` then probes it with fault-free runs
+- `state_facts.py` and `message_forms.py`: read its term, role, vote, commit index, log, and messages
+- `program.py` and `program_process.py`: present a program in another language as such a class
+- `lab.py` and `go/`: build such a program from a solution to the MIT lab
 - `templates/`: the files that `raftsim test -new` writes
+
+Simulating one seed:
+
+- `run.py`: the phases of a run; `faults.py` draws and injects its faults
+- `host.py`: a simulated machine that runs the implementation; `cluster.py` has the state that the machines share
+- `client_commands.py`: the clients' commands and the state machine
+- `state_events.py`: turns the implementation's state changes into trace events
+- `rules.py`: the invariants that are checked, and the facts that each one needs
+- `call_limit.py`: interrupts calls that don't return
+
+Producing a result:
+
+- `judgement.py`: runs seeds until one fails; `sweep_subject.py` lets several processes run them
+- `shortest_run.py`: removes the faults that a failure doesn't need, and records the run
+- `browser_editor.py`: does the same for the web UI's editor
 """

@@ -40,8 +40,7 @@ class CallLimit:
         self._passed_s = 0.0
         self._computed_s = 0.0  # by this process, at the first alarm in the call
         self._calling = False
-        other = _ThreadAlarms if system.IS_WINDOWS else _LoopAlarms
-        self._alarms: _Alarms = _TimerAlarms() if hasattr(signal, "setitimer") else other()
+        self._alarms = _platform_alarms()
 
     def __enter__(self) -> Self:
         if self._limit_s:
@@ -70,6 +69,12 @@ class CallLimit:
             self._alarms.hurry()  # a bare `except` in the loop may catch it
             limit = f"{COMPUTING_S:g} s of computing" if computes else f"{self._limit_s} s"
             raise CallTooLong(f"the call did not return within {limit}")
+
+
+def _platform_alarms() -> _Alarms:
+    if hasattr(signal, "setitimer"):
+        return _TimerAlarms()
+    return _ThreadAlarms() if system.IS_WINDOWS else _LoopAlarms()
 
 
 class _Alarms(Protocol):

@@ -44,8 +44,11 @@ class ClientCommands:
         if isinstance(command, dict):
             sent = self._sent.get(command.get("id", 0))
             if sent is not None and sent[0] == command:
-                return Entry(term, sent[1], sent[2])
-        return Entry(term, NOOP) if command is None else Entry(term, READ, msgpack.packb([compact(command)]))
+                _, kind, data = sent
+                return Entry(term, kind, data)
+        if command is None:
+            return Entry(term, NOOP)
+        return Entry(term, READ, msgpack.packb([compact(command)]))
 
 
 class KeyValueStore:

@@ -32,10 +32,6 @@ class Places:
         return ""
 
 
-class NeverRests(Exception):
-    """The servers call each other without end."""
-
-
 @dataclass
 class Cluster:
     """What the hosts of one run share. `texts` has the content of each message, by the message's identity."""
@@ -70,3 +66,7 @@ class Cluster:
             self._period = period, self.calls
         if self.calls - self._period[1] > MOST_CALLS:
             raise NeverRests
+
+
+class NeverRests(Exception):
+    """The servers call each other without end."""

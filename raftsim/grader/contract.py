@@ -17,6 +17,8 @@ APPLY: Final = "apply"
 SET_TIMER: Final = "set_timer"
 RESTORE: Final = "restore"
 
+SNAPSHOT: Final = "snapshot"  # a method that a class may have
+
 
 class Raft(Protocol):
     """An implementation. raftsim makes a new object at each start of a server: `Raft(node, saved)`.
@@ -138,8 +140,6 @@ def _plain(value: Any, what: str) -> Any:
     if isinstance(value, Mapping):
         return {_plain(key, what): _plain(item, what) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        return (list if isinstance(value, list) else tuple)(_plain(item, what) for item in value)
+        items = [_plain(item, what) for item in value]
+        return items if isinstance(value, list) else tuple(items)
     raise TypeError(f"{what} has a {type(value).__name__}, which JSON cannot express: {value!r:.80}")
-
-
-SNAPSHOT: Final = "snapshot"  # a method that a class may have

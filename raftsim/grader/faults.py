@@ -6,7 +6,7 @@ Times are in units of the implementation's election timeout, so faults overlap e
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from random import Random
 from typing import Any, Final
@@ -78,23 +78,33 @@ class Plan:
             parts.append(f"1% take longer than {self.late * unit_s:.3g} s")
         if self.echo:
             parts.append(f"{self.echo:.0%} arrive again up to {LONGEST * unit_s:.3g} s later")
-        stalls = ["some goroutines are slow to get a lock, or the reply to an RPC"] * bool(self.stall)
-        return [f"of all messages, {', '.join(parts)}"] * bool(parts) + stalls
+        conditions = [f"of all messages, {', '.join(parts)}"] if parts else []
+        if self.stall:
+            conditions.append("some goroutines are slow to get a lock, or the reply to an RPC")
+        return conditions
 
 
 def draw(rng: Random, names: Sequence[str], *, crashes: bool, stalls: bool) -> Plan:
     """The plan of a run."""
     faults = _depositions(rng, names) if rng.random() < DEPOSING else _faults(rng, names, crashes=crashes)
-    plan = Plan(faults, rng.choice([0.0, 0.0, 0.05, 0.2]), rng.choice([0.0, 0.1]), rng.choice([CALM_LATE, 1.0, 5.0]))
-    return replace(plan, echo=rng.choice([0.0, 0.0, 0.2]), stall=rng.choice([0.0, LONGEST_STALL * stalls]))
+    return Plan(
+        faults,
+        loss=rng.choice([0.0, 0.0, 0.05, 0.2]),
+        duplicate=rng.choice([0.0, 0.1]),
+        late=rng.choice([CALM_LATE, 1.0, 5.0]),
+        echo=rng.choice([0.0, 0.0, 0.2]),
+        stall=rng.choice([0.0, LONGEST_STALL if stalls else 0.0]),
+    )
 
 
 def _depositions(rng: Random, names: Sequence[str]) -> tuple[Fault, ...]:
     """One leader after another is cut off with commands that it cannot commit, as in Figure 8 of the paper."""
-    faults, at = [], FIRST
+    faults = []
+    at = FIRST
     while at < FAULTS:
         length = rng.uniform(1.0, 3.0)
-        server, other = rng.choice(names), rng.choice(names)
+        server = rng.choice(names)
+        other = rng.choice(names)
         faults.append(Fault("depose", at, length, server, other, at_leader=True, part=round(rng.random(), 2)))
         at += length + rng.uniform(0.0, 0.7)
     return (*faults,)
@@ -102,17 +112,20 @@ def _depositions(rng: Random, names: Sequence[str]) -> tuple[Fault, ...]:
 
 def _faults(rng: Random, names: Sequence[str], *, crashes: bool) -> tuple[Fault, ...]:
     """Faults of the network follow each other, since one of them ends all cuts."""
-    faults, at, healed = [], FIRST, 0.0
+    faults = []
+    at = FIRST
+    healed = 0.0
     servers = SERVERS if crashes else WITHOUT_CRASHES
     for _ in range(rng.randrange(2, MOST)):
         at += rng.expovariate(1 / MEAN_GAP)
         length = rng.uniform(0.2, LONGEST)
-        kind = rng.choice(NETWORK if at >= healed and rng.random() < 0.5 and len(names) > 1 else servers)
+        hits_network = at >= healed and rng.random() < 0.5 and len(names) > 1
+        kind = rng.choice(NETWORK if hits_network else servers)
         if kind in NETWORK:
             healed = at + length
         server = rng.choice(names)
         other = rng.choice([name for name in names if name != server] or [server])
-        faults.append(Fault(kind, at, length, server, other, rng.random() < 0.5, round(rng.random(), 2)))
+        faults.append(Fault(kind, at, length, server, other, at_leader=rng.random() < 0.5, part=round(rng.random(), 2)))
     return (*faults,)
 
 
@@ -136,7 +149,7 @@ class FaultPlayer:
     def play(self, faults: Sequence[Fault]) -> None:
         """Let these faults happen from now on."""
         for fault in faults:
-            self._world.after(fault.at * self._unit_s, lambda fault=fault: self._begin(fault))  # type: ignore[misc]
+            self._world.after(fault.at * self._unit_s, partial(self._begin, fault))
 
     def echo(self, share: float, rng: Random) -> None:
         """Let this share of all messages arrive once more, much later."""
@@ -172,10 +185,13 @@ class FaultPlayer:
         if self.over:
             return
         self.begun.append(fault)
-        world, server, length_s = self._world, fault.server, round(fault.length * self._unit_s, 3)
+        world = self._world
+        server = fault.server
+        length_s = round(fault.length * self._unit_s, 3)
         if fault.at_leader:
             server = self._leader() or server
-        host, up = world.hosts[server], server in world.alive
+        host = world.hosts[server]
+        up = server in world.alive
         match fault.kind:
             case "crash" if up:
                 world.crash(server)
@@ -210,7 +226,11 @@ class FaultPlayer:
             self._later(length_s, world.heal)
 
     def _later(self, length_s: float, act: Callable[[], None]) -> None:
-        self._world.after(length_s, lambda: None if self.over else act())
+        def act_unless_over() -> None:
+            if not self.over:
+                act()
+
+        self._world.after(length_s, act_unless_over)
 
     def _restart(self, name: str) -> None:
         self._world.hosts[name].crash_in_call(None)

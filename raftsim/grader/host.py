@@ -220,9 +220,11 @@ class UserHost:
 
     def _call(self, method: Callable[..., object], *args: Any) -> object:
         """Call the implementation and carry out its output. An exception stops the server."""
-        cluster, calls = self._cluster, self._calls
+        cluster = self._cluster
+        calls = self._calls
         cluster.count_call()
-        calls.now, calls.stall_s = self.clock.now(), cluster.stall_s
+        calls.now = self.clock.now()
+        calls.stall_s = cluster.stall_s
         cluster.calling = self.name
         try:
             cluster.limit.begin()
@@ -230,12 +232,12 @@ class UserHost:
             cluster.limit.end()
         except (Exception, SystemExit, CallTooLong) as error:  # noqa: BLE001 - it is a finding
             cluster.limit.end()
-            cluster.calls += LONG_CALL * isinstance(error, CallTooLong)
+            if isinstance(error, CallTooLong):
+                cluster.calls += LONG_CALL
             cluster.tracebacks.append(implementation.own_traceback(error, cluster.user.file))
             self.place = ""  # the traceback has it
-            self.emit(
-                events.ERROR, implementation.in_words(error, "__init__" if method == self._make else method.__name__)
-            )
+            name = "__init__" if method == self._make else method.__name__
+            self.emit(events.ERROR, implementation.in_words(error, name))
             self.crash()
             return None
         self._go_on(self._carry_out(calls.take_outputs()))
@@ -271,7 +273,8 @@ class UserHost:
 
         Yields before a state is saved if the disk is slow.
         """
-        cluster, state = self._cluster, self._state
+        cluster = self._cluster
+        state = self._state
         facts = cluster.user.reader.read(self.node)
         if facts.role != LEADER:
             self._tell_role(facts)
@@ -331,13 +334,15 @@ class UserHost:
         self._network.send(self, message)  # type: ignore[arg-type]
 
     def _restore(self, output: Output) -> None:
-        index, content = output.target, contract.unpacked(output.value)
+        index = output.target
+        content = contract.unpacked(output.value)
         self._state.restored(index, _digest(content))
         self._applied = self._snapshot = index
         self._store = KeyValueStore(content)
 
     def _apply(self, output: Output) -> None:
-        index, command = output.target, output.value
+        index = output.target
+        command = output.value
         entry = self._state.entry(index, command)
         if index == len(self._cluster.applied) + 1:
             self._cluster.applied.append(entry)

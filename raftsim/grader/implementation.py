@@ -133,7 +133,9 @@ def own_traceback(error: BaseException, file: str) -> str:
     first = next((place for place, frame in enumerate(frames) if frame.filename == file), len(frames))
     while len(frames) > first + 1 and frames[-1].filename.startswith(PACKAGE):
         frames.pop()
-    lines = ["Traceback (most recent call last):\n"] * (first < len(frames)) + traceback.format_list(frames[first:])
+    lines = traceback.format_list(frames[first:])
+    if lines:
+        lines.insert(0, "Traceback (most recent call last):\n")
     *more, last = traceback.format_exception_only(error)
     return "".join([*lines, *more, last.removeprefix(f"{type(error).__module__}.")]).rstrip()
 

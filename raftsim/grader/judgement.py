@@ -53,10 +53,11 @@ class Judgement:
 
         Raises BadImplementation if it does not fail again, and OSError if the trace cannot be written.
         """
-        subject, user = self.subject, self.subject.load()
+        subject = self.subject
+        user = self.subject.load()
         # By this name other commands see that they cannot repeat the run: it needs the program.
         source = f"{EXEC}{subject.source}" if subject.is_program else Path(user.file).name
-        run = record(user, self.seed, subject.options, self.plan, trace, source, output)
+        run = record(user, self.seed, subject.options, self.plan, trace=trace, source=source, output=output)
         if self.failure is not None and run.ending.violation is None:
             why = UNREPEATABLE[user.is_lab]
             raise BadImplementation(f"{subject.name}, seed {self.seed}: {self.failure.text}\nBut {why}")
@@ -79,10 +80,15 @@ class Judgement:
                 "page": page,
                 "event": run.event,
             }
+        verdict = "pass"
+        if failure:
+            verdict = "fail"
+        elif self.undecided:
+            verdict = "unknown"
         return {
             "schema": SCHEMA,
             "file": self.subject.source,
-            "verdict": "fail" if failure else "unknown" if self.undecided else "pass",
+            "verdict": verdict,
             "undecided": [result.seed for result in self.undecided],
             "seeds": len(self.results),
             "failure": failure,
@@ -106,7 +112,11 @@ def judge(
     With `passed`, the seeds go on until Ctrl-C, and their count goes to that function as long as they pass.
     Raises BadImplementation if the source cannot be used.
     """
-    tell = passed or (lambda count: progress(f"{count:,} of {len(seeds):,} seeds"))
+
+    def show_count(count: int) -> None:
+        progress(f"{count:,} of {len(seeds):,} seeds")
+
+    tell = passed or show_count
     tell(0)
     subject.check()
     results = [subject.run(seeds[0])]  # most bugs show here, and processes take time to start
@@ -146,7 +156,10 @@ def _play(
             failed.append(result.seed)
         if not failed:
             passed(len(results))
-        elif sum(result.seed < min(failed) for result in results) == min(failed) - seeds[0]:
+            return
+        first_failed = min(failed)
+        done_before = sum(done.seed < first_failed for done in results)
+        if done_before == first_failed - seeds[0]:
             raise _Decided
 
     workers = min(workers, len(seeds) - 1)

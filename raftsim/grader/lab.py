@@ -66,10 +66,12 @@ def build(source: str, into: Path) -> tuple[str, str]:
     folder = Path(source).resolve()
     texts = _sources(folder)
     code = b"\n".join(texts.values()).decode(errors="replace")
-    package, imported = re.search(r"^\ufeff?package (\w+)", code, re.MULTILINE), re.search(r'"(\S*)labrpc"', code)
+    package = re.search(r"^\ufeff?package (\w+)", code, re.MULTILINE)
+    imported = re.search(r'"(\S*)labrpc"', code)
     if not (package and imported and "func Make(" in code):
         raise BadImplementation(f"{source}: this is no folder with the lab's raft.go, such as src/raft or src/raft1")
-    prefix, root = imported[1], folder.parent
+    prefix = imported[1]
+    root = folder.parent
     goroot, version = _find_go()
     files = _other_packages(root, prefix, code) | _solution(folder, texts, package[1], f'"{prefix}tester1"' in code)
     main = f'import solution "{prefix}{folder.name}"\nfunc main() {{ raftsim.Serve(solution.Make) }}'
@@ -79,7 +81,8 @@ def build(source: str, into: Path) -> tuple[str, str]:
         environment = {"GO111MODULE": "off", "GOPATH": str(into if prefix else root.parent)}
     else:
         files |= _module(root, b"".join(filter(None, files.values())).decode(errors="replace"))
-    program, overlay = into / "server", _overlay(files | _runtime(goroot, version), into)
+    program = into / "server"
+    overlay = _overlay(files | _runtime(goroot, version), into)
     built = _go(["build", f"-overlay={overlay}", f"-o={program}", "./raftsim_main"], root, environment)
     if built.returncode:
         errors = re.sub(rf"^#.*\n|\S*{_COPY}\d+-", "", built.stderr, flags=re.MULTILINE).rstrip()
@@ -145,7 +148,8 @@ def _solution(folder: Path, texts: Mapping[Path, bytes], package: str, has_teste
         for statement, hook in _HOOKS.items():
             hooked = re.sub(rb"(?im)^[ \t]*(?=%b)" % statement, rb"\g<0>%b; " % hook, hooked)
         files[file] = hooked
-    labrpc, tester = folder.with_name("labrpc"), folder.with_name("tester1")
+    labrpc = folder.with_name("labrpc")
+    tester = folder.with_name("tester1")
     of_lab = ("server.go", "test.go", "proxy.go") if has_tester else ("config.go", "persister.go")
     files |= dict.fromkeys([*(folder / name for name in of_lab), *labrpc.glob("*.go"), *tester.glob("*.go")])
     files[labrpc / "labrpc.go"] = _stand_in("labrpc", "type ClientEnd = raftsim.ClientEnd")

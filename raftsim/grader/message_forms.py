@@ -16,18 +16,6 @@ from raftsim.raft.log import Entry
 from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
 from raftsim.trace.event_json import compact
 
-
-@dataclass(slots=True)
-class CustomMessage:
-    """A message in a form that only the implementation knows, as the text of its JSON."""
-
-    src: str
-    dst: str
-    text: str
-
-
-Sent = Vote | VoteReply | Append | AppendReply | CustomMessage
-
 HIDDEN: Final = "_"  # the key for the part of a message that people need not see
 _TYPE: Final = ("type", "kind", "rpc")
 _TERM: Final = ("term",)
@@ -41,6 +29,26 @@ _PRE: Final = ("preVote", "pre_vote", "pre")  # as in pre-votes (dissertation 9.
 _GRANTED: Final = ("voteGranted", "vote_granted")
 _SUCCESS: Final = ("success",)
 _MATCH_INDEX: Final = ("matchIndex", "match_index")
+_KINDS: Final = {
+    "requestvote": "Vote",
+    "requestvotereply": "VoteReply",
+    "requestvoteresponse": "VoteReply",
+    "appendentries": "Append",
+    "appendentriesreply": "AppendReply",
+    "appendentriesresponse": "AppendReply",
+}
+
+
+@dataclass(slots=True)
+class CustomMessage:
+    """A message in a form that only the implementation knows, as the text of its JSON."""
+
+    src: str
+    dst: str
+    text: str
+
+
+Sent = Vote | VoteReply | Append | AppendReply | CustomMessage
 
 
 class MessageForms:
@@ -88,7 +96,7 @@ class MessageForms:
     def _answered(self, message: Mapping[str, Any], received: Sent | None, leader: str, *, ok: bool) -> int:
         """The index up to which the logs agree, or at which they do not."""
         if isinstance(received, Append) and received.src == leader:
-            return received.prev_index + len(received.entries) * ok
+            return received.prev_index + len(received.entries) if ok else received.prev_index
         return max(self._index(message, _MATCH_INDEX, self._numbering.message), 0)
 
     def _position(
@@ -107,16 +115,6 @@ class MessageForms:
         if index > 0 and not self._has_log:
             raise ValueError("there is no log")
         return index
-
-
-_KINDS: Final = {
-    "requestvote": "Vote",
-    "requestvotereply": "VoteReply",
-    "requestvoteresponse": "VoteReply",
-    "appendentries": "Append",
-    "appendentriesreply": "AppendReply",
-    "appendentriesresponse": "AppendReply",
-}
 
 
 def _text(message: Any) -> str:

@@ -70,7 +70,8 @@ class Log:
         if 0 <= kept <= len(self.entries):
             self.entries[kept:] = entries
         elif entries or kept < 0:  # a snapshot has the entries between
-            self.first_index, self.entries = start, entries
+            self.first_index = start
+            self.entries = entries
 
     def begin_after(self, index: int) -> None:
         """A snapshot has the entries up to `index`."""
@@ -153,9 +154,10 @@ class ProgramRaft:
             self._save()
         else:
             getattr(self._node, name)(*arguments)
-            for log in (self._log, self._saved_log) if name == "restore" else ():
-                if log is not None:
-                    log.begin_after(arguments[0])
+            if name == "restore":
+                self._log.begin_after(arguments[0])
+                if self._saved_log is not None:
+                    self._saved_log.begin_after(arguments[0])
 
     def _save(self) -> None:
         log = self._saved_log

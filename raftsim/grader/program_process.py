@@ -56,7 +56,8 @@ class Process:
         self._poll = system.poll()
         self._poll.register(self._stdout, system.POLLIN)
         self._poll.register(self._stderr, system.POLLIN)
-        self._limit_s, self._call_s = first_s, call_s
+        self._limit_s = first_s
+        self._call_s = call_s
         self._printed = b""
         self.ended = False
 
@@ -93,7 +94,8 @@ class Process:
     def _exchange(self, line: bytes) -> bytes:
         """Write a line and read one. Standard error is read at the same time, or the program could block."""
         left_s = self._limit_s
-        unsent, answer = self._write(line), bytearray()
+        unsent = self._write(line)
+        answer = bytearray()
         if unsent:
             self._poll.register(self._stdin, system.POLLOUT)
         while not answer.endswith(b"\n"):
@@ -147,7 +149,8 @@ class Process:
         with suppress(BlockingIOError, KeyError):  # a child may still have it open, or the end was read
             while self._read_printed():
                 pass
-        return f"the program ended with {f'exit code {code}' if code >= 0 else signal.Signals(-code).name}"
+        cause = f"exit code {code}" if code >= 0 else signal.Signals(-code).name
+        return f"the program ended with {cause}"
 
 
 def _parse(line: bytes) -> dict[str, Any]:

@@ -18,6 +18,8 @@ from raftsim.grader.state_facts import COMMIT, LOG, ROLE, TERM, VOTE
 
 SERVICE: Final = "service"
 
+MESSAGES: Final = "messages"
+
 
 class ApplyOrder:
     """Each server applies all entries, in order. After a start it begins again: its state machine is empty."""
@@ -57,7 +59,6 @@ class Rule(NamedTuple):
     facts: frozenset[str]
 
 
-MESSAGES: Final = "messages"
 _LOG: Final = frozenset({TERM, ROLE, LOG, COMMIT})
 _ALL: Final = _LOG | {VOTE, MESSAGES}
 RULES: Final = (

@@ -107,9 +107,16 @@ class Run:
         )
         members = initial(Server(name, name) for name in names)
         world = self.world
-        self.cluster = Cluster(user, members, str(chances), world.timeline, world.network, world.listeners)
-        self.cluster.places = places or self.cluster.places
-        self.cluster.persists = options.crashes
+        self.cluster = Cluster(
+            user=user,
+            members=members,
+            seed=str(chances),
+            timeline=world.timeline,
+            network=world.network,
+            listeners=world.listeners,
+            places=places or Places(),
+            persists=options.crashes,
+        )
         if contract.SNAPSHOT in user.facts and options.only in ("", SNAPSHOTS):
             every = SNAPSHOT_ENTRIES if options.only == SNAPSHOTS else (0, *SNAPSHOT_ENTRIES)
             self.cluster.snapshot_entries = Random(f"{seed}/snapshots").choice(every)
@@ -132,10 +139,16 @@ class Run:
         except NeverRests:
             why = "by a timer of 0 seconds, or by ever more messages"
             violation = self._unserved(f"{self.cluster.calling} is called again and again, {why}").violation
-        judged = frozenset(self.judges.judged) | self._of_clients
-        plan = replace(self.plan, faults=(*self._begun,))
-        counts = self.cluster.calls, self.world.events, self.world.now
-        return Ending(violation, plan, judged, self.cluster.tracebacks, *counts, self._undecided)
+        return Ending(
+            violation=violation,
+            plan=replace(self.plan, faults=tuple(self._begun)),
+            judged=frozenset(self.judges.judged) | self._of_clients,
+            tracebacks=self.cluster.tracebacks,
+            calls=self.cluster.calls,
+            events=self.world.events,
+            virtual_s=self.world.now,
+            undecided=self._undecided,
+        )
 
     def _play(self) -> None:
         world = self.world
@@ -173,7 +186,9 @@ class Run:
         """The first timer, or the time until the first election if a server looks at its clock more often."""
         sent = self.cluster.texts  # a single server leads without sending anything
         elected = self.world.run_until(lambda: bool(sent or self._leader()), FIRST_ELECTION * timer_s)
-        return max(timer_s, self.world.now * elected, LAB_TIMEOUT_S * self.cluster.user.is_lab)
+        election_s = self.world.now if elected else 0.0
+        least_s = LAB_TIMEOUT_S if self.cluster.user.is_lab else 0.0
+        return max(timer_s, election_s, least_s)
 
     def _leader(self) -> str | None:
         """The leader with the highest term."""
@@ -213,14 +228,16 @@ class Run:
         raise self._late("no request is answered")
 
     def _judge(self, clients: Clients, final: dict[str, Any]) -> None:
-        history, model, now = clients.history(), Map(), self.world.now
+        history = clients.history()
+        model = Map()
+        now = self.world.now
         for violation in broken_guarantees(history, final, now, model):
             raise InvariantViolated(violation)
         judgement = linearizable(history, model)
         if judgement.verdict == VIOLATED:
             raise InvariantViolated(Violation(LINEARIZABILITY, now, "", str(judgement)))
         self._undecided = f"{LINEARIZABILITY} is {judgement}" if judgement.verdict == UNKNOWN else ""
-        self._of_clients = frozenset([rules.SERVICE] + [LINEARIZABILITY] * (not self._undecided))
+        self._of_clients = frozenset({rules.SERVICE} if self._undecided else {rules.SERVICE, LINEARIZABILITY})
 
     def _late(self, missing: str) -> InvariantViolated:
         silent = "" if self.cluster.texts else "; no server has sent a message"

@@ -114,14 +114,21 @@ def record(
 
     Raises OSError if the trace cannot be written.
     """
-    names, witness, places = options.names(seed), _Witness(), _KnownPlaces(user)
-    ids, rules = {name: name for name in names}, [rule.name for rule in invariants(user.facts)]
+    names = options.names(seed)
+    witness = _Witness()
+    places = _KnownPlaces(user)
+    ids = {name: name for name in names}
+    rules = [rule.name for rule in invariants(user.facts)]
     with TraceWriter(trace, Header(source, "", seed, ids, __version__, rules=rules)) as writer:
-        run = witness.run = Run(places.user, seed, options, plan, [writer, witness.observe], places)
+        run = witness.run = Run(places.user, seed, options, plan, observers=[writer, witness.observe], places=places)
         printed = _Prefixed(output, run)
         ending = run.play(printed)
-        verdict = "violated" if ending.violation else "unknown" if ending.undecided else "pass"
-        reason = f"invariant {ending.violation}" if ending.violation else ending.undecided
+        if ending.violation:
+            verdict = "violated"
+            reason = f"invariant {ending.violation}"
+        else:
+            verdict = "unknown" if ending.undecided else "pass"
+            reason = ending.undecided
         writer.end(verdict, reason, run.judges.judged)
     line = re.match(r"(.*?):(\d+)", witness.place)
     steps = [(record.time, sentence(record, Names(ids))) for record in highlights(witness.faults)]
@@ -169,7 +176,8 @@ class _KnownPlaces(Places):
 
     def calling(self) -> str:
         frame: Any = sys._getframe(1)
-        lines, last = [], ""
+        lines = []
+        last = ""
         while frame is not None:
             path = frame.f_code.co_filename
             if self.user.has_code_in(path):

@@ -52,8 +52,10 @@ class StateEvents:
         """The server starts from its saved state, with the configuration that all servers have."""
         self._hard, self._items, self._entries, self._base = self._durable
         base = self._base
-        self._seq, self.durable_seq, self._commit = 0, 0, base
-        self.role, self.term = FOLLOWER, self._hard.term
+        self._seq = self.durable_seq = 0
+        self._commit = base
+        self.role = FOLLOWER
+        self.term = self._hard.term
         snapshot = self._snapshot(base) if base else None
         held = Restored(self._hard, self._entries[base:], base, snapshot.term if snapshot else 0, snapshot)
         self._emit(events.START, held)
@@ -61,10 +63,12 @@ class StateEvents:
 
     def changed(self, facts: Facts) -> None:
         """The role or the term after a call."""
-        term, role = facts.term, facts.role
+        term = facts.term
+        role = facts.role
         if term is None or role is None or (term == self.term and role == self.role):
             return
-        self.term, self.role = term, role
+        self.term = term
+        self.role = role
         self._emit(events.ROLE, RoleChanged(role, term, self._id if role == LEADER else None))
 
     def committed(self, facts: Facts) -> None:

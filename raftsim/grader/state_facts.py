@@ -90,11 +90,13 @@ class FactReader:
     def read(self, source: Any) -> Facts:
         """The facts of an implementation, or of a saved dict."""
         term, role, vote, commit, log, first_index = [value_of(source, names) for names in _ALL_NAMES]
+        if commit is None:
+            commit = -1
         return Facts(
             max(term, 0) if type(term) is int else None,
             None if role is _ABSENT else self._role(role),
             vote if _is_server(vote) else None,
-            commit if type(commit) is int else -1 if commit is None else None,
+            commit if type(commit) is int else None,
             [*log] if isinstance(log, list | tuple) else None,
             first_index if type(first_index) is int else None,
         )
@@ -105,15 +107,20 @@ class FactReader:
         A part that is missing was not saved. If it could hide in a part that this method does not understand, it is
         taken from `memory`; the result is None without that.
         """
-        if isinstance(state, dict) and not isinstance(log := value_of(state, NAMES[LOG]), str | bytes):
-            facts = self.read(state) if log is not None else self.read(state)._replace(log=[])
+        if isinstance(state, dict):
+            log = value_of(state, NAMES[LOG])
+            if isinstance(log, str | bytes):
+                return memory
+            facts = self.read(state)
+            if log is None:
+                facts = facts._replace(log=[])
             if present(state) >= _SAVED:
                 return facts
-            rest = [
-                value for name, value in state.items() if name not in _KNOWN or (name == "state" and not facts.role)
-            ]
+            known = _KNOWN if facts.role else _KNOWN - {"state"}  # that name may also hold the application's state
+            rest = [value for name, value in state.items() if name not in known]
         elif isinstance(state, list | tuple):
-            facts, rest = _NOTHING, [*state]
+            facts = _NOTHING
+            rest = [*state]
         else:
             return memory
         terms = [part for part in rest if type(part) is int]

@@ -39,7 +39,9 @@ class UserRaft:
     @property
     def enabled_by(self) -> Mapping[str, str]:
         """For each fact, how the implementation can show it."""
-        return ENABLED_BY_LABS if self.lab else ENABLED_BY_PROGRAMS if self.is_program else ENABLED_BY
+        if self.lab:
+            return ENABLED_BY_LABS
+        return ENABLED_BY_PROGRAMS if self.is_program else ENABLED_BY
 
     def load(self) -> Implementation:
         """Raises BadImplementation."""
@@ -47,9 +49,15 @@ class UserRaft:
 
     def run(self, seed: int) -> Result:
         ending = Run(self.load(), seed, self.options).play()
-        rules, broken = dict.fromkeys(sorted(ending.judged), 1), ending.violation
-        verdict = FAILED if broken else VACUOUS if ending.undecided else PASS
-        judge, text = (broken.invariant, broken.sentence) if broken else ("", ending.undecided)
+        rules = dict.fromkeys(sorted(ending.judged), 1)
+        if ending.violation:
+            verdict = FAILED
+            judge = ending.violation.invariant
+            text = ending.violation.sentence
+        else:
+            verdict = VACUOUS if ending.undecided else PASS
+            judge = ""
+            text = ending.undecided
         return Result(seed, verdict, judge, text, rules, {}, ending.events, ending.virtual_s)
 
     def check(self) -> None:
@@ -65,7 +73,11 @@ class UserRaft:
         """The command that repeats the run of a seed."""
         usual = MIXED if self.lab else Options().servers
         servers = "" if self.options.servers == usual else f" -servers={self.options.servers}"
-        source = ("-lab=" if self.lab else EXEC if self.is_program else "") + shell_word(self.source)
+        source = shell_word(self.source)
+        if self.lab:
+            source = f"-lab={source}"
+        elif self.is_program:
+            source = f"{EXEC}{source}"
         only = f" -only={self.options.only}" if self.options.only else ""
         return f"raftsim test {source}{servers}{only} -seed={seed}"
 

@@ -53,21 +53,34 @@ def load_and_probe(source: str, is_program: bool, lab: tuple[str, ...]) -> Imple
     if first.events != _Trial(trial).events:
         raise BadImplementation(f"{source}: {UNREPEATABLE[user.is_lab]}")
     while trial.facts & first.unreadable:
-        first = _Trial(trial := replace(trial, facts=trial.facts - first.unreadable))
-    for numbering in (*_NUMBERINGS, Numbering(nothing=-1)) if first.breaks_rule else ():
-        if not (other := _Trial(replace(trial, numbering=numbering))).breaks_rule:
-            first, trial = other, replace(trial, numbering=numbering)
-            break
-    facts = trial.facts - {MESSAGES}
-    if SNAPSHOT in facts and trial.hides_first_index and not first.breaks_rule and _Trial(trial, SNAPSHOTS).breaks_rule:
-        facts -= {LOG}  # its log becomes shorter, and nothing tells where it begins
-    if lab and SNAPSHOT in facts and not (short := _Trial(trial, SNAPSHOTS)).violation:
-        firsts = {host.saved and unpacked(host.saved).get("first_index") for host in short.hosts}
-        facts -= {SNAPSHOT} if firsts == {1} else set()  # the lab's empty method
+        trial = replace(trial, facts=trial.facts - first.unreadable)
+        first = _Trial(trial)
+    if first.breaks_rule:
+        for numbering in (*_NUMBERINGS, Numbering(nothing=-1)):
+            renumbered = replace(trial, numbering=numbering)
+            other = _Trial(renumbered)
+            if not other.breaks_rule:
+                trial = renumbered
+                first = other
+                break
+    return replace(trial, facts=_confirmed_facts(trial, first))
+
+
+def _confirmed_facts(user: Implementation, first: _Trial) -> frozenset[str]:
+    """Return the facts that the checkers can rely on, given the fault-free run `first`."""
+    facts = user.facts - {MESSAGES}
+    if SNAPSHOT in facts and user.hides_first_index and not first.breaks_rule and _Trial(user, SNAPSHOTS).breaks_rule:
+        facts -= {LOG}  # its log gets shorter, and nothing shows where it starts
+    if user.is_lab and SNAPSHOT in facts:
+        with_snapshots = _Trial(user, SNAPSHOTS)
+        if not with_snapshots.violation:
+            first_indexes = {host.saved and unpacked(host.saved).get("first_index") for host in with_snapshots.hosts}
+            if first_indexes == {1}:
+                facts -= {SNAPSHOT}  # the lab's empty method
     sent = {subject for _, _, kind, subject in first.events if kind == SEND}
     if "Vote" in sent and ("VoteReply" in sent or "CustomMessage" not in sent):
         facts |= {MESSAGES}
-    return replace(trial, facts=facts)
+    return facts
 
 
 class _Trial:
@@ -76,13 +89,16 @@ class _Trial:
     def __init__(self, user: Implementation, only: str = "") -> None:
         seen: list[Event] = []
         only = only or (REPLICATION if user.is_lab else "")  # until 3C a solution saves nothing
-        run = Run(user, 0, Options(only=only), Plan(()), [seen.append])
+        run = Run(user, seed=0, options=Options(only=only), plan=Plan(()), observers=[seen.append])
+        self.unreadable: set[str] = set()
         try:
-            violation, self.unreadable = run.play().violation, set[str]()
+            violation = run.play().violation
         except UnreadableLog:
-            violation, self.unreadable = None, {LOG}
+            violation = None
+            self.unreadable.add(LOG)
         self.events = [(event.time, event.node, event.kind, type(event.subject).__name__) for event in seen]
-        self.violation, self.hosts = violation, run.world.hosts.values()
+        self.violation = violation
+        self.hosts = run.world.hosts.values()
         if any(user.reader.votes_by_number(host.node) for host in self.hosts):
             self.unreadable.add(VOTE)
         self.breaks_rule = violation is not None and violation.invariant not in (SERVICE, NoException.name)

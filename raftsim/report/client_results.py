@@ -52,9 +52,11 @@ def judged(
 
 def _shown(operation: Operation, times: Mapping[float, float] | None) -> report_model.Operation:
     value = operation.output if operation.argument is None else operation.argument
-    called, returned = operation.called, operation.returned
+    called = operation.called
+    returned = operation.returned
     if times is not None:
-        called, returned = times[called], None if returned is None else times[returned]
+        called = times[called]
+        returned = None if returned is None else times[returned]
     said = " \N{RIGHTWARDS ARROW} ".join(map(_value_text, value)) if operation.function == "cas" else _value_text(value)
     return report_model.Operation(operation.process, operation.function, operation.key, said, called, returned)
 

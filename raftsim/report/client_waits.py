@@ -10,7 +10,9 @@ from typing import Final
 
 from raftsim.report.report_model import Client, Latency, Standstill
 
-OK, REFUSED, UNKNOWN = "ok", "refused", "unknown"
+OK: Final = "ok"
+REFUSED: Final = "refused"
+UNKNOWN: Final = "unknown"
 MAX_CLIENTS: Final = 12  # in a report: the clients with the longest waits
 READS: Final = frozenset({"read", "get", "list"})
 AT_ONCE_S: Final = 0.5  # a client that asks again this soon after a failure has been waiting since then
@@ -53,7 +55,9 @@ def standstill(clients: Mapping[str, Sequence[Asked]], end_s: float) -> Standsti
 
     writes = [asked for history in clients.values() for asked in history if asked.function not in READS]
     writes.sort(key=lambda asked: asked.called_s)
-    waits, place, since_s = [], 0, -inf
+    waits = []
+    place = 0
+    since_s = -inf
     for success_s in (*sorted(ended_s(asked) for asked in writes if asked.ended == OK), None):
         while place < len(writes) and ended_s(writes[place]) <= since_s:
             place += 1
@@ -75,7 +79,8 @@ def _client(name: str, history: Sequence[Asked], end_s: float) -> Client:
         if since is not None and asked.called_s - last > AT_ONCE_S:
             waits.append((last - since, since, False))
             since = None
-        since = asked.called_s if since is None else since
+        if since is None:
+            since = asked.called_s
         last = end_s if asked.returned_s is None else asked.returned_s
         if asked.ended == OK:
             waits.append((last - since, since, True))
@@ -84,7 +89,15 @@ def _client(name: str, history: Sequence[Asked], end_s: float) -> Client:
         waits.append((last - since, since, False))
     longest, began, served = max(waits, key=lambda wait: wait[0])
     counts = {kind: sum(asked.ended == kind for asked in history) for kind in (OK, REFUSED, UNKNOWN)}
-    return Client(name, counts[OK], counts[REFUSED], counts[UNKNOWN], longest, began, served)
+    return Client(
+        name=name,
+        ok=counts[OK],
+        refused=counts[REFUSED],
+        unknown=counts[UNKNOWN],
+        longest_s=longest,
+        since_s=began,
+        served_again=served,
+    )
 
 
 def _rank(times: Sequence[float], share: float) -> float:

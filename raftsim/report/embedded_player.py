@@ -31,7 +31,8 @@ def player(runs: Mapping[int, Run], plan: Sequence[PlanRun] = ()) -> tuple[Html,
     """The elements for the end of the body, and the texts of all styles and scripts in them. Each run must have a
     recording.
     """
-    page, play = bundle(), (files("raftsim.report") / "play.js").read_text(encoding="utf-8")
+    page = bundle()
+    play = (files("raftsim.report") / "play.js").read_text(encoding="utf-8")
     parts = (tag("style", Html(page.style)), Html(page.markup), tag("script", Html(page.script), type="module"))
     traces = (
         tag(

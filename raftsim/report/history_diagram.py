@@ -1,4 +1,4 @@
-"""Draws a client history: one row per client, and a box from each operation's call to its return."""
+"""Draws a client history: operation row per client, and a box from each operation's call to its return."""
 
 from __future__ import annotations
 
@@ -9,7 +9,10 @@ from typing import Final
 from raftsim.report.html import Html, join, tag
 from raftsim.report.report_model import Operation
 
-LEFT, STEP, ROW, LETTER = 96, 76, 40, 6.4
+LEFT: Final = 96
+STEP: Final = 76
+ROW: Final = 40
+LETTER: Final = 6.4
 MAX_LABEL: Final = 30  # letters
 
 
@@ -17,12 +20,13 @@ def history_diagram(operations: Sequence[Operation]) -> Html:
     """The last of `operations` is the one that contradicts the others. Boxes show the order of times, not their
     distance.
     """
-    ends = {inf if one.returned_s is None else one.returned_s for one in operations}
-    times = sorted({one.called_s for one in operations} | ends)
+    ends = {inf if operation.returned_s is None else operation.returned_s for operation in operations}
+    times = sorted({operation.called_s for operation in operations} | ends)
     places = {time_s: LEFT + STEP * number for number, time_s in enumerate(times)}
-    rows = {client: ROW * number + 4 for number, client in enumerate(dict.fromkeys(one.client for one in operations))}
+    clients = dict.fromkeys(operation.client for operation in operations)
+    rows = {client: ROW * number + 4 for number, client in enumerate(clients)}
     last = operations[-1]
-    boxes = [_box(one, places, rows[one.client], illegal=one is last) for one in operations]
+    boxes = [_box(operation, places, rows[operation.client], illegal=operation is last) for operation in operations]
     width = max(places.values()) + STEP + MAX_LABEL * 2
     return tag(
         "svg",
@@ -36,13 +40,19 @@ def history_diagram(operations: Sequence[Operation]) -> Html:
     )
 
 
-def _box(one: Operation, places: Mapping[float, float], top: float, *, illegal: bool) -> Html:
-    left, right = places[one.called_s], places[inf if one.returned_s is None else one.returned_s]
+def _box(operation: Operation, places: Mapping[float, float], top: float, *, illegal: bool) -> Html:
+    left = places[operation.called_s]
+    right = places[inf if operation.returned_s is None else operation.returned_s]
     sign = "\N{MULTIPLICATION X} " if illegal else ""
-    label = f"{sign}{one.function} {one.value}"
+    label = f"{sign}{operation.function} {operation.value}"
     if len(label) > MAX_LABEL:
         label = label[: MAX_LABEL - 1] + "\N{HORIZONTAL ELLIPSIS}"
-    kind = "illegal" if illegal else "open-end" if one.returned_s is None else "asked"
+    if illegal:
+        kind = "illegal"
+    elif operation.returned_s is None:
+        kind = "open-end"
+    else:
+        kind = "asked"
     width = max(right - left - 8, len(label) * LETTER + 12)
     return join(
         tag("rect", x=left, y=top, width=width, height=28, rx=3, class_=kind),

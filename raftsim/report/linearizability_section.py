@@ -13,7 +13,7 @@ from raftsim.report.widgets import scroll, table
 
 NOBODY: Final = "nobody"  # the verdict without clients
 _SEEN = {"ok": "\N{CHECK MARK}", "violated": "\N{MULTIPLICATION X}", "unknown": "?", NOBODY: "\N{EN DASH}"}
-_DEEDS: Final = {
+_TEMPLATES: Final = {
     "get": "{0.client} reads {0.key}: {0.value}",
     "put": "{0.client} writes {0.key}: {0.value}",
     "cas": "{0.client} changes {0.key}: {0.value}",
@@ -65,15 +65,16 @@ def _says(clients: Clients | None) -> str:
     }.get(clients.verdict, f"{clients.reason[:1].upper()}{clients.reason[1:]}.")
 
 
-def _deed(one: Operation) -> str:
+def _describe(operation: Operation) -> str:
     """An operation in a sentence."""
-    return _DEEDS.get(one.function, _OTHER).format(one) + (", and has no answer yet" if one.returned_s is None else "")
+    text = _TEMPLATES.get(operation.function, _OTHER).format(operation)
+    return f"{text}, and has no answer yet" if operation.returned_s is None else text
 
 
 def plain_verdict(clients: Clients | None) -> dict[str, Any]:
     """The verdict and its operations in sentences, as plain data."""
     operations = [
-        {"says": _deed(one), "called_s": one.called_s, "returned_s": one.returned_s}
-        for one in (clients.illegal if clients else ())
+        {"says": _describe(operation), "called_s": operation.called_s, "returned_s": operation.returned_s}
+        for operation in (clients.illegal if clients else ())
     ]
     return {"verdict": _verdict(clients), "says": _says(clients), "operations": operations}

@@ -16,12 +16,76 @@ from raftsim.report.report_model import Mark, Scene, Span, Told, Trace
 from raftsim.report.widgets import legend, scroll, told
 from raftsim.trace.sentences import loss_text
 
-LEFT, RIGHT, TOP, LANE = 56, 72, 34, 58
+LEFT: Final = 56
+RIGHT: Final = 72
+TOP: Final = 34
+LANE: Final = 58
 FOLD_S: Final = 0.02  # longer times without events are folded
 FOLD: Final = 64  # pixels
 LETTER: Final = 5.8  # estimated width in pixels
 LOST_AT: Final = 0.7  # part of its way at which a lost message ends
 ROLES: Final = {"leader": "leader", "candidate": "candidate", "pre-candidate": "candidate"}
+
+KINDS: Final = (
+    ("vote", "vote asked and given"),
+    ("append", "entries and answers"),
+    ("snapshot", "snapshots"),
+    ("transfer", "leadership handed over"),
+)
+
+
+def messages(trace: Trace, *, drawn: bool) -> tuple[Html, ...]:
+    if not drawn:
+        return (tag("p", "Too many runs to draw them all. Run this one alone to see its messages."),)
+    left_out = f" {count(trace.scenes_left_out, 'scene')} in the middle are left out." if trace.scenes_left_out else ""
+    how = f"Only where something happens; heartbeats are left out.{left_out} A lost message ends in a cross."
+    scenes = (_scene(scene, trace, number) for number, scene in enumerate(trace.scenes, 1))
+    return tag("p", how), legend(KINDS), *scenes
+
+
+def _scene(scene: Scene, trace: Trace, number: int) -> Html:
+    label = f"Messages of scene {number}"
+    caption = tag(
+        "figcaption", tag("b", f"{clock(scene.from_s)} to {clock(scene.to_s)}"), f" {_happened(scene, trace)}"
+    )
+    said = [Told(message.sent_s, f"{message.src} sends {message.dst} {message.text}") for message in scene.messages]
+    done = [Told(mark.time_s, f"{mark.server} {mark.text}") for mark in scene.marks]
+    words = tag("ol", *map(told, sorted([*said, *done], key=lambda line: line.time_s)), class_="told")
+    folded = tag("details", tag("summary", f"{count(len(said), 'message')} in words"), words)
+    return tag("figure", caption, scroll(lanes(scene, trace, label), label), folded)
+
+
+def _happened(scene: Scene, trace: Trace) -> str:
+    """Faults that began, new leaders, and servers that became followers, each with the servers concerned."""
+    faults = [(span.from_s, span.server, f"{span.what} {span.detail}".rstrip()) for span in trace.faults]
+    turns = [(mark.time_s, mark.server, mark.text) for mark in scene.marks if mark.what in ("leader", "follower")]
+    servers: dict[str, list[str]] = {}
+    for time_s, server, what in sorted([*faults, *turns]):
+        if scene.from_s <= time_s <= scene.to_s:
+            servers.setdefault(what, []).append(server)
+    return "; ".join(f"{', '.join(dict.fromkeys(names))}: {what}" for what, names in servers.items())
+
+
+def lanes(scene: Scene, trace: Trace, label: str) -> Html:
+    axis = _Axis(scene)
+    tops = {name: float(TOP + LANE * number) for number, name in enumerate(trace.servers)}
+    height = TOP + LANE * (len(trace.servers) - 1) + 34
+    return tag(
+        "svg",
+        *_folds(axis, height),
+        *(_lane(name, top, axis) for name, top in tops.items()),
+        *(_span(span, scene, axis, tops[span.server]) for span in trace.roles if span.what in ROLES),
+        *(_span(span, scene, axis, tops[span.server]) for span in trace.faults if span.server in tops),
+        *_messages(scene, axis, tops),
+        *_marks(scene.marks, axis, tops),
+        *(_broken(rule.violation.time_s, scene, axis, height) for rule in trace.invariants if rule.violation),
+        width=axis.width,
+        height=height,
+        viewBox=f"0 0 {axis.width:.0f} {height:.0f}",
+        class_="lanes",
+        role="img",
+        aria_label=label,
+    )
 
 
 class _Axis:
@@ -53,28 +117,6 @@ class _Axis:
         left, right = self._times[after - 1], self._times[after]
         share = (time_s - left) / (right - left)
         return self._places[after - 1] + share * (self._places[after] - self._places[after - 1])
-
-
-def lanes(scene: Scene, trace: Trace, label: str) -> Html:
-    axis = _Axis(scene)
-    tops = {name: float(TOP + LANE * number) for number, name in enumerate(trace.servers)}
-    height = TOP + LANE * (len(trace.servers) - 1) + 34
-    return tag(
-        "svg",
-        *_folds(axis, height),
-        *(_lane(name, top, axis) for name, top in tops.items()),
-        *(_span(span, scene, axis, tops[span.server]) for span in trace.roles if span.what in ROLES),
-        *(_span(span, scene, axis, tops[span.server]) for span in trace.faults if span.server in tops),
-        *_messages(scene, axis, tops),
-        *_marks(scene.marks, axis, tops),
-        *(_broken(rule.violation.time_s, scene, axis, height) for rule in trace.invariants if rule.violation),
-        width=axis.width,
-        height=height,
-        viewBox=f"0 0 {axis.width:.0f} {height:.0f}",
-        class_="lanes",
-        role="img",
-        aria_label=label,
-    )
 
 
 def _lane(name: str, top: float, axis: _Axis) -> Html:
@@ -123,14 +165,14 @@ def _messages(scene: Scene, axis: _Axis, tops: Mapping[str, float]) -> Iterator[
     for message in scene.messages:
         if message.src not in tops or message.dst not in tops:
             continue
-        x1, y1, y2 = axis(message.sent_s), tops[message.src], tops[message.dst]
-        reach = 1.0
+        x1 = axis(message.sent_s)
+        y1 = tops[message.src]
+        y2 = tops[message.dst]
+        reach = LOST_AT if message.lost else 1.0
         end_s = scene.to_s if message.arrived_s is None else min(message.arrived_s, scene.to_s)
-        if message.lost:
-            reach = LOST_AT
         x2 = x1 + (max(axis(end_s), x1 + 8) - x1) * reach
         y2 = y1 + (y2 - y1) * reach
-        kind = f"{message.kind}{' answer' * message.answer}"
+        kind = f"{message.kind} answer" if message.answer else message.kind
         loss = f" (lost: {loss_text(message.lost)})" if message.lost else ""
         title = tag("title", f"{message.src} to {message.dst}: {message.text}{loss}")
         yield tag("path", title, d=f"M{x1:.1f} {y1:.1f}L{x2:.1f} {y2:.1f}", class_=f"message {kind}")
@@ -157,43 +199,3 @@ def _marks(marks: Sequence[Mark], axis: _Axis, tops: Mapping[str, float]) -> Ite
             yield tag("circle", title, cx=x, cy=y, r=6, class_="follower sign")
         else:
             yield tag("path", title, d=f"M{x:.1f} {y - 8:.1f}l8 8l-8 8l-8-8z", class_="candidate sign")
-
-
-KINDS: Final = (
-    ("vote", "vote asked and given"),
-    ("append", "entries and answers"),
-    ("snapshot", "snapshots"),
-    ("transfer", "leadership handed over"),
-)
-
-
-def messages(trace: Trace, *, drawn: bool) -> tuple[Html, ...]:
-    if not drawn:
-        return (tag("p", "Too many runs to draw them all. Run this one alone to see its messages."),)
-    left_out = f" {count(trace.scenes_left_out, 'scene')} in the middle are left out." if trace.scenes_left_out else ""
-    how = f"Only where something happens; heartbeats are left out.{left_out} A lost message ends in a cross."
-    scenes = (_scene(scene, trace, number) for number, scene in enumerate(trace.scenes, 1))
-    return tag("p", how), legend(KINDS), *scenes
-
-
-def _scene(scene: Scene, trace: Trace, number: int) -> Html:
-    label = f"Messages of scene {number}"
-    caption = tag(
-        "figcaption", tag("b", f"{clock(scene.from_s)} to {clock(scene.to_s)}"), f" {_happened(scene, trace)}"
-    )
-    said = [Told(message.sent_s, f"{message.src} sends {message.dst} {message.text}") for message in scene.messages]
-    done = [Told(mark.time_s, f"{mark.server} {mark.text}") for mark in scene.marks]
-    words = tag("ol", *map(told, sorted([*said, *done], key=lambda line: line.time_s)), class_="told")
-    folded = tag("details", tag("summary", f"{count(len(said), 'message')} in words"), words)
-    return tag("figure", caption, scroll(lanes(scene, trace, label), label), folded)
-
-
-def _happened(scene: Scene, trace: Trace) -> str:
-    """Faults that began, new leaders, and servers that became followers, each with the servers concerned."""
-    faults = [(span.from_s, span.server, f"{span.what} {span.detail}".rstrip()) for span in trace.faults]
-    turns = [(mark.time_s, mark.server, mark.text) for mark in scene.marks if mark.what in ("leader", "follower")]
-    servers: dict[str, list[str]] = {}
-    for time_s, server, what in sorted([*faults, *turns]):
-        if scene.from_s <= time_s <= scene.to_s:
-            servers.setdefault(what, []).append(server)
-    return "; ".join(f"{', '.join(dict.fromkeys(names))}: {what}" for what, names in servers.items())

@@ -20,7 +20,8 @@ class Configurations:
 
     def note(self, record: Record) -> None:
         if record.kind == CONFIG:
-            index, config = record.fields["index"], record.fields["config"]
+            index = record.fields["index"]
+            config = record.fields["config"]
             key = self._in_force[record.node] = index, compact(config)
             members = (tuple(config[kind]) for kind in ("voters", "outgoing", "learners"))
             self._found.setdefault(key, Configuration(index, record.time, None, *members))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from math import isfinite
+from typing import Final
 
 from raftsim.report.report_model import Span
 from raftsim.trace import events
@@ -12,7 +13,13 @@ from raftsim.trace.active_faults import MOMENTS
 from raftsim.trace.file import Record
 from raftsim.trace.sentences import disk_text
 
-DOWN, FROZEN, CUT, LINK, DISK, CLOCK, SLOW = "down", "frozen", "cut off", "link", "disk", "clock", "slow"
+DOWN: Final = "down"
+FROZEN: Final = "frozen"
+CUT: Final = "cut off"
+LINK: Final = "link"
+DISK: Final = "disk"
+CLOCK: Final = "clock"
+SLOW: Final = "slow"
 RIGHT = 1e-9  # smaller errors of a clock's rate are ignored
 
 
@@ -28,7 +35,8 @@ class Faults:
         self._servers: dict[str, None] = {}
 
     def note(self, record: Record) -> None:
-        now, node = record.time, record.node
+        now = record.time
+        node = record.node
         if node:
             self._servers.setdefault(node)
         match record.kind:
@@ -96,7 +104,7 @@ class Faults:
     def _end(self, server: str, what: str, now: float | None) -> None:
         """End all faults of this kind on a server."""
         for key in [key for key in self._open if key[:2] == (server, what)]:
-            self.spans.append(Span(*key, self._open.pop(key), now))
+            self.spans.append(Span(*key, from_s=self._open.pop(key), to_s=now))
 
     def _mend(self, src: str, dst: str, now: float | None) -> None:
         """End a fault of a link. Faults of several links of one server that begin and end together become one span."""
@@ -116,7 +124,7 @@ class Faults:
             most = [name for name in self._servers if 2 * len(_peers(name, pairs)) > len(self._servers) - 1]
             cut_off = most or sorted({src for src, _ in pairs})
             for name in cut_off:
-                self.spans.append(Span(name, CUT, _cut(name, pairs), since, now))
+                self.spans.append(_cut_span(name, pairs, since, now))
         self._cuts.clear()
 
 
@@ -124,8 +132,12 @@ def _peers(name: str, pairs: Iterable[tuple[str, str]]) -> set[str]:
     return {other for pair in pairs if name in pair for other in pair if other != name}
 
 
-def _cut(name: str, pairs: Iterable[tuple[str, str]]) -> str:
-    to = {dst for src, dst in pairs if src == name}
-    by = {src for src, dst in pairs if dst == name}
-    parts = (("from", to & by), ("cannot reach", to - by), ("cannot hear", by - to))
-    return "; ".join(f"{word} {', '.join(sorted(peers))}" for word, peers in parts if peers)
+def _cut_span(name: str, pairs: Sequence[tuple[str, str]], from_s: float, to_s: float | None) -> Span:
+    """Describe how these cut links affect one server."""
+    outgoing = {dst for src, dst in pairs if src == name}
+    incoming = {src for src, dst in pairs if dst == name}
+    both_ways = outgoing & incoming
+    parts = (("from", both_ways), ("cannot reach", outgoing - incoming), ("cannot hear", incoming - outgoing))
+    detail = "; ".join(f"{word} {', '.join(sorted(peers))}" for word, peers in parts if peers)
+    cut_from = tuple(sorted(outgoing | incoming))
+    return Span(name, CUT, detail, from_s, to_s, cut_from=cut_from, cut_both_ways=bool(both_ways))

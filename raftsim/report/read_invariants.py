@@ -40,7 +40,8 @@ class Evidence:
 
     def result(self, path: str, names: Names, judged: Container[str]) -> tuple[Invariant, ...]:
         """`path`: the trace, read again for the causes. `judged`: the invariants that had something to check."""
-        first, violation = self._first, None
+        first = self._first
+        violation = None
         if first is not None:
             causes = self._causes(path, names) if self._event else ()
             violation = Violation(first.time, self._event, first.sentence, causes)

@@ -33,7 +33,9 @@ class Roles:
         self._stood: dict[str, None] = {}  # candidates since the last election
 
     def note(self, record: Record) -> None:
-        name, now, fields = record.node, record.time, record.fields
+        name = record.node
+        now = record.time
+        fields = record.fields
         match record.kind:
             case events.START:
                 self._change(name, FOLLOWER, fields["hard"]["term"], now)
@@ -62,7 +64,8 @@ class Roles:
             server.votes = []
         if role == LEADER:
             rivals = tuple(sorted(other for other in self._stood if other != name))
-            self._won.append((Election(now, term, name, server.stood, (), rivals), server.votes))
+            election = Election(time_s=now, term=term, leader=name, stood_s=server.stood, votes=(), rivals=rivals)
+            self._won.append((election, server.votes))
             self._stood.clear()
         elif role != FOLLOWER:
             self._stood.setdefault(name)
@@ -71,10 +74,12 @@ class Roles:
         if role != server.role or (role == LEADER and term != server.term):
             self._end(name, now)
             server.since = now
-        server.role, server.term = role, term
+        server.role = role
+        server.term = term
 
     def _end(self, name: str, now: float | None) -> None:
         server = self._servers[name]
         if server.role and now != server.since:
-            detail = "" if server.role == FOLLOWER else f"term {server.term}"
-            self.spans.append(Span(name, server.role, detail, server.since, now))
+            term = None if server.role == FOLLOWER else server.term
+            detail = "" if term is None else f"term {term}"
+            self.spans.append(Span(name, server.role, detail, server.since, now, term=term))

@@ -18,8 +18,10 @@ BEFORE: Final = 6  # messages shown before the first event of a scene
 AFTER: Final = 6  # messages shown after its last event, for each server
 MAX_MESSAGES: Final = 12  # for each server, in one scene
 REST_S: Final = 0.02  # after a pause this long, the next event may begin a new scene
-ENOUGH, REST = 24, 4  # a scene ends at such a pause if its messages, and REST for each pause, add up to ENOUGH
-MAX_FIRST, MAX_LAST = 6, 8  # scenes that are kept from the start and from the end
+ENOUGH: Final = 24  # a scene ends at such a pause if its messages, and REST for each pause, add up to this
+REST: Final = 4
+MAX_FIRST: Final = 6  # scenes that are kept from the start
+MAX_LAST: Final = 8  # and from the end
 MAX_FLYING: Final = 10_000
 _DRAWN: Final = {"Vote", "VoteReply", "Append", "AppendReply", "Install", "InstallReply", "TimeoutNow"}
 
@@ -63,7 +65,8 @@ class Scenes:
                 self._deliver(record)
             case events.DROP:
                 if (message := self._flying.get(record.cause or 0)) is not None:
-                    message.lost, message.arrived_s = record.fields[1], record.time
+                    message.lost = record.fields[1]
+                    message.arrived_s = record.time
             case events.ROLE:
                 self._role(record)
             case events.CONFIG:
@@ -107,7 +110,8 @@ class Scenes:
 
     def _role(self, record: Record) -> None:
         role = record.fields["role"]
-        before, self._roles[record.node] = self._roles.get(record.node, "follower"), role
+        before = self._roles.get(record.node, "follower")
+        self._roles[record.node] = role
         if role != before:
             self._turn(record)
             again = f"follows again in term {record.fields['term']}"
@@ -162,9 +166,17 @@ def _told(scene: _Scene, names: Names) -> Scene:
 def _message(sent: _Message, names: Names) -> Message:
     fields = sent.record.fields
     kind, label = _label(fields)
-    ends = names(fields["src"]), names(fields["dst"])
-    answer = fields["type"].endswith("Reply")
-    return Message(kind, answer, label, *ends, sent.record.time, sent.arrived_s, sent.lost, message_text(fields, names))
+    return Message(
+        kind=kind,
+        answer=fields["type"].endswith("Reply"),
+        label=label,
+        src=names(fields["src"]),
+        dst=names(fields["dst"]),
+        sent_s=sent.record.time,
+        arrived_s=sent.arrived_s,
+        lost=sent.lost,
+        text=message_text(fields, names),
+    )
 
 
 def _label(fields: Mapping[str, Any]) -> tuple[str, str]:
@@ -175,7 +187,8 @@ def _label(fields: Mapping[str, Any]) -> tuple[str, str]:
         case "VoteReply":
             return "vote", "yes" if fields["granted"] else "no"
         case "Append":
-            first, count = fields["prev_index"] + 1, len(fields["entries"])
+            first = fields["prev_index"] + 1
+            count = len(fields["entries"])
             return "append", f"entry {first}" if count == 1 else f"entries {first}-{first + count - 1}"
         case "AppendReply":
             return "append", f"has {fields['index']}" if fields["ok"] else f"not {fields['index']}"

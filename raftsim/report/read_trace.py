@@ -23,8 +23,13 @@ def read_trace(path: str, violation: Found | None, decode: Decode) -> tuple[Trac
 
     `violation`: the first violation of the run. `decode` splits a command into its parts.
     """
-    roles, faults, traffic, configurations = Roles(), Faults(), _TrafficCounter(), Configurations()
-    evidence, requests, scenes = Evidence(violation), Requests(), Scenes()
+    roles = Roles()
+    faults = Faults()
+    traffic = _TrafficCounter()
+    configurations = Configurations()
+    evidence = Evidence(violation)
+    requests = Requests()
+    scenes = Scenes()
     chapters = (roles, faults, traffic, configurations, evidence, requests, scenes)
     end_s = 0.0
     with TraceReader(path) as trace:
@@ -75,5 +80,6 @@ class _TrafficCounter:
 
     def result(self) -> Traffic:
         """Message types and reasons, the most frequent first."""
-        sent, lost = dict(self._sent.most_common()), dict(self._lost.most_common())
+        sent = dict(self._sent.most_common())
+        lost = dict(self._lost.most_common())
         return Traffic(sent, lost, self._entries, self._syncs, self._committed)

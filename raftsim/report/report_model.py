@@ -6,12 +6,13 @@ Times are seconds since the start of the run. `to_s` is None if something lasted
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass, field, fields, is_dataclass
 from typing import Any
 
 from raftsim import __version__
 
 SCHEMA = "raftsim.report/1"
+_INTERNAL = {"internal": True}  # marks a field that report.json omits
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,13 +62,19 @@ class Facts:
 
 @dataclass(frozen=True, slots=True)
 class Span:
-    """A role or a fault of a server over time. `what` is one word, `detail` the rest."""
+    """A role or a fault of a server over time. `what` is one word, `detail` the rest.
+
+    The internal fields hold the facts behind `detail`, so that no code has to parse it.
+    """
 
     server: str
     what: str
     detail: str
     from_s: float
     to_s: float | None
+    term: int | None = field(default=None, metadata=_INTERNAL)  # of a leader or a candidate
+    cut_from: tuple[str, ...] = field(default=(), metadata=_INTERNAL)  # the peers, in one direction or both
+    cut_both_ways: bool = field(default=False, metadata=_INTERNAL)  # from at least one of them
 
 
 @dataclass(frozen=True, slots=True)
@@ -275,11 +282,21 @@ class Run:
 
 def document(runs: Sequence[Run]) -> dict[str, Any]:
     """The runs as plain data, without recordings. `raftsim run -trace` writes those."""
-    return {"schema": SCHEMA, "runs": [_plain(run) for run in runs]}
+    plain_runs = [
+        {"facts": _plain(run.facts), "clients": _plain(run.clients), "trace": _plain(run.trace)} for run in runs
+    ]
+    return {"schema": SCHEMA, "runs": plain_runs}
 
 
-def _plain(run: Run) -> dict[str, Any]:
-    return {
-        key: part and asdict(part)
-        for key, part in (("facts", run.facts), ("clients", run.clients), ("trace", run.trace))
-    }
+def json_keys(part: Any) -> list[str]:
+    """Return the names of the fields that report.json has for this dataclass."""
+    return [declared.name for declared in fields(part) if declared.metadata != _INTERNAL]
+
+
+def _plain(value: Any) -> Any:
+    """Convert dataclasses to dicts, recursively and without their internal fields."""
+    if is_dataclass(value):
+        return {key: _plain(getattr(value, key)) for key in json_keys(value)}
+    if isinstance(value, tuple | list):
+        return type(value)(map(_plain, value))
+    return value

@@ -32,13 +32,19 @@ def page(runs: Sequence[Run], plan: Sequence[PlanRun] = ()) -> str:
     """`runs` must not be empty. `plan`: the same runs as parts of a planned maintenance."""
     alone = len(runs) == 1 and not plan
     worst = next((run.facts for run in runs if run.facts.verdict != "pass"), runs[0].facts)
-    articles, played = [], {}
+    articles = []
+    played = {}
     for number, run in enumerate(runs, 1):
         drawn = len(runs) <= MANY or run.facts.verdict != "pass"
         if drawn and run.recording is not None:
             played[number] = run
         articles.append(_run(run, number, alone=alone, drawn=drawn))
-    title = plan[0].verdict if plan else f"{worst.word} {worst.name}" if alone else _summary(runs)
+    if plan:
+        title = plan[0].verdict
+    elif alone:
+        title = f"{worst.word} {worst.name}"
+    else:
+        title = _summary(runs)
     foot = tag("footer", tag("p", f"Made by raftsim {worst.version}. This file needs no network."))
     body = (tag("main", None if alone else _index(runs, plan), *articles), foot)
     if not played:
@@ -71,7 +77,8 @@ def _index(runs: Sequence[Run], plan: Sequence[PlanRun]) -> Html:
 
 def _run(run: Run, number: int, *, alone: bool, drawn: bool) -> Html:
     """Headings are one level lower below an index of runs. `drawn`: show the messages, and allow playing the run."""
-    id, (head, part) = f"run-{number}", ("h1", "h2") if alone else ("h2", "h3")
+    id = f"run-{number}"
+    head, part = ("h1", "h2") if alone else ("h2", "h3")
     links = [] if alone else [tag("li", tag("a", "All runs", href="#all"))]
     sections = []
     for title, content in _parts(run, drawn=drawn):
@@ -85,7 +92,9 @@ def _run(run: Run, number: int, *, alone: bool, drawn: bool) -> Html:
 
 def _parts(run: Run, *, drawn: bool) -> Iterator[tuple[str, Iterable[Html | None]]]:
     """The titles and contents of the sections, from the scenario to the counters."""
-    facts, clients, trace = run.facts, run.clients, run.trace
+    facts = run.facts
+    clients = run.clients
+    trace = run.trace
     yield "Scenario", _scenario(facts)
     if trace is not None:
         yield "Faults", (parts.faults(trace),)

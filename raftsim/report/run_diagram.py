@@ -10,27 +10,14 @@ from raftsim.report.formatting import lasted, lasting
 from raftsim.report.html import Html, join, tag
 from raftsim.report.report_model import Facts, Invariant, Span, Trace
 
-WIDTH, LEFT, RIGHT, TOP, LANE = 1080, 56, 14, 30, 46
+WIDTH: Final = 1080
+LEFT: Final = 56
+RIGHT: Final = 14
+TOP: Final = 30
+LANE: Final = 46
 MAX_SPANS: Final = 2000  # roles, and as many faults
 LETTER: Final = 6.6  # estimated width in pixels
 ROLES: Final = {"pre-candidate": "candidate", "candidate": "candidate", "leader": "leader"}
-
-
-class _Scale:
-    def __init__(self, end_s: float) -> None:
-        self.end_s = max(end_s, 1e-3)
-
-    def __call__(self, time_s: float | None) -> float:
-        share = 1.0 if time_s is None else min(1.0, time_s / self.end_s)
-        return LEFT + (WIDTH - LEFT - RIGHT) * share
-
-    def ticks(self) -> Iterator[float]:
-        """About ten round times."""
-        rough = self.end_s / 10
-        power = 10.0 ** floor(log10(rough))
-        step = next(factor * power for factor in (1, 2, 5, 10) if factor * power >= rough)
-        for number in range(int(self.end_s / step) + 1):
-            yield number * step
 
 
 def strip(facts: Facts, trace: Trace) -> Html:
@@ -53,6 +40,23 @@ def strip(facts: Facts, trace: Trace) -> Html:
         role="img",
         aria_label=label,
     )
+
+
+class _Scale:
+    def __init__(self, end_s: float) -> None:
+        self.end_s = max(end_s, 1e-3)
+
+    def __call__(self, time_s: float | None) -> float:
+        share = 1.0 if time_s is None else min(1.0, time_s / self.end_s)
+        return LEFT + (WIDTH - LEFT - RIGHT) * share
+
+    def ticks(self) -> Iterator[float]:
+        """About ten round times."""
+        rough = self.end_s / 10
+        power = 10.0 ** floor(log10(rough))
+        step = next(factor * power for factor in (1, 2, 5, 10) if factor * power >= rough)
+        for number in range(int(self.end_s / step) + 1):
+            yield number * step
 
 
 def _longest(spans: Sequence[Span], end_s: float) -> Sequence[Span]:
@@ -96,11 +100,13 @@ def _server(name: str, top: float) -> Html:
 def _role(span: Span, scale: _Scale, top: float) -> Html | None:
     if span.what not in ROLES:
         return None
-    left, right = scale(span.from_s), scale(span.to_s)
+    left = scale(span.from_s)
+    right = scale(span.to_s)
     width = max(3.0, right - left)
     role = ROLES[span.what]
     what = "leader" if role == "leader" else "asks for votes"
-    words = (f"{what}, {span.detail}", what, span.detail, span.detail.removeprefix("term "))
+    term = "" if span.term is None else str(span.term)
+    words = (f"{what}, {span.detail}", what, span.detail, term)
     return join(
         tag("rect", tag("title", lasting(span)), **_box(left, top + 3, width, 18, role)),
         _fitting(words, left, width, top + 16, f"on-{role}"),
@@ -108,7 +114,8 @@ def _role(span: Span, scale: _Scale, top: float) -> Html | None:
 
 
 def _fault_box(span: Span, scale: _Scale, top: float) -> Html:
-    left, right = scale(span.from_s), scale(span.to_s)
+    left = scale(span.from_s)
+    right = scale(span.to_s)
     title = tag("title", lasting(span))
     if span.from_s == span.to_s:
         return tag("path", title, d=f"M{left:.1f} {top + 24}l4 9h-8z", class_="fault moment")

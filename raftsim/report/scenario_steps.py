@@ -43,7 +43,8 @@ def _source(source: Sequence[str], line: int) -> tuple[str, str]:
     while above > 0 and source[above - 1].strip().startswith("#") and _indent(source[above - 1]) == indent:
         above -= 1
     note = " ".join(each.strip().lstrip("# ") for each in source[above : line - 1])
-    indent += 2 * source[line - 1].startswith("- ", indent)  # without the dash of a list item
+    if source[line - 1].startswith("- ", indent):
+        indent += 2  # without the dash of a list item
     return note, "\n".join(each[indent:] for each in source[line - 1 : _end(source, line)]).rstrip()
 
 

@@ -11,6 +11,7 @@ from raftsim.report.report_model import (
     Election,
     Facts,
     Invariant,
+    Span,
     Step,
     Told,
     Trace,
@@ -45,11 +46,17 @@ def faults(trace: Trace) -> Html:
             span.server,
             f"{span.what} {span.detail}".rstrip(),
             clock(span.from_s),
-            "at once" if span.to_s == span.from_s else "the end" if span.to_s is None else clock(span.to_s),
+            _fault_end(span),
         )
         for span in trace.faults
     )
     return table("Every fault, and how long it lasted", ("Server", "Fault", "From", "To"), rows)
+
+
+def _fault_end(fault: Span) -> str:
+    if fault.to_s is None:
+        return "the end"
+    return "at once" if fault.to_s == fault.from_s else clock(fault.to_s)
 
 
 def elections(trace: Trace) -> Html:
@@ -69,7 +76,8 @@ def elections(trace: Trace) -> Html:
 
 def figures(trace: Trace, clients: Clients | None) -> Html:
     traffic = trace.traffic
-    sent, lost = sum(traffic.sent.values()), sum(traffic.lost.values())
+    sent = sum(traffic.sent.values())
+    lost = sum(traffic.lost.values())
     longest = max((client.longest_s for client in clients.clients), default=None) if clients else None
     kinds = ", ".join(f"{number:,} {kind}" for kind, number in traffic.sent.items())
     reasons = ", ".join(f"{number:,} ({loss_text(why)})" for why, number in traffic.lost.items())
@@ -118,7 +126,8 @@ def invariants(trace: Trace) -> Html:
     checks = sum(invariant.looks for invariant in trace.invariants)
     idle = sum(not invariant.looks for invariant in trace.invariants)
     verdict = f"{broken} of {len(in_order)} violated" if broken else f"\N{CHECK MARK} {len(in_order) - idle} held"
-    verdict += f", {idle} not applicable" if idle else ""
+    if idle:
+        verdict += f", {idle} not applicable"
     every = table(
         "What must always hold, and at how many events it was checked",
         ("Invariant", "Result", "Checks"),
@@ -158,8 +167,10 @@ def _evidence(invariant: Invariant, violation: Violation) -> Html:
 def configurations(trace: Trace) -> Html:
     def members(config: Configuration) -> str:
         parts = [listed(config.voters)]
-        parts += [f"leaving: {listed(config.outgoing)}"] if config.outgoing else []
-        parts += [f"without a vote: {listed(config.learners)}"] if config.learners else []
+        if config.outgoing:
+            parts.append(f"leaving: {listed(config.outgoing)}")
+        if config.learners:
+            parts.append(f"without a vote: {listed(config.learners)}")
         return "; ".join(parts)
 
     rows = (

@@ -19,6 +19,8 @@ HARMLESS: Final = frozenset(  # steps that break nothing
 )
 NOTICED_S: Final = 0.01  # a shorter wait for a write is its usual time
 
+_Weighed = tuple[float, Told]  # the duration of what the sentence tells: short things are left out first
+
 
 @dataclass(frozen=True, slots=True)
 class _Gap:
@@ -56,8 +58,9 @@ def _writes(standstill: Standstill | None) -> Iterator[str]:
 def story(trace: Trace) -> tuple[list[Told], int]:
     """The sentences about what lasted longest, in order of time, and the number of sentences that are left out."""
     sentences = [*_first_leader(trace), *_faults(trace), *_leaderless(trace), *_violations(trace)]
-    chosen = sorted(sentences, key=lambda one: -one[0])[:MAX_TOLD]
-    return sorted((sentence for _, sentence in chosen), key=lambda one: one.time_s), len(sentences) - len(chosen)
+    chosen = sorted(sentences, key=lambda weighed: -weighed[0])[:MAX_TOLD]
+    in_order = sorted((sentence for _, sentence in chosen), key=lambda sentence: sentence.time_s)
+    return in_order, len(sentences) - len(chosen)
 
 
 def steps_told(facts: Facts) -> tuple[list[Told], int]:
@@ -72,11 +75,9 @@ def _matters(line: str) -> bool:
     return second == LEADER.upper() or not (first.rstrip(":") in HARMLESS or second.isupper())
 
 
-_Weighed = tuple[float, Told]  # the duration of what the sentence tells: short things are left out first
-
-
 def _first_leader(trace: Trace) -> Iterator[_Weighed]:
-    for first in trace.elections[:1]:
+    if trace.elections:
+        first = trace.elections[0]
         yield inf, Told(first.time_s, f"{first.leader} is elected, the first leader.")
 
 
@@ -101,16 +102,24 @@ def _faults(trace: Trace) -> Iterator[_Weighed]:
     def period(span: Span) -> tuple[float, float, str, str]:
         return span.from_s, inf if span.to_s is None else span.to_s, span.what, span.detail
 
-    for (from_s, to_s, what, detail), spans in groupby(sorted(trace.faults, key=period), period):
-        servers = [span.server for span in spans]
+    for (from_s, to_s, _, _), group in groupby(sorted(trace.faults, key=period), period):
+        spans = list(group)
         duration_s = min(to_s, trace.end_s) - from_s
-        end = "" if to_s == from_s else " until the end" if to_s == inf else f" for {lasted(duration_s)}"
-        yield duration_s, Told(from_s, f"{_fault(_named(servers, trace, from_s), what, detail, len(servers))}{end}.")
+        if to_s == from_s:
+            end = ""
+        elif to_s == inf:
+            end = " until the end"
+        else:
+            end = f" for {lasted(duration_s)}"
+        who = _named([span.server for span in spans], trace, from_s)
+        yield duration_s, Told(from_s, f"{_fault(who, spans[0], len(spans))}{end}.")
 
 
-def _fault(who: str, what: str, detail: str, servers: int) -> str:
+def _fault(who: str, fault: Span, servers: int) -> str:
+    what = fault.what
+    detail = fault.detail
     verb = "is" if servers == 1 else "are"
-    if what == CUT and not detail.startswith("from"):
+    if what == CUT and not fault.cut_both_ways:
         return f"{who} {detail}"
     if what == LINK:
         return f"The link from {who} {detail}"
@@ -144,7 +153,8 @@ def _gaps(trace: Trace) -> Iterator[_Gap]:
 
 def _working(leader: Span, trace: Trace) -> Iterator[tuple[float, float, str]]:
     """The parts of a leader's time in which it runs and reaches a majority."""
-    from_s, end_s = leader.from_s, _end(leader, trace)
+    from_s = leader.from_s
+    end_s = _end(leader, trace)
     for fault in sorted(trace.faults, key=lambda span: span.from_s):
         if (
             fault.server == leader.server
@@ -163,8 +173,8 @@ def _stops(fault: Span, trace: Trace) -> bool:
     """Whether a leader with this fault commits nothing."""
     if fault.what != CUT:
         return fault.what in (DOWN, FROZEN)
-    words = fault.detail.replace(",", " ").replace(";", " ").split()
-    return 2 * sum(name in words for name in trace.servers) >= len(trace.servers)
+    lost_peers = sum(name in fault.cut_from for name in trace.servers)
+    return 2 * lost_peers >= len(trace.servers)
 
 
 def _end(span: Span, trace: Trace) -> float:

@@ -15,7 +15,7 @@ VERDICTS: Final = {"failed": ("violated", "FAIL"), "vacuous": ("vacuous", "VACUO
 
 
 def index(sweep: Mapping[str, Any], reports: Mapping[int, str]) -> str:
-    """`found` is the output of `raftsim sweep -json`. `reports` has the files of reports, by seed."""
+    """`sweep` is the output of `raftsim sweep -json`. `reports` has the files of reports, by seed."""
     failures = sweep["failures"]  # the worst first
     whole = ("stopped", "STOPPED") if _rest(sweep) else ("pass", "PASS")
     verdict, word = VERDICTS[failures[0]["verdict"]] if failures else whole

@@ -23,7 +23,9 @@ from raftsim.trace.file import Record
 UNSEEN: Final = "somebody unseen"
 BEFORE: Final = 0  # before the first event, where unseen operations may have begun
 
-_COMMAND, _RESTORE = 1, 3  # kinds of log entries
+# kinds of log entries
+_COMMAND: Final = 1
+_RESTORE: Final = 3
 
 Version = tuple[str, int]  # a variable, and the index of the entry that wrote it
 
@@ -90,13 +92,15 @@ def variable_history(calls: Sequence[Call], applied: Iterable[Record], decode: D
         change = changes[data] if data in changes else _change(record, data, decode)
         if change is not None:
             written[change.key, index] = change.value
-            unseen += [] if data in changes else [(change.key, change.value)]
+            if data not in changes:
+                unseen.append((change.key, change.value))
     for version, value in _known(calls, changes.values()):
         if version not in written:
             written[version] = value
-            unseen += [] if whole else [(version[0], value)]
+            if not whole:
+                unseen.append((version[0], value))
     operations = [_operation(UNSEEN, _Change(key, value, None), BEFORE) for key, value in unseen]
-    for tries in _deeds(calls):
+    for tries in _group_by_operation(calls):
         change = changes.get(tries[0].command)
         operations += _read(tries[0]) if change is None else _changed(tries, change, written)
     return operations
@@ -130,12 +134,12 @@ def _known(calls: Iterable[Call], changes: Iterable[_Change | None]) -> Iterator
             yield (change.key, change.expected), f"what entry {change.expected} wrote"
 
 
-def _deeds(calls: Iterable[Call]) -> Iterable[list[Call]]:
+def _group_by_operation(calls: Iterable[Call]) -> Iterable[list[Call]]:
     """Group the calls by operation. Repeated commands of a session are one operation, since they are applied once."""
-    deeds: dict[str | int, list[Call]] = {}
+    groups: dict[str | int, list[Call]] = {}
     for number, call in enumerate(calls):
-        deeds.setdefault(call.command if call.command.startswith(SESSION) else number, []).append(call)
-    return deeds.values()
+        groups.setdefault(call.command if call.command.startswith(SESSION) else number, []).append(call)
+    return groups.values()
 
 
 def _read(call: Call) -> list[Operation]:
@@ -154,7 +158,8 @@ def _changed(tries: Sequence[Call], change: _Change, written: Mapping[Version, s
     operation = _operation(asked.client, change, asked.asked.seq)
     if change.expected is not None:
         expected = written[change.key, change.expected] if change.expected else None
-        operation.function, operation.argument = "cas", (expected, change.value)
+        operation.function = "cas"
+        operation.argument = (expected, change.value)
     answers = [call.told for call in tries if call.told is not None]
     if answers:
         answered, answer = answers[-1]  # the client had given up on the earlier answers
@@ -162,7 +167,8 @@ def _changed(tries: Sequence[Call], change: _Change, written: Mapping[Version, s
             return [_saw(asked, change.key, answered, answer)]
         if answer.get("result") == "locked":
             return []
-        operation.returned, operation.output = answered, operation.function == "cas" or None
+        operation.returned = answered
+        operation.output = True if operation.function == "cas" else None
     return [operation]
 
 

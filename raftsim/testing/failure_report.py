@@ -49,7 +49,8 @@ class FailureReport:
             if status.raft is None and status.process == RUNNING:
                 self._cluster.nodes[status.name].wait(ENDS_S)
         statuses = sorted(self._cluster.status(), key=lambda status: status.raft is None)  # those that answer first
-        now_s, running = self._history.now, [status.name for status in statuses if status.raft is not None]
+        now_s = self._history.now
+        running = [status.name for status in statuses if status.raft is not None]
         deadline = time.monotonic() + ARRIVE_S
         told = self._events_so_far()
         while any(self._heard_s.get(name, 0.0) < now_s for name in running) and time.monotonic() < deadline:
@@ -70,7 +71,7 @@ class FailureReport:
             return f"{status.name}  {status.role:<9}  term {status.term}  commit {status.raft['commit_index']}"
         if status.process == DEAD:
             reason = self._cluster.nodes[status.name].stop_reason()
-            return f"{status.name}  is down{f': {reason}' * bool(reason)}"
+            return f"{status.name}  is down: {reason}" if reason else f"{status.name}  is down"
         return f"{status.name}  {'does not answer' if status.process == RUNNING else status.process}"
 
     def _events_so_far(self) -> list[tuple[float, str]]:

@@ -72,7 +72,8 @@ def clusters(
 
     `machine`: the class or the name of an own state machine. `head`: other keys that a scenario has above its steps.
     """
-    seed, size = draw(st.integers(0, 1000)), draw(st.sampled_from((3, 5))) if nodes is None else nodes
+    seed = draw(st.integers(0, 1000))
+    size = draw(st.sampled_from((3, 5))) if nodes is None else nodes
     cluster = {"nodes": size, "snapshot": {"threshold": draw(st.integers(2, 10)), "trailing": 0}}
     own = {"machine": machine} if machine else {}
     return TestedCluster.simulated(seed, _tell, **{**head, "cluster": cluster | head.get("cluster", {}), **own})

@@ -1,7 +1,10 @@
-"""The web page for traces and running clusters, and the reports on runs.
+"""The web UI for traces and running clusters.
 
-`static/` has the scripts and styles. `page_server.py` serves them, `page_actions.py` has the actions that the page can
-request, `bundle.py` makes static files for any web host, and `report/` makes the reports.
+- `static/`: the scripts and styles; `assets.py` loads them and `bundle.py` joins them
+- `page_server.py`: the HTTP server; `pending_calls.py` runs its slow calls and `trace_parts.py` reads long traces
+- `page_actions.py`: the actions that the UI can request, through `cluster_control.py` and `search_commands.py`
+- `tour/` and `tour_runs.py`: the guided tour's scenarios, and the list of its runs
+- `static_site/`: the UI as files for any web host, with raftsim running in the browser
 
 The scripts need no build step and no code of others. A folder of `static/` imports only from folders above it here:
 

@@ -71,7 +71,8 @@ def _do(runner: StepRunner, wish: dict[str, Any]) -> Work:
         raise Refused("steps must be a list of steps")
     told: list[str] = []
     for step in steps:
-        yield (sentence := runner.do(step, follows=bool(told)))
+        sentence = runner.do(step, follows=bool(told))
+        yield sentence
         try:
             told.append(sentence.result())
         except Refused as refused:
@@ -85,7 +86,8 @@ def _pass_time(clock: Clock, wish: dict[str, Any]) -> dict[str, Any]:
     """Set the speed with `{"speed": 0.1}`. Advance a stopped clock with `{"step_ms": 10}`, or to the next event with
     `{"step": "event"}`.
     """
-    speed, step_ms = wish.get("speed"), wish.get("step_ms")
+    speed = wish.get("speed")
+    step_ms = wish.get("step_ms")
     try:
         if isinstance(speed, int | float):
             clock.set(speed)
@@ -104,7 +106,9 @@ def _go_back(past: TimeTravel, runner: StepRunner, clock: Clock, wish: dict[str,
     """Go back to the first event at a time with `{"time": 1.5, "nth": 1}`, or undo the last act with `{"undo":
     "deed"}`. With `"otherwise": true` the future gets other random numbers.
     """
-    time, nth, otherwise = wish.get("time"), wish.get("nth"), wish.get("otherwise", False)
+    time = wish.get("time")
+    nth = wish.get("nth")
+    otherwise = wish.get("otherwise", False)
     if isinstance(time, int | float) and isinstance(nth, int):
         try:
             told = past.go_back(float(time), nth, otherwise=otherwise is True)

@@ -50,8 +50,6 @@ Tour = Callable[[str], bytes | None]  # returns the trace of a run of the guided
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
 LOGGER: Final = logging.getLogger(__name__)
-
-
 LOGGER.addFilter(is_own_error)
 
 
@@ -86,7 +84,10 @@ class PageServer:
         self._thread = Thread(target=lambda: asyncio.run(self._serve()), daemon=True)
         self._parts = TraceParts.find(trace) if trace and not other else None
         self._traces = {name: path for name, path in (("trace", trace), ("other", other)) if path is not None}
-        self._feed, self._tour, self._past, self._document = feed, tour, past, document
+        self._feed = feed
+        self._tour = tour
+        self._past = past
+        self._document = document
         self._actions = page_actions(runner, clock, past, partial(in_thread, search) if search else None)
 
     @property
@@ -94,7 +95,8 @@ class PageServer:
         """The URL of the page, with a parameter for its content and the token for actions."""
         shown = "&".join(self._traces) or ("live" if self._feed else "")
         token = f"#token={self._token}" if self._actions and not self._document else ""
-        return f"http://127.0.0.1:{self._port}{PAGE}{shown and '?'}{shown}{token}"
+        query = f"?{shown}" if shown else ""
+        return f"http://127.0.0.1:{self._port}{PAGE}{query}{token}"
 
     def __enter__(self) -> Self:
         self._thread.start()

@@ -31,7 +31,10 @@ class SearchCommand(NamedTuple):
 
     @property
     def arguments(self) -> list[str]:
-        return [self.name, str(self.file), *self.options, "-json", *[f"-trace={self.trace}"] * (self.name == RUN)]
+        arguments = [self.name, str(self.file), *self.options, "-json"]
+        if self.name == RUN:
+            arguments.append(f"-trace={self.trace}")
+        return arguments
 
     def refusal(self, error: str) -> Refused:
         """The exception for the output on stderr of a command that has failed."""
@@ -50,5 +53,11 @@ def search_command(wish: dict[str, Any], folder: str) -> SearchCommand:
     if search not in (*COMMANDS, JUDGE):
         raise Refused(f"what can be played is {', '.join(COMMANDS)}")
     file = Path(folder, "scenario.yaml")
-    file.write_bytes((str(wish.get("trace", "")) if search == JUDGE else scenario).encode(errors="backslashreplace"))
-    return SearchCommand(search, file, [] if search == JUDGE else [f"-seed={seed}", f"-mutant={mutant}"])
+    if search == JUDGE:
+        content = str(wish.get("trace", ""))
+        options = []
+    else:
+        content = scenario
+        options = [f"-seed={seed}", f"-mutant={mutant}"]
+    file.write_bytes(content.encode(errors="backslashreplace"))
+    return SearchCommand(search, file, options)

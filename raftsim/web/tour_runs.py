@@ -27,3 +27,11 @@ def run_names() -> list[str]:
     from raftsim.scenario.library import groups
 
     return sorted({MEANWHILE, *WRONG, *EARLIER, *(path.stem for path in TOUR.glob("*.yaml")), *groups()[LECTURES]})
+
+
+def scenario_and_mutant(name: str) -> tuple[str, str]:
+    """Split a run's name into its scenario and its mutant. The mutant is empty if the run has none."""
+    if "/" not in name.removeprefix(f"{LECTURES}/"):
+        return name, ""
+    scenario, _, mutant = name.rpartition("/")
+    return scenario, mutant

@@ -48,7 +48,8 @@ class TraceParts:
     def read(self, event: int) -> bytes:
         """The part with this event and the next one, as a trace. Raises OSError and zlib.error."""
         place = max(0, bisect_left(self._places, event) - 1)
-        part, following = self._parts[place], self._parts[place + AT_ONCE : place + AT_ONCE + 1]
+        part = self._parts[place]
+        following = self._parts[place + AT_ONCE : place + AT_ONCE + 1]
         with self._trace.open("rb") as file:
             packed = file.peek(len(GZIP)).startswith(GZIP)
             file.seek(part.offset)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import fields, is_dataclass
+from dataclasses import is_dataclass
 from typing import Any, get_args, get_type_hints
 
 import pytest
 
 from raftsim.report.plan_section import PlanRun
-from raftsim.report.report_model import SCHEMA, Clients, Facts, Trace, document
+from raftsim.report.report_model import SCHEMA, Clients, Facts, Trace, document, json_keys
 from tests.docs.tables import REFERENCE, marked, table
 from tests.report.runs import broken
 
@@ -38,5 +38,5 @@ def test_every_key(part: str) -> None:
     rows = [(marked(keys), marked(value)) for keys, value in table(PAGE, part).rows]
     assert sorted(key for keys, _ in rows for key in keys) == sorted(hints)
     for keys, named in rows:
-        held = {field.name for key in keys for kind in parts(hints[key]) for field in fields(kind)}
+        held = {name for key in keys for kind in parts(hints[key]) for name in json_keys(kind)}
         assert not held or set(named) == held, keys

@@ -45,11 +45,11 @@ def test_a_killed_leader() -> None:
 
 
 @pytest.mark.parametrize(
-    ("detail", "leads"),
-    [("from n2, n3", False), ("cannot reach n2, n3", False), ("from n3", True)],
+    ("peers", "both_ways", "leads"),
+    [(("n2", "n3"), True, False), (("n2", "n3"), False, False), (("n3",), True, True)],
 )
-def test_a_leader_without_a_majority_is_none(detail: str, leads: bool) -> None:
-    cut = replace(QUIET, faults=(Span("n1", "cut off", detail, 2.0, 4.0),))
+def test_a_leader_without_a_majority_is_none(peers: tuple[str, ...], both_ways: bool, leads: bool) -> None:
+    cut = replace(QUIET, faults=(Span("n1", "cut off", "", 2.0, 4.0, cut_from=peers, cut_both_ways=both_ways),))
     assert (told(cut)[-1] == "No leader for 2.00 s, until n1 can lead again.") != leads
 
 

@@ -1,9 +1,8 @@
-"""The web page: served by `demo` and `ui`, or written as files by `site`, with raftsim in the browser.
+"""The parts of the web UI that need the command line, the grader, or the mutants. Everything else is in `raftsim.web`.
 
-The page starts commands: `background_commands.py` runs them as processes of a server. On a site without a server,
-Python runs as WebAssembly (Pyodide) in a Web Worker:
-
-- `site_folder.py`: writes Pyodide and raftsim's modules into the folder of the site
-- `compile_modules.py`: compiles the modules inside Pyodide, with the methods of data classes, which shortens the start
-- `worker.mjs`: the script of the worker; it starts Python and passes the requests of the page to `page_requests.py`
+- `demo_page.py`: serves the web UI for `raftsim demo`
+- `play_tour.py`: simulates the runs of the guided tour
+- `background_commands.py`: runs commands such as `shrink` for the web UI, in child processes
+- `worker_entry.py`: runs the same commands in a Web Worker, on a static site
+- `generated_scripts.py`: writes the JavaScript files that copy tables from the Python code
 """

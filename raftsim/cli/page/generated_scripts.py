@@ -98,9 +98,9 @@ def _shapes() -> str:
 def plain(shape: Any) -> Any:
     """A shape as JSON."""
     if isinstance(shape, tuple):
-        return {"any": [plain(one) for one in shape]}
+        return {"any": [plain(choice) for choice in shape]}
     if isinstance(shape, list):
-        return {"all": plain(shape[0])} if len(shape) == 1 else {"each": [plain(one) for one in shape]}
+        return {"all": plain(shape[0])} if len(shape) == 1 else {"each": [plain(element) for element in shape]}
     return shape if isinstance(shape, str) else TYPES[shape]
 
 
@@ -111,7 +111,9 @@ def _table(name: str, rows: Mapping[str, Any]) -> str:
 
 def _watches(judge: type[Any]) -> list[str]:
     kinds = [kind for kind in KINDS if hasattr(judge, f"on_{kind}")]
-    return kinds + [SEND] * any(hasattr(judge, f"on_send_{message}") for message in MESSAGES.values())
+    if any(hasattr(judge, f"on_send_{message}") for message in MESSAGES.values()):
+        kinds.append(SEND)
+    return kinds
 
 
 def _subject(part: ModuleType) -> dict[str, Any]:

@@ -8,7 +8,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
 
-from raftsim.web.tour_runs import LECTURES, TOUR, run_names
+from raftsim.web.tour_runs import TOUR, run_names, scenario_and_mutant
 
 if TYPE_CHECKING:
     from raftsim.scenario.model.scenario_model import Scenario
@@ -28,7 +28,7 @@ def play(name: str) -> bytes | None:
 
     if name not in run_names():
         return None
-    scenario, mutant = name.rsplit("/", 1) if "/" in name.removeprefix(f"{LECTURES}/") else (name, "")
+    scenario, mutant = scenario_and_mutant(name)
     file = f"{scenario}.yaml"
     path = TOUR / file if (TOUR / file).exists() else shipped(FOLDER) / file
     loaded = replace(load(str(path)), file=file)  # a site shows no path of this machine

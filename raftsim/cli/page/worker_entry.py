@@ -1,4 +1,4 @@
-"""Answers the requests of a page inside its Web Worker, where there are no threads, ports and processes."""
+"""The Web Worker's entry point on a static site. It runs commands and the grader without threads or processes."""
 
 from __future__ import annotations
 

@@ -1,11 +1,13 @@
-"""Runs an asyncio program with simulated servers in virtual time. The same seed gives the same run.
+"""Runs an asyncio program against simulated servers in virtual time. The same seed gives the same run.
 
-- `simulate.py`: the function for tests, the servers and their faults as a test sees them, and the HTTP and RPC ports of
-  the servers, with the code of real ones
-- `event_loop.py` and `sockets.py`: asyncio and blocking clients over the connections of `sim/connections.py`
-- `threads.py`: threads that take turns, and everything that is refused to them
-- `process_patches.py`: lets time pass while the program and the servers wait, and has the functions of Python that are
-  replaced meanwhile
+- `simulate.py`: the function that tests call
+- `virtual_cluster.py`: the servers and their faults, as a test sees them
+- `server_ports.py`: the servers' HTTP and RPC ports
+- `schedule.py`: advances time while the program and the servers wait
+- `event_loop.py`, `sockets.py`, `socket_selectors.py`: asyncio and blocking clients, over `sim/connections.py`
+- `threads.py`: threads that take turns
+- `process_patches.py`: the standard library functions that are replaced during a simulation
+- `isolation.py`: rejects calls that would reach the real world
 
-Only `simulate.py` knows the simulator. The others use it by the protocols `Simulation`, `Connections` and `End`.
+Only the first three import the simulator. The others use the protocols `Simulation`, `Connections`, and `End`.
 """

@@ -73,7 +73,9 @@ class Schedule:
 
     def _block(self, waits: Wait) -> None:
         """Block the thread of the program's loop. Its other threads and the servers go on."""
-        simulation, threads, alarm = self._simulation, self.threads, self.servers.alarm
+        simulation = self._simulation
+        threads = self.threads
+        alarm = self.servers.alarm
         while True:
             has_run = threads.run()
             if alarm.awake or self._due <= simulation.now:

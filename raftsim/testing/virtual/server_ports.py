@@ -66,7 +66,8 @@ class ServerPorts:
 
     def serve(self, world: World, loop: VirtualLoop) -> None:
         """Serve this world, whose `observers` and `listener` are methods of this object."""
-        self._world, self._loop = world, loop
+        self._world = world
+        self._loop = loop
         for kind, observers in world.listeners.items():
             if kind not in {START, CRASH}.union(*(life.logged for life in self._lives.values())):
                 observers.remove(self.observe)  # most events, which cost time

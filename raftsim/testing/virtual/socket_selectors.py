@@ -50,7 +50,8 @@ class Selector(SelectSelector):
         if not self._changed:
             return found
         for file in list(self._changed):
-            key, sock = self.get_map().get(file), self._sockets.get(file)
+            key = self.get_map().get(file)
+            sock = self._sockets.get(file)
             events = key.events & _events(sock) if key is not None and sock is not None else 0
             if key is not None and events:
                 found.append((key, events))
@@ -64,7 +65,11 @@ class Selector(SelectSelector):
 
 
 def _events(sock: TcpSocket) -> int:
-    return EVENT_READ * sock.is_readable | EVENT_WRITE * sock.is_writable
+    return _event_mask(read=sock.is_readable, write=sock.is_writable)
+
+
+def _event_mask(*, read: bool, write: bool) -> int:
+    return (EVENT_READ if read else 0) | (EVENT_WRITE if write else 0)
 
 
 class Poll:
@@ -76,7 +81,7 @@ class Poll:
         self.unregister = self._selector.unregister
 
     def register(self, file: Any, mask: int = POLLIN | POLLOUT) -> None:
-        events = EVENT_READ * bool(mask & POLLIN) | EVENT_WRITE * bool(mask & POLLOUT)
+        events = _event_mask(read=bool(mask & POLLIN), write=bool(mask & POLLOUT))
         if file in self._selector.get_map():
             self.unregister(file)
         self._selector.register(file, events)
@@ -88,8 +93,12 @@ class Poll:
         return [(key.fd, self._mask(key.fd, events)) for key, events in self._selector.select(timeout)]
 
     def _mask(self, file: int, events: int) -> int:
-        failed = POLLERR * self._sockets[file].has_error
-        return POLLIN * bool(events & EVENT_READ) | POLLOUT * bool(events & EVENT_WRITE) | failed
+        mask = POLLERR if self._sockets[file].has_error else 0
+        if events & EVENT_READ:
+            mask |= POLLIN
+        if events & EVENT_WRITE:
+            mask |= POLLOUT
+        return mask
 
 
 def select_among(sockets: WeakValueDictionary[int, TcpSocket]) -> Callable[..., tuple[list[Any], list[Any], list[Any]]]:

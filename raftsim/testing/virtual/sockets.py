@@ -169,7 +169,8 @@ class TcpSocket(socket.socket):
         return self._peer
 
     def bind(self, address: Any) -> None:
-        host, port = self._network.resolve(address[0]), address[1] or self._network.free_port()
+        host = self._network.resolve(address[0])
+        port = address[1] or self._network.free_port()
         self._open_port(host, port)  # fails if it is in use
         self._network.connections.stop_listening(self._network.name(host), port)
         self._address = host, port
@@ -221,7 +222,8 @@ class TcpSocket(socket.socket):
 
     def _piece(self, size: int) -> bytes:
         """Some of the data. A read usually gets everything that has arrived, but no program may rely on that."""
-        chance, count = self._network.chance, len(self._arrived)
+        chance = self._network.chance
+        count = len(self._arrived)
         if count > 1 and chance.random() < 0.25:  # the others come a moment later
             count = chance.randrange(1, count)
         data = b"".join([self._arrived.popleft() for _ in range(count)])
@@ -273,8 +275,12 @@ class TcpSocket(socket.socket):
             self._network.connections.stop_listening(self._network.name(self._address[0]), self._address[1])
         for sock in self._accepted:
             sock.close()
-        if self._end is not None:
-            (self._end.abort if self._arrived or self._is_connecting else self._end.close)()
+        if self._end is None:
+            return
+        if self._arrived or self._is_connecting:
+            self._end.abort()
+        else:
+            self._end.close()
 
     def __del__(self) -> None:
         if self._file >= 0:
@@ -326,7 +332,8 @@ class TcpSocket(socket.socket):
 
     def _queue_connection(self, end: End) -> None:
         accepted = self._network.new_socket()
-        accepted._end, accepted._address = end, self._address
+        accepted._end = end
+        accepted._address = self._address
         accepted._peer = end.peer.receiver.getsockname()
         end.receiver = accepted
         self._accepted.append(accepted)
@@ -335,7 +342,9 @@ class TcpSocket(socket.socket):
     def _be_connected(self, error: int) -> None:
         self._is_connecting = False
         if error:
-            self._error, self._end, self._peer = error, None, None
+            self._error = error
+            self._end = None
+            self._peer = None
         self._change()
 
     def receive(self, data: bytes) -> None:

@@ -111,9 +111,13 @@ class VirtualCluster:
         """Break the server's disk: `stall=5.0` seconds (or `math.inf`), `slow=20` times, `fail="sync"` or `"write"`,
         `read_only=True`, `fill=1000` bytes until it is full; `mend=True` ends all of these.
         """
-        name, (kind, value) = self._select(name), disk_fault(fault)
+        name = self._select(name)
+        (kind, value) = disk_fault(fault)
         act = getattr(self._world.disk(name), kind)
-        act() if kind in ("read_only", "mend") else act(value)
+        if kind in ("read_only", "mend"):
+            act()
+        else:
+            act(value)
         return name
 
     def clock(self, name: str, *, rate: float = 1.0, jump_s: float = 0.0) -> str:
@@ -192,7 +196,8 @@ class VirtualCluster:
         host = self._world.hosts[leader]
         if host.node is None or host.paused:
             return False
-        raft, silences = host.node.raft, self._world.network.silences
+        raft = host.node.raft
+        silences = self._world.network.silences
         can_follow = {
             peer.id: peer.node is not None
             and not peer.paused
@@ -226,6 +231,11 @@ class VirtualCluster:
 
     def _status(self, name: str) -> NodeStatus:
         host = self._world.hosts[name]
-        process = DEAD if host.node is None else PAUSED if host.paused else RUNNING
+        if host.node is None:
+            process = DEAD
+        elif host.paused:
+            process = PAUSED
+        else:
+            process = RUNNING
         addresses = self.http_address(name).removeprefix("http://"), self.rpc_address(name)
         return NodeStatus(name, None, process, *addresses, self._world.status(name) if process == RUNNING else None)

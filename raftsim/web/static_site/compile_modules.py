@@ -1,4 +1,8 @@
-"""Compiles modules for Pyodide. Only Pyodide itself can do that: other versions of Python have other bytecode."""
+"""Compiles modules for Pyodide. This runs inside Pyodide, because other Python versions have different bytecode.
+
+The archive also stores the code that modules generate on import, such as dataclass methods. Python would otherwise
+compile that code at every start, which takes a third of the worker's import time.
+"""
 
 from __future__ import annotations
 
@@ -15,6 +19,8 @@ from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
 
 _HEADER: Final = MAGIC_NUMBER + (1).to_bytes(4, "little") + bytes(8)  # Python never compares the module with its source
 _WITHOUT_DOCSTRINGS: Final = 2  # the level of `compile`; the download of Python's own modules is a sixth smaller
+
+PATH: Final = "raftsim/web/static_site/generated_code.marshal"  # in the archive
 
 
 def write_archive(needed: str, names: Sequence[str], file: str, tell: Callable[[str], None]) -> None:
@@ -47,13 +53,6 @@ def _compiled() -> Iterator[tuple[str, Any]]:
             level = _WITHOUT_DOCSTRINGS if name.partition(".")[0] in sys.stdlib_module_names else -1
             source = loader.get_source(name)
             yield f"{path}.pyc", compile(source, f"{path}.py", "exec", dont_inherit=True, optimize=level)
-
-
-# Compiles the code that modules generate when they are imported, such as the methods of data classes, only once.
-#
-# Python compiles it at each start. That is a third of the time in which the worker imports raftsim.
-
-PATH: Final = "raftsim/web/static_site/generated_code.marshal"  # in the archive
 
 
 @contextmanager

@@ -67,9 +67,11 @@ def write_modules(package: Path, folder: Path, tell: Callable[[str], None]) -> N
 
 def _imported_modules() -> set[str]:
     """The modules that the worker may import, also later. The modules of other packages import theirs by themselves."""
-    found, waiting = set[str](), [*_ENTRIES]
+    found: set[str] = set()
+    waiting = list(_ENTRIES)
     while waiting:
-        if (name := waiting.pop()) not in found and name not in _LEFT_OUT:
+        name = waiting.pop()
+        if name not in found and name not in _LEFT_OUT:
             found.add(name)
             waiting += _imports(name)
     return found
@@ -78,19 +80,26 @@ def _imported_modules() -> set[str]:
 def _imports(name: str) -> Iterator[str]:
     """The modules that a module of raftsim imports, also inside functions."""
     source = _source(name)
-    for node in ast.walk(ast.parse(source.read_text(encoding="utf-8"))) if source else ():
+    if source is None:
+        return
+    for node in ast.walk(ast.parse(source.read_text(encoding="utf-8"))):
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom) and node.module:
             yield node.module
-            yield from (inner for alias in node.names if _source(inner := f"{node.module}.{alias.name}"))
+            for alias in node.names:
+                submodule = f"{node.module}.{alias.name}"
+                if _source(submodule):
+                    yield submodule
 
 
 def _source(name: str) -> Path | None:
     """The file of a module of raftsim."""
     package, *rest = name.split(".")
+    if package != "raftsim":
+        return None
     path = Path(raftsim.__file__).parent.joinpath(*rest)
-    files = (path.with_suffix(".py"), path / "__init__.py") if package == "raftsim" else ()
+    files = (path.with_suffix(".py"), path / "__init__.py")
     return next((file for file in files if file.is_file()), None)
 
 

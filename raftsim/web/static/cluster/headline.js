@@ -1,4 +1,8 @@
-/** The state of a cluster in one short sentence. `raftsim why` begins with the same one, from `ops/why/status_verdict.py`. */
+/**
+ * The state of a cluster in one short sentence. `raftsim why` starts with the same sentence (`headline` in `ops/why/`),
+ * with one exception. Only the web UI says "No new leader yet", for a leader that is cut off and has no successor: it
+ * reads the network faults from the trace, and `raftsim why` can't see them.
+ */
 
 import { newestConfig } from "./quorum.js";
 
