@@ -9,7 +9,7 @@ from pathlib import Path
 from benchmarks.systems import VALUE_BYTES
 from raftsim.agent.config import load
 from raftsim.agent.identity import Identity, establish
-from raftsim.machine.variables import put_command
+from raftsim.machine.variable_commands import put_command
 from raftsim.raft.log import bootstrapped
 from raftsim.server.storage.data_dir import DataDir
 

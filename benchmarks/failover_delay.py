@@ -18,7 +18,8 @@ from benchmarks.report import Cells, Row, progress, publish
 from benchmarks.systems import BenchmarkError
 from raftsim.bughunt.swarm.cluster_queries import settled
 from raftsim.raft.settings import Settings
-from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.server.faults.delays import Uniform
+from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
 
 DELAYS_MS: Final = (0.1, 1.0, 10.0, 25.0, 40.0, 75.0, 100.0, 150.0)

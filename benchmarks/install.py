@@ -28,8 +28,8 @@ from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.machine.standard import standard_machine
 from raftsim.raft.log import HardState, SnapshotMeta
-from raftsim.raft.messages import Chunk, Write
-from raftsim.server.storage.snapshots import place_of
+from raftsim.raft.output import Chunk, Write
+from raftsim.server.storage.snapshot_file import place_of
 
 BEFORE_S = 2.0  # time of writes before the third server starts
 _TIMEOUT_S = 10 * START_TIMEOUT_S

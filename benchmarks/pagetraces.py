@@ -9,7 +9,8 @@ from typing import Final
 from benchmarks.simulation import LOAD, NETWORK, SETTINGS
 from raftsim import __version__
 from raftsim.raft.settings import Settings
-from raftsim.server.faults.link_model import Exponential, NetworkModel
+from raftsim.server.faults.delays import Exponential
+from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.clients import Clients, Load
 from raftsim.sim.server_identities import Members
 from raftsim.sim.world import World

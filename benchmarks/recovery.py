@@ -26,7 +26,7 @@ from benchmarks.systems import START_TIMEOUT_S, BenchmarkError
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.raft.log import COMMAND, Entry, HardState
-from raftsim.raft.messages import Write
+from raftsim.raft.output import Write
 
 PARTS = ["log", "snapshot"]
 PATHS = 1000  # different variables; the log is long, but the state is small

@@ -13,7 +13,7 @@ from raftsim.agent import ConfigError
 from raftsim.agent import config_values as are
 from raftsim.agent.address_templates import expand_templates
 from raftsim.network.addresses import HTTP_PORT, MAX_PORT, RPC_PORT
-from raftsim.server.ports import OLDEST_PROTOCOL, PEER_PROTOCOL
+from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,7 +15,7 @@ from raftsim.agent import ConfigError
 from raftsim.agent.server_files import FAULTS
 from raftsim.network.faults import Faults
 from raftsim.raft.settings import Settings
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 
 
 def read_initial_faults(

@@ -22,9 +22,9 @@ from raftsim.agent.server_files import as_uuid, read_file
 from raftsim.base.text_files import decode_text
 from raftsim.network.addresses import endpoint
 from raftsim.raft.config import Config, Server, check
-from raftsim.server.storage.data_dir import Identity as Owner
-from raftsim.server.storage.data_dir import complete_replacement, replace_members
 from raftsim.server.storage.files import OsDirectory, publish
+from raftsim.server.storage.identity import Identity as Owner
+from raftsim.server.storage.quorum_recovery import complete_replacement, replace_members
 
 PEERS_JSON: Final = "peers.json"
 PEERS_INFO: Final = "peers.info"

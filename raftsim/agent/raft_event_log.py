@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from raftsim.raft.config import VOTER, Config
-from raftsim.raft.messages import ConfigChanged, DiskLost, RoleChanged, RolledBack
+from raftsim.raft.output import ConfigChanged, DiskLost, RoleChanged, RolledBack
 from raftsim.server.autopilot import Wish
 from raftsim.trace import events
 

@@ -18,12 +18,13 @@ from raftsim.network.discovery_port import DiscoveryPort
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.raft.config import Config
 from raftsim.raft.log import Restored, SnapshotMeta
-from raftsim.raft.messages import ChunkWanted, Write
-from raftsim.server.discovery import Assembly, Decision, Regions
+from raftsim.raft.output import ChunkWanted, Write
+from raftsim.server.discovery import Assembly, Decision
 from raftsim.server.node import Node
 from raftsim.server.node_view import NodeView
+from raftsim.server.peer_messages import PeerInfo, PeerMessage
 from raftsim.server.planned_assembly import PlannedAssembly
-from raftsim.server.ports import PeerInfo, PeerMessage
+from raftsim.server.regions import Regions
 from raftsim.server.requests import OK, Outcome, Request
 from raftsim.server.status_types import ServerStatus
 

@@ -6,7 +6,7 @@ import asyncio
 from collections import deque
 from typing import Final
 
-from raftsim.machine.sessions import Limits
+from raftsim.machine.session_table import Limits
 
 # A full session forgets the result of its lowest number. So all numbers in use lie within a window of this size.
 WINDOW: Final = Limits().results

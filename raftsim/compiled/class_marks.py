@@ -9,6 +9,7 @@ from typing import Final
 _PICKLED: Final = {
     "check/client_history/operation.py",
     "raft/log.py",
+    "raft/pending_writes.py",
     "raft/progress.py",
     "raft/state.py",
 }
@@ -21,6 +22,8 @@ _DATA: Final = {
     "machine/variable_records.py",
     "raft/log.py",
     "raft/messages.py",
+    "raft/output.py",
+    "raft/pending_writes.py",
     "server/requests.py",
     "trace/digest.py",
     "trace/events.py",

@@ -21,9 +21,9 @@ from raftsim.grader.contract import Node, Output, Raft
 from raftsim.grader.message_forms import MessageForms, Sent
 from raftsim.grader.state_events import StateEvents
 from raftsim.grader.state_facts import COMMIT, ROLE, Facts
-from raftsim.raft.messages import LEADER
+from raftsim.raft.roles import LEADER
 from raftsim.server.faults.link_model import CUT, DOWN
-from raftsim.server.ports import PeerInfo
+from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.requests import LINK_LOST, NOT_LEADER, OK, REFUSED, UNKNOWN, UNREACHABLE, Outcome
 from raftsim.sim.server_clock import SimClock
 from raftsim.sim.simulation import PendingOutcome

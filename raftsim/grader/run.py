@@ -24,8 +24,9 @@ from raftsim.grader.host import UserHost
 from raftsim.grader.implementation import Implementation
 from raftsim.grader.rules import invariants
 from raftsim.raft.config import Server, initial
-from raftsim.server.faults.link_model import LongTail, NetworkModel
-from raftsim.server.ports import PeerInfo
+from raftsim.server.faults.delays import LongTail
+from raftsim.server.faults.link_model import NetworkModel
+from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.requests import OK, Command, Outcome, Query
 from raftsim.sim.clients import Clients, Load
 from raftsim.sim.server_config import Observer

@@ -19,7 +19,8 @@ from typing import Any
 from raftsim.grader.cluster import Cluster
 from raftsim.grader.state_facts import COMMIT, LOG, TERM, Facts, term_and_command
 from raftsim.raft.log import Entry, HardState, Restored, SnapshotMeta
-from raftsim.raft.messages import FOLLOWER, LEADER, Chunk, Committed, ConfigChanged, RoleChanged, Write
+from raftsim.raft.output import Chunk, Committed, ConfigChanged, RoleChanged, Write
+from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.trace import events
 
 

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from enum import Enum
 from typing import Any, Final, NamedTuple
 
-from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
+from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 
 TERM: Final = "term"
 ROLE: Final = "role"

@@ -12,7 +12,8 @@ from raftsim.http.request_response import (
     HttpRequest,
 )
 from raftsim.machine.acl_machine import ANONYMOUS
-from raftsim.machine.acl_policy import DESTROY, READ, SNAPSHOT_SAVE, WRITE, Access
+from raftsim.machine.acl_permissions import Access
+from raftsim.machine.acl_policy import DESTROY, READ, SNAPSHOT_SAVE, WRITE
 
 SELF: Final = "self"
 

@@ -11,8 +11,10 @@ from pathlib import Path
 from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.raft.config import Config, Server
 from raftsim.server.cluster_id import new_cluster_id
-from raftsim.server.storage.data_dir import Identity, inspect, read_identity
-from raftsim.server.storage.files import OsDirectory, StorageError
+from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.files import OsDirectory
+from raftsim.server.storage.identity import Identity, read_identity
+from raftsim.server.storage.inspection import inspect
 
 
 def choose_cluster_id(servers: Sequence[Server], data_dirs: Sequence[Path]) -> str:

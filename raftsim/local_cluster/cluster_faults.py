@@ -14,8 +14,9 @@ from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.local_cluster.cluster import LEADER, LocalCluster, leader_of
 from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.local_node import ClusterNode, faults_file_of
-from raftsim.raft.messages import CANDIDATE, FOLLOWER, PRE_CANDIDATE
-from raftsim.server.faults.fault_json import TRUE, ClockModel, difference, model_of
+from raftsim.raft.roles import CANDIDATE, FOLLOWER, PRE_CANDIDATE
+from raftsim.server.faults.clock_model import TRUE, ClockModel
+from raftsim.server.faults.fault_json import difference, model_of
 
 CUT: Final = "cut"
 _PERFECT: Final = model_of({})

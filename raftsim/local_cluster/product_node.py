@@ -28,7 +28,7 @@ from raftsim.local_cluster.local_node import BLOCKED, STATUS_TIMEOUT_S, ClusterN
 from raftsim.local_cluster.server_starters import Start, execute
 from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.network.addresses import LOOPBACK
-from raftsim.raft.messages import CANDIDATE, LEADER, PRE_CANDIDATE
+from raftsim.raft.roles import CANDIDATE, LEADER, PRE_CANDIDATE
 
 if TYPE_CHECKING:
     from raftsim.local_cluster.relay import Relay

@@ -1,7 +1,7 @@
 """The tokens and policies of a cluster, as a machine around another one (see also machine/replicated_config.py).
 
 The HTTP API checks each request against this state. A machine has no clock: the caller of a query must check the expiry
-time, and the leader removes expired tokens (server/lock_expiry.py).
+time, and the leader removes expired tokens (server/token_expiry.py).
 """
 
 from __future__ import annotations
@@ -12,9 +12,9 @@ from itertools import chain
 from typing import Any, Final
 
 from raftsim.machine import acl_commands, acl_records
-from raftsim.machine.acl_commands import is_object, role_names, roles, with_roles
 from raftsim.machine.acl_policy import Rules
 from raftsim.machine.acl_records import MANAGEMENT, PREFIX, Policy, Table, Token, Views, digest, in_slices
+from raftsim.machine.acl_roles import is_object, role_names, roles, with_roles
 from raftsim.machine.base import Change, Listener, Machine, Slices
 
 MAX_TOKENS: Final = 16_384

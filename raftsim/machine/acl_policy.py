@@ -1,17 +1,26 @@
-"""Policies: their rules, and the permissions that they give together."""
+"""Parses and validates the rules of an ACL policy.
+
+The server that receives a policy parses it once, and replicates the result:
+
+    {"agent": level, "node": level, "operator": level, "operator_capabilities": [...],
+     "variables": [[namespace, path, [capability, ...]], ...]}
+
+A level is "", "read", "write" or "deny". In a namespace or path, `*` matches any text. A path with the capability
+`deny` has none here; earlier releases stored `deny` itself, which means more (see acl_permissions.py).
+
+A new policy must be valid for Nomad, too (its acl/policy.go), also in the parts that have no effect here. Policies
+that are stored already are never judged again: 0.1.0 accepted more of them (see acl_permissions.py).
+"""
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterator, Mapping
 from itertools import chain
 from typing import Any, Final, NamedTuple
 
 from raftsim.machine.hcl import Block, SyntaxProblem, parse_hcl
-
-# Parses the rules of a policy as nested blocks, and limits their size.
 
 MAX_RULES_BYTES: Final = 64 << 10
 MAX_DEPTH: Final = 16  # of blocks and lists; a path in JSON with a list around each block has 10
@@ -23,17 +32,6 @@ def parse_rules(text: str) -> Block:
         raise SyntaxProblem(f"the rules are longer than {MAX_RULES_BYTES} bytes")
     return parse_hcl(text, MAX_DEPTH)
 
-
-# The rules of a policy, parsed. The server that receives a policy parses it once, and replicates the result:
-#
-#     {"agent": level, "node": level, "operator": level, "operator_capabilities": [...],
-#      "variables": [[namespace, path, [capability, ...]], ...]}
-#
-# A level is "", "read", "write" or "deny". In a namespace or path, `*` matches any text. A path with the capability
-# `deny` has none here; earlier releases stored `deny` itself, which means more (see `Access`).
-#
-# A new policy must be valid for Nomad, too (its acl/policy.go), also in the parts that have no effect here. Policies
-# that are stored already are never judged again: 0.1.0 accepted more of them (see `Access`).
 
 Rules = dict[str, Any]
 
@@ -303,110 +301,3 @@ def _blocks(where: str, value: Any) -> list[Block]:
     if not isinstance(blocks, list) or not all(isinstance(block, Block) for block in blocks):
         raise InvalidRules(f"{where} must be a block")
     return blocks
-
-
-# The permissions of a token: all of them for a management token, else the union of its policies.
-#
-# If several policies have a rule for the same thing, their permissions add up, and a `deny` removes all of them. For a
-# variable only the rule with the closest namespace and path counts: an equal one, else the one with the most characters
-# besides the stars. A `deny` for it gives no permission, and removes none that another policy gives to the same path,
-# as in Nomad. In policies that earlier releases stored, it removes them all: an upgrade must not open a closed
-# variable.
-#
-# No path of a variable begins with a slash, and policies with such paths are refused. Raftsim 0.1.0 accepted them. In a
-# stored policy `/app/*` therefore means `app/*`, so that a `deny` protects the variables that it names.
-
-_STAR: Final = "*"
-_SLASH: Final = "/"
-
-
-@dataclass(frozen=True, slots=True)
-class Access:
-    """`accessor` is the token's, "" without a token. `policies` are the rules of each policy, by its name.
-
-    `expires_ns`: when the token expires, in nanoseconds since 1970; 0: never. `missing`: names of its policies that do
-    not exist yet. `as_of`: the index of the last change of tokens and policies that these rights include.
-    """
-
-    management: bool = False
-    accessor: str = ""
-    policies: Mapping[str, Rules] = field(default_factory=dict, hash=False)
-    expires_ns: int = 0
-    missing: Sequence[str] = field(default=(), compare=False)
-    as_of: int = field(default=0, compare=False)
-
-    def agent(self, level: str) -> bool:
-        return self._level("agent", level)
-
-    def node(self, level: str) -> bool:
-        return self._level("node", level)
-
-    def operator(self, level: str) -> bool:
-        return self._level("operator", level)
-
-    def operator_capability(self, capability: str) -> bool:
-        """The operator policy `write` implies `snapshot-save`. Nothing implies another capability."""
-        given = [word for rules in self.policies.values() for word in rules["operator_capabilities"]]
-        if self.management or (capability == SNAPSHOT_SAVE and DENY not in given and self.operator(WRITE)):
-            return True
-        denied = any(rules["operator"] == DENY for rules in self.policies.values())
-        return capability in given and DENY not in given and not denied
-
-    def variable(self, namespace: str, path: str, capability: str) -> bool:
-        """`read` implies `list`."""
-        if self.management:
-            return True
-        given = self._closest(namespace, path)
-        return DENY not in given and (capability in given or (capability == LIST and READ in given))
-
-    def any_variable(self, namespace: str) -> bool:
-        """Whether the token has any rule for variables of the namespace; `*`: of any namespace."""
-        return self.management or any(
-            (namespace == _STAR or _matches(glob, namespace)) and DENY not in words
-            for rules in self.policies.values()
-            for glob, _, words in rules["variables"]
-        )
-
-    def _level(self, kind: str, level: str) -> bool:
-        levels = [rules[kind] for rules in self.policies.values()]
-        if self.management or DENY in levels:
-            return self.management
-        return WRITE in levels or (level == READ and READ in levels)
-
-    def _closest(self, namespace: str, path: str) -> Sequence[str]:
-        path = path.lstrip(_SLASH)
-        best: tuple[bool, int, str, str] | None = None
-        given: list[str] = []
-        for rules in self.policies.values():
-            for namespaces, stored, words in rules["variables"]:
-                paths = stored.lstrip(_SLASH)
-                if not (_matches(namespaces, namespace) and _matches(paths, path)):
-                    continue
-                exact = (namespaces, paths) == (namespace, path)
-                literal = len(namespaces) + len(paths) - namespaces.count(_STAR) - paths.count(_STAR)
-                rank = (exact, literal, namespaces, paths)
-                if best is None or rank > best:
-                    best, given = rank, []
-                if rank == best:
-                    given += words
-        return given
-
-
-EVERYTHING: Final = Access(management=True)
-
-
-def _matches(glob: str, text: str) -> bool:
-    """Whether `text` matches `glob`. Finds each part from left to right, without backtracking."""
-    head, *parts = glob.split(_STAR)
-    if not parts:
-        return glob == text
-    *middle, tail = parts
-    at, end = len(head), len(text) - len(tail)
-    if at > end or not text.startswith(head) or not text.endswith(tail):
-        return False
-    for part in middle:
-        found = text.find(part, at, end)
-        if found < 0:
-            return False
-        at = found + len(part)
-    return True

@@ -9,7 +9,7 @@ Commands, queries and snapshots of a machine do all the work, so the protocol ne
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import asdict, astuple, dataclass, replace
+from dataclasses import asdict, astuple, replace
 from itertools import chain
 from typing import Any, Final, Generic, TypeVar
 
@@ -137,63 +137,3 @@ class ReplicatedConfig(Generic[C]):
         config, rest = self._kind.without_head(state)
         yield from self._machine.replace(index, rest)
         self.config = replace(config, create_index=index, modify_index=index)
-
-
-# The configuration of Nomad's schedulers, as replicated state. raftsim has no schedulers, so it has no effect.
-
-ALGORITHMS: Final = ("binpack", "spread")
-
-
-@dataclass(frozen=True, slots=True)
-class SchedulerConfig:
-    """Has Nomad's defaults. The indexes are the log indexes of the entries that made it and that changed it last."""
-
-    algorithm: str = ALGORITHMS[0]
-    preempt_for_system: bool = True
-    preempt_for_sysbatch: bool = False
-    preempt_for_batch: bool = False
-    preempt_for_service: bool = False
-    memory_oversubscription: bool = False
-    reject_job_registration: bool = False
-    pause_eval_broker: bool = False
-    node_limit_for_feasibility_checks: int = 0
-    create_index: int = 1
-    modify_index: int = 1
-
-
-SCHEDULER: Final = ConfigKind("scheduler", SchedulerConfig(), ("node_limit_for_feasibility_checks",), ALGORITHMS)
-
-
-@dataclass(frozen=True, slots=True)
-class AutopilotConfig:
-    """Nomad's autopilot configuration, with Nomad's defaults. The last three flags are stored and have no effect.
-
-    `create_index` and `modify_index` are the log indexes of the entries that made it and that changed it last.
-    """
-
-    last_contact_threshold_ns: int = 200_000_000
-    server_stabilization_time_ns: int = 10_000_000_000
-    cleanup_dead_servers: bool = True
-    max_trailing_logs: int = 250
-    min_quorum: int = 0
-    enable_redundancy_zones: bool = False
-    disable_upgrade_migration: bool = False
-    enable_custom_upgrades: bool = False
-    create_index: int = 1
-    modify_index: int = 1
-
-
-_DURATIONS: Final = ("last_contact_threshold_ns", "server_stabilization_time_ns")
-AUTOPILOT: Final = ConfigKind("autopilot", AutopilotConfig(), _DURATIONS)
-
-
-def set_command(config: AutopilotConfig, cas: int | None) -> bytes:
-    """The command that replaces the configuration, but not its indexes. With `cas`: only if that is `modify_index`."""
-    return AUTOPILOT.command(config, cas)
-
-
-class WithAutopilot(ReplicatedConfig[AutopilotConfig]):
-    """Every server puts this around its machine. It adds the configurations of the autopilot and of the scheduler."""
-
-    def __init__(self, machine: Machine) -> None:
-        super().__init__(AUTOPILOT, ReplicatedConfig(SCHEDULER, machine))

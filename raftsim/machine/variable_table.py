@@ -12,7 +12,8 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final, TypeVar
 
 from raftsim.machine.base import Slices
-from raftsim.machine.variable_records import ANY_NAMESPACE, Key, Variable
+from raftsim.machine.variable_records import Key, Variable
+from raftsim.machine.variable_validation import ANY_NAMESPACE
 
 T = TypeVar("T")
 

@@ -7,7 +7,7 @@ from math import exp, log
 from typing import Any, Final
 
 from raftsim.agent.config_values import parse_duration
-from raftsim.server.faults.link_model import Z99, Delay, LongTail, Uniform
+from raftsim.server.faults.delays import Z99, Delay, LongTail, Uniform
 
 MOST_S: Final = 1.0  # of one message or write: a slower one is a fault, and not to be planned for
 LONGEST_PAUSE_S: Final = 60.0

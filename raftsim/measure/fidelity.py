@@ -21,7 +21,8 @@ from raftsim.scenario.model.target import Action
 from raftsim.scenario.runner import play_live, play_simulated
 from raftsim.scenario.steps.basic_actions import Run, Until
 from raftsim.scenario.steps.run_report import PASS, Report
-from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.server.faults.delays import Uniform
+from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.workload import Mix
 from raftsim.trace.events import DELIVER, Event
 

@@ -20,7 +20,7 @@ from raftsim.scenario.steps.basic_actions import Until
 from raftsim.scenario.steps.final_checks import Durable
 from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, Look
 from raftsim.scenario.steps.run_report import DURABILITY, PASS, Report
-from raftsim.server.faults.fault_json import Comparison as NumberComparison
+from raftsim.server.faults.message_match import Comparison as NumberComparison
 
 FEW_CLIENTS: Final = replace(CLIENTS, count=4, rate=20.0)  # a write costs the products far more CPU time
 

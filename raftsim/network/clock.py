@@ -7,7 +7,7 @@ import math
 import time  # not its functions by name: browsers import this module, and lack `thread_time`
 from collections.abc import Callable
 
-from raftsim.server.faults.fault_json import TRUE, ClockModel
+from raftsim.server.faults.clock_model import TRUE, ClockModel
 
 
 class LoopClock:

@@ -26,7 +26,8 @@ from raftsim.network.wire.foreign_protocols import ForeignProtocol
 from raftsim.network.wire.frames import MAX_FIRST_BYTES
 from raftsim.network.wire.handshake import read_hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import Assembly, Decision, Regions, View
+from raftsim.server.discovery import Assembly, Decision, View
+from raftsim.server.regions import Regions
 
 ROUND_S: Final = 1.0  # interval between questions to known servers; news is sent at once
 MAX_QUESTIONS: Final = 64  # concurrent questions; more are refused

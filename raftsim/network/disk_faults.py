@@ -10,8 +10,8 @@ from pathlib import Path
 from random import Random
 from threading import Condition
 
-from raftsim.server.faults.fault_json import FileFaults
-from raftsim.server.faults.link_model import Delay
+from raftsim.server.faults.delays import Delay
+from raftsim.server.faults.file_faults import FileFaults
 from raftsim.server.storage.files import Directory, File, OsDirectory
 
 

@@ -17,9 +17,10 @@ from typing import Final, Protocol
 
 from raftsim.network.worker_thread import Worker
 from raftsim.raft.log import SnapshotMeta
-from raftsim.raft.messages import ChunkWanted, Write
+from raftsim.raft.output import ChunkWanted, Write
 from raftsim.server.storage.data_dir import DataDir
-from raftsim.server.storage.files import NoSpace, collector_paused
+from raftsim.server.storage.errors import NoSpace
+from raftsim.server.storage.gc_pause import collector_paused
 
 logger: Final = logging.getLogger("raftsim.server")
 

@@ -17,7 +17,9 @@ from raftsim.network.disk_faults import DiskFaults
 from raftsim.network.link_faults import Hold, LinkFaults
 from raftsim.raft.messages import Message
 from raftsim.server.faults import fault_json
-from raftsim.server.faults.fault_json import MUTATING, TRUE, ClockModel, mapping_of, number_of, texts_of
+from raftsim.server.faults.clock_model import TRUE, ClockModel
+from raftsim.server.faults.fault_json import mapping_of, number_of, texts_of
+from raftsim.server.faults.file_faults import MUTATING
 from raftsim.trace.events import APPLY, DELIVER
 
 RELEASES: Final = ("deliver", "drop", "duplicate")

@@ -20,8 +20,8 @@ from raftsim.network.wire.discovery_messages import DiscoveryRequest
 from raftsim.network.wire.handshake import Hello
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import View
-from raftsim.server.known_servers import MAX_SEEN
-from raftsim.server.ports import PeerInfo
+from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.roster import MAX_SEEN
 
 ANSWER_S: Final = 2.0  # a process that gives no answer for so long counts as ended
 

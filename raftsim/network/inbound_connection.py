@@ -28,7 +28,7 @@ from raftsim.network.wire.frames import HEADER_BYTES
 from raftsim.network.wire.handshake import Hello
 from raftsim.network.wire.refusal import encode_refusal
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.ports import PeerInfo
+from raftsim.server.peer_messages import PeerInfo
 
 
 class Listener:

@@ -19,8 +19,10 @@ from typing import Final
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.messages import Message
 from raftsim.server.faults import link_model
-from raftsim.server.faults.link_model import Link, LinkModel, LossReason, Match, NetworkModel
-from raftsim.server.ports import Observer, PeerMessage
+from raftsim.server.faults.link_model import Link, LinkModel, LossReason, NetworkModel
+from raftsim.server.faults.message_match import Match
+from raftsim.server.peer_messages import PeerMessage
+from raftsim.server.ports import Observer
 from raftsim.trace.events import DROP, DUPLICATE
 
 MAX_HELD: Final = 10_000  # messages; further ones are not held

@@ -14,7 +14,7 @@ from raftsim.network.wire import cluster_key, refusal
 from raftsim.network.wire.frames import HEADER_BYTES
 from raftsim.network.wire.handshake import accept_hello, encode_hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.ports import PeerInfo
+from raftsim.server.peer_messages import PeerInfo
 
 
 class Outbound(Connection):

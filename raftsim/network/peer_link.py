@@ -16,7 +16,7 @@ from raftsim.network.tls import TlsError
 from raftsim.network.wire import refusal
 from raftsim.network.wire.refusal import encode_refusal
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.ports import PeerInfo
+from raftsim.server.peer_messages import PeerInfo
 
 _DIAL_S: Final = 60.0
 logger: Final = logging.getLogger("raftsim.rpc")

@@ -15,7 +15,7 @@ from raftsim.network.wire.cluster_key import ClusterKey
 from raftsim.network.wire.discovery_messages import Answer as KnockAnswer
 from raftsim.network.wire.discovery_messages import DiscoveryRequest
 from raftsim.network.wire.handshake import Hello
-from raftsim.server.ports import PeerInfo
+from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.requests import Outcome, Request
 
 

@@ -26,7 +26,8 @@ from raftsim.network.wire.handshake import Hello
 from raftsim.network.wire.message_codec import decode, encode
 from raftsim.network.wire.refusal import IdentityTaken
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.ports import Observer, PeerInfo, PeerMessage
+from raftsim.server.peer_messages import PeerInfo, PeerMessage
+from raftsim.server.ports import Observer
 from raftsim.server.requests import TOO_LARGE, UNKNOWN, Outcome, RelayReply
 from raftsim.trace.events import DELIVER
 

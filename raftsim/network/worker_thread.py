@@ -8,7 +8,7 @@ from collections.abc import Callable
 from queue import SimpleQueue
 from typing import Generic, TypeVar
 
-from raftsim.server.storage.files import StorageError
+from raftsim.server.storage.errors import StorageError
 
 T = TypeVar("T")
 

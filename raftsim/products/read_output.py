@@ -23,7 +23,7 @@ from raftsim.products.observed_cluster import (
     Unreadable,
     View,
 )
-from raftsim.server.faults.link_model import LongTail
+from raftsim.server.faults.delays import LongTail
 
 # Reads the JSON of Nomad, Consul and Vault: the Raft configuration, the autopilot's report, and the gossip members.
 #

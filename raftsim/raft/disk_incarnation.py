@@ -42,7 +42,8 @@ from math import inf
 from typing import Final
 
 from raftsim.raft import election
-from raftsim.raft.messages import DiskLost, IncarnationCheck
+from raftsim.raft.messages import IncarnationCheck
+from raftsim.raft.output import DiskLost
 from raftsim.raft.state import RaftState
 
 ASKING: Final = "asking"

@@ -14,7 +14,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from raftsim.raft.messages import FOLLOWER, PRE_CANDIDATE, Vote
+from raftsim.raft.messages import Vote
+from raftsim.raft.roles import FOLLOWER, PRE_CANDIDATE
 from raftsim.raft.state import RaftState
 
 MAX_DOUBLINGS: Final = 30  # of the retry delay, which by then exceeds any election timeout

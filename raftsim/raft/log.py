@@ -9,14 +9,11 @@ replaced in the meantime (B35).
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
 from raftsim.raft.config import Config
-
-# The durable state of a server: log entries, the vote record and snapshot metadata (paper Figure 2).
 
 NOOP: Final = 0  # the first entry of a leader's term, with which older entries are committed (paper section 8)
 COMMAND: Final = 1  # data: bytes for the state machine
@@ -178,49 +175,3 @@ class Log:
                 return index, own_term
             index -= 1
         return index, self.base_term if index == self.base_index else 0
-
-
-@dataclass(slots=True)
-class PendingWrite:
-    seq: int
-    hard: HardState  # the durable vote record, when this write has finished
-    last_index: int  # the durable end of the log, when this write has finished
-    since: float  # when the write began
-
-
-class Durable:
-    """`hard`: the durable vote record. `written`: that of the last write. `index`: the log is durable up to here."""
-
-    __slots__ = ("hard", "index", "last_seq", "pending", "written")
-
-    def __init__(self, hard: HardState, index: int) -> None:
-        self.hard = self.written = hard
-        self.index = index
-        self.last_seq = 0
-        self.pending: deque[PendingWrite] = deque()
-
-    def begin(self, hard: HardState, last_index: int, now: float) -> int:
-        """Note that a write begins. Returns its number."""
-        self.last_seq += 1
-        self.written = hard
-        self.pending.append(PendingWrite(self.last_seq, hard, last_index, now))
-        return self.last_seq
-
-    def finished(self, seq: int) -> None:
-        """Note that the write numbered `seq` and all before it are durable."""
-        assert self.pending, seq
-        assert self.pending[0].seq <= seq <= self.pending[-1].seq, seq
-        while self.pending and self.pending[0].seq <= seq:
-            write = self.pending.popleft()
-            self.hard = write.hard
-            self.index = max(self.index, write.last_index)
-
-    def cut(self, index: int) -> None:
-        """Note that the log was cut to end at `index`. Entries beyond it no longer count, written or not."""
-        self.index = min(self.index, index)
-        for write in self.pending:
-            write.last_index = min(write.last_index, index)
-
-    def stalled(self, now: float) -> float:
-        """How many seconds the oldest pending write has taken so far."""
-        return now - self.pending[0].since if self.pending else 0.0

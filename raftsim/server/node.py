@@ -12,65 +12,38 @@ from random import Random
 from typing import Final
 
 from raftsim.machine.acl_machine import WithAcl
+from raftsim.machine.autopilot_config import WithAutopilot
 from raftsim.machine.base import Listener, Machine, leasing
-from raftsim.machine.replicated_config import WithAutopilot
 from raftsim.machine.sessions import Sessions
-from raftsim.raft.config import Config
+from raftsim.raft.end_of_turn import has_output
 from raftsim.raft.log import COMMAND, RESTORE_STEP, Restored, SnapshotMeta
-from raftsim.raft.messages import (
-    LEADER,
-    AppendReply,
-    ChunkWanted,
-    Committed,
-    ConfigChanged,
-    DiskLost,
-    Message,
-    Output,
-    RoleChanged,
-    RolledBack,
-    VoteReply,
-)
-from raftsim.raft.raft import Raft, has_output
+from raftsim.raft.messages import AppendReply, Message, VoteReply
+from raftsim.raft.output import ChunkWanted, Committed, ConfigChanged, DiskLost, Output, RoleChanged, RolledBack
+from raftsim.raft.raft import Raft
+from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
-from raftsim.server import ports, requests
+from raftsim.server import peer_messages, requests
 from raftsim.server.autopilot import Autopilot
-from raftsim.server.compaction import Compaction, RestoreBuffer, SnapshotRestore
-from raftsim.server.known_servers import FailureDetector, OldProtocolMachine, Roster, UpgradeGate
-from raftsim.server.lock_expiry import LockExpiry, TokenExpiry
-from raftsim.server.membership import MembershipCleanup
-from raftsim.server.node_view import LatencySamples, NodeView
+from raftsim.server.compaction import Compaction
+from raftsim.server.failure_detector import FailureDetector
+from raftsim.server.latency_samples import LatencySamples
+from raftsim.server.lock_expiry import LockExpiry
+from raftsim.server.membership_cleanup import MembershipCleanup
+from raftsim.server.node_settings import NodeSettings
+from raftsim.server.node_view import NodeView
+from raftsim.server.operator_restore import RestoreBuffer
+from raftsim.server.peer_links import PeerLinks
+from raftsim.server.peer_messages import MemberInfo, PeerInfo, PeerMessage, Ping
 from raftsim.server.pending_requests import PendingRequests
-from raftsim.server.ports import Clock, Disk, MemberInfo, Network, Observer, PeerInfo, PeerMessage, Ping
+from raftsim.server.ports import Clock, Disk, Network, Observer
 from raftsim.server.read_requests import AtOnce
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.requests import OK, REFUSED, Outcome, Relay, RelayReply, Request
+from raftsim.server.rolling_upgrades import OldProtocolMachine, UpgradeGate
+from raftsim.server.roster import Roster
+from raftsim.server.snapshot_restore import SnapshotRestore
+from raftsim.server.token_expiry import TokenExpiry
 from raftsim.trace.events import APPLY, COMMIT, CONFIG, MEMORY, READ, RESTORE, ROLE, ROLLBACK, SEND, SYNCED, WRITE
-
-# The peers that a server keeps links to: all members, and a removed server until it has learnt of its removal.
-
-
-class PeerLinks:
-    """`addresses`: the address of each linked peer, by id."""
-
-    def __init__(self, raft: Raft, network: Network) -> None:
-        self._raft = raft
-        self._network = network
-        self.addresses: dict[str, str] = {}
-        self._made_for: Config | None = None
-
-    def update(self) -> None:
-        """Tell the network if the peers have changed. Called after every event of the protocol."""
-        raft, config = self._raft, self._raft.config
-        if config is self._made_for and len(self.addresses) < len(config.servers):
-            return  # same configuration, and no removed server among the peers
-        self._made_for = config
-        links = {server.id: server.address for server in config.servers if server.id != raft.id}
-        for leaving in sorted(raft.progress.keys() & self.addresses.keys() - links.keys()):
-            links[leaving] = self.addresses[leaving]
-        if links != self.addresses:
-            self.addresses = links
-            self._network.set_peers(links)
-
 
 KINDS: Final = {RoleChanged: ROLE, ConfigChanged: CONFIG, Committed: COMMIT, DiskLost: MEMORY, RolledBack: ROLLBACK}
 
@@ -90,7 +63,7 @@ class Node:
         clock: Clock,
         rng: Random,
         settings: Settings,
-        node_settings: ports.NodeSettings,
+        node_settings: NodeSettings,
         observer: Observer | None = None,
         listener: Listener | None = None,
     ) -> None:
@@ -114,7 +87,7 @@ class Node:
         machine = guarded = WithAcl(governed)
         if listener is not None:
             guarded.listen(listener)
-        if info.peer_protocol < ports.PEER_PROTOCOL:
+        if info.peer_protocol < peer_messages.PEER_PROTOCOL:
             machine, self.replay = OldProtocolMachine(machine, locks, info.peer_protocol), None  # it checks each entry
         self.restore_buffer = RestoreBuffer(machine)
         self.snapshot_restore = SnapshotRestore(machine, disk)
@@ -225,7 +198,7 @@ class Node:
         self.clock.schedule_turn()
 
     def ping(self) -> None:
-        """Send pings to the peers. Call it every PING_INTERVAL_S (known_servers.py)."""
+        """Send pings to the peers. Call it every PING_INTERVAL_S (failure_detector.py)."""
         now = self.clock.now()
         self.failure_detector.ping(self.network, self.links.addresses, now)
         self.membership_cleanup.tick(now)

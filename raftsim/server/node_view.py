@@ -5,108 +5,29 @@ To show a new fact, add a method or property to `NodeView`. Endpoints read it as
 
 from __future__ import annotations
 
-from collections import deque
-from collections.abc import Collection, Iterator
-from math import inf
+from collections.abc import Iterator
 from typing import Any, Final, Protocol
 
 from raftsim.raft.config import Config
 from raftsim.raft.log import Restored
-from raftsim.raft.messages import Committed, ConfigChanged, RoleChanged
-from raftsim.raft.progress import Progress
+from raftsim.raft.output import Committed, ConfigChanged, RoleChanged
 from raftsim.raft.raft import Raft
 from raftsim.server.autopilot import Autopilot
 from raftsim.server.compaction import Compaction
 from raftsim.server.discovery import have_met, unresolved
-from raftsim.server.known_servers import FailureDetector
-from raftsim.server.ports import Clock, PeerInfo
+from raftsim.server.failure_detector import FailureDetector
+from raftsim.server.latency_samples import LatencySamples
+from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.ports import Clock
 from raftsim.server.raft_status import reasons, status
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.status_types import (
-    LatencySummary,
-    MeasuredStatus,
     MemberStatus,
     MemoryStatus,
     ServerStatus,
     WhyStatus,
 )
 from raftsim.trace.events import APPLY, COMMIT, CONFIG, ROLE, START, SYNCED
-
-# Recent latencies of disk syncs and peers, from which people choose election timeouts. No code decides by them.
-
-SAMPLES: Final = 256  # the latest, of each
-
-
-class _Trips:
-    """Round trips to one follower, as long as this server leads and the follower keeps its disk."""
-
-    __slots__ = ("of", "proven", "times_s")
-
-    def __init__(self, of: Progress) -> None:
-        self.of = of
-        self.proven = -inf  # beginning of the last round that the follower answered
-        self.times_s: deque[float] = deque(maxlen=SAMPLES)
-
-
-class LatencySamples:
-    """Collects the times of syncs and round trips and keeps the latest SAMPLES of each."""
-
-    def __init__(self, raft: Raft) -> None:
-        self._raft = raft
-        self._syncs_s: deque[float] = deque(maxlen=SAMPLES)
-        self._trips: dict[str, _Trips] = {}
-
-    def syncing_ends(self, now: float) -> None:
-        """Call when a write is durable, before the protocol is told."""
-        self._syncs_s.append(self._raft.durable.stalled(now))
-
-    def answered(self, follower: str, now: float) -> None:
-        """Call after the protocol took in a reply of `follower`. Only the first reply to a round counts."""
-        progress = self._raft.progress.get(follower)
-        if progress is None:
-            return
-        trips = self._trips.get(follower)
-        if trips is None or trips.of is not progress:
-            trips = _Trips(progress)
-            kept = {id: old for id, old in self._trips.items() if id in self._raft.progress}
-            self._trips = {**kept, follower: trips}
-        if progress.confirmed_contact > trips.proven:
-            trips.proven = progress.confirmed_contact
-            trips.times_s.append(now - progress.confirmed_contact)
-
-    def view(self) -> MeasuredStatus:
-        """Summarize the samples. Only a leader has round trips.
-
-        A sync is timed from when the disk gets the write, so it may include the end of the previous sync. A round trip
-        lasts from the start of a heartbeat round to the first reply, so it may include a sync on the follower.
-        """
-        trips = {id: self._trips[id].times_s if id in self._trips else () for id in self._raft.progress}
-        return {
-            "syncs": _summary(self._syncs_s),
-            "round_trips": [{"id": id, **_summary(times_s)} for id, times_s in trips.items()],
-        }
-
-
-def _summary(times_s: Collection[float]) -> LatencySummary:
-    ordered_s = sorted(times_s)
-    return {
-        "count": len(ordered_s),
-        "min_ms": _quantile_ms(ordered_s, 0.0),
-        "median_ms": _quantile_ms(ordered_s, 0.5),
-        "p90_ms": _quantile_ms(ordered_s, 0.9),
-        "p99_ms": _quantile_ms(ordered_s, 0.99),
-        "max_ms": _quantile_ms(ordered_s, 1.0),
-    }
-
-
-def _quantile_ms(ordered_s: list[float], quantile: float) -> float | None:
-    if not ordered_s:
-        return None
-    position = round(quantile * (len(ordered_s) - 1))
-    return round(1000 * ordered_s[position], 3)
-
-
-# The present state of a running server as a few events, so that an observer can begin with them at any time.
 
 RECENT: Final = 100  # log entries in the START event, at most
 

@@ -7,8 +7,9 @@ from math import inf
 
 from raftsim.raft.config import Config
 from raftsim.server.cluster_id import legacy_cluster_id, new_cluster_id
-from raftsim.server.discovery import Assembly, Decision, RegionServer, View, have_met
-from raftsim.server.ports import PeerInfo
+from raftsim.server.discovery import Assembly, Decision, View, have_met
+from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.regions import RegionServer
 
 
 class PlannedAssembly(Assembly):

@@ -6,8 +6,8 @@ from __future__ import annotations
 
 from math import isfinite
 
-from raftsim.raft.messages import LEADER
 from raftsim.raft.progress import voting_followers
+from raftsim.raft.roles import LEADER
 from raftsim.raft.state import RaftState
 from raftsim.server.status_types import (
     ConfigurationStatus,

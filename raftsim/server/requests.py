@@ -7,7 +7,7 @@ them.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final, Literal
 
@@ -181,8 +181,7 @@ class ContactServers:
 
 @dataclass(slots=True)
 class ForceLeave:
-    """Mark the servers with this member name as leaving (server/known_servers.py); with `prune`, hide them from lists,
-    too.
+    """Mark the servers with this member name as leaving (roster.py). With `prune`, also hide them from lists.
 
     ok value: None, also for an unknown name.
     """
@@ -198,7 +197,7 @@ class AnnounceLeave:
 
 @dataclass(slots=True)
 class RestoreStep:
-    """One step of an operator's restore. server/compaction.py makes the steps and reads their ok values."""
+    """One step of an operator's restore. operator_restore.py makes the steps and reads their ok values."""
 
     data: bytes
 
@@ -277,3 +276,6 @@ class RelayReply:
     dst: str
     id: int
     outcome: Outcome
+
+
+Ask = Callable[[Request, Callable[[Outcome], None]], None]

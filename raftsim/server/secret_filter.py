@@ -18,7 +18,7 @@ import msgpack
 
 from raftsim.machine.acl_records import PREFIX
 from raftsim.machine.sessions import session_command
-from raftsim.machine.variables import decode_command
+from raftsim.machine.variable_commands import decode_command
 from raftsim.server.requests import INVALID
 from raftsim.trace.command_text import inner
 

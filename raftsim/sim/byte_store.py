@@ -12,9 +12,10 @@ from random import Random
 from typing import Final, Literal
 
 from raftsim.raft.log import Restored, SnapshotMeta
-from raftsim.raft.messages import Write
-from raftsim.server.storage.data_dir import SNAPSHOTS, WAL, Identity, open_wal
-from raftsim.server.storage.files import StorageError, explained
+from raftsim.raft.output import Write
+from raftsim.server.storage.data_dir import SNAPSHOTS, WAL, open_wal
+from raftsim.server.storage.errors import StorageError, explained
+from raftsim.server.storage.identity import Identity
 from raftsim.server.storage.log_records import Position
 from raftsim.server.storage.log_recovery import DiskContent, look
 from raftsim.server.storage.snapshots import Snapshots

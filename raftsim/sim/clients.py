@@ -20,7 +20,8 @@ from typing import Final, Protocol
 
 from raftsim.check import Operation
 from raftsim.machine import sessions
-from raftsim.machine.sessions import Limits, register_command, session_command
+from raftsim.machine.session_table import Limits
+from raftsim.machine.sessions import register_command, session_command
 from raftsim.server.requests import OK, REFUSED, UNKNOWN, Command, Outcome, Query
 from raftsim.sim.sample_requests import Samples
 from raftsim.sim.workload import Mix, with_values

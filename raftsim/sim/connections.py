@@ -15,7 +15,7 @@ from random import Random
 from typing import Any, Final, Protocol
 
 from raftsim.server.faults.link_model import CUT, LinkModel
-from raftsim.server.ports import Packet
+from raftsim.server.peer_messages import Packet
 from raftsim.sim.simulation import Simulation
 from raftsim.trace.events import CRASH, DELIVER, SEND, Event
 

@@ -19,9 +19,9 @@ from typing import Final, Literal, Protocol
 
 from raftsim.raft.config import Config
 from raftsim.raft.log import Restored, SnapshotMeta
-from raftsim.raft.messages import ChunkWanted, Write
+from raftsim.raft.output import ChunkWanted, Write
 from raftsim.server.ports import Disk
-from raftsim.server.storage.files import NoSpace, StorageError
+from raftsim.server.storage.errors import NoSpace, StorageError
 from raftsim.sim.byte_store import ByteStore
 from raftsim.sim.disk_content import Store, UnderWay
 from raftsim.sim.record_store import RecordStore

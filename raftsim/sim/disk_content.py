@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from typing import Protocol
 
 from raftsim.raft.log import Restored, SnapshotMeta
-from raftsim.raft.messages import Write
-from raftsim.server.storage.files import StorageError
+from raftsim.raft.output import Write
+from raftsim.server.storage.errors import StorageError
 
 Kept = Callable[[SnapshotMeta, bytes], None]  # this snapshot, with this state, is durable
 

@@ -13,7 +13,7 @@ from functools import partial
 from math import inf
 from typing import Final
 
-from raftsim.server.faults.fault_json import MUTATING
+from raftsim.server.faults.file_faults import MUTATING
 from raftsim.server.storage.data_dir import WAL
 from raftsim.server.storage.segment import number_of
 from raftsim.sim.byte_store import ByteStore

@@ -9,8 +9,8 @@ from typing import Final
 
 from raftsim.raft.config import Config
 from raftsim.raft.log import CONFIG, Entry, Restored, SnapshotMeta
-from raftsim.raft.messages import Chunk, Write
-from raftsim.server.storage.files import LogRefused, StorageError
+from raftsim.raft.output import Chunk, Write
+from raftsim.server.storage.errors import LogRefused, StorageError
 from raftsim.sim.disk_content import Kept, Store, UnderWay
 
 KEPT: Final = 2

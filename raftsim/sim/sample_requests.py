@@ -9,8 +9,8 @@ from typing import Any, Final
 import msgpack
 
 from raftsim.check import Operation
+from raftsim.machine.autopilot_config import AUTOPILOT
 from raftsim.machine.base import sample_requests
-from raftsim.machine.replicated_config import AUTOPILOT
 from raftsim.machine.sessions import Sessions
 from raftsim.server.requests import Command, Query
 from raftsim.trace import command_text

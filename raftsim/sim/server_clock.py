@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from math import inf
 
-from raftsim.server.faults.fault_json import TRUE, ClockModel
+from raftsim.server.faults.clock_model import TRUE, ClockModel
 from raftsim.server.ports import Clock
 from raftsim.sim.virtual_time import Timeline
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from raftsim.machine.base import Listener, Machine
 from raftsim.raft.settings import Settings
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.network import Network
 from raftsim.sim.virtual_time import Timeline

@@ -8,7 +8,7 @@ from random import Random
 from uuid import UUID
 
 from raftsim.raft.log import INCARNATIONS
-from raftsim.server.ports import PEER_PROTOCOL, PeerInfo
+from raftsim.server.peer_messages import PEER_PROTOCOL, PeerInfo
 
 FIRST_PORT = 4647
 MOVED_PORT = 14647

@@ -14,7 +14,7 @@ from collections.abc import Callable
 from random import Random
 from typing import Final
 
-from raftsim.server.faults.fault_json import FileFaults
+from raftsim.server.faults.file_faults import FileFaults
 
 PAGE: Final = 64
 ENDLESS: Final = 1 << 40  # bytes

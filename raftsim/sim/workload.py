@@ -13,7 +13,8 @@ from random import Random
 from typing import Any, Final
 
 from raftsim.check import SOME, Operation
-from raftsim.machine.variables import delete_command, put_command
+from raftsim.machine.variable_commands import delete_command
+from raftsim.machine.variables import put_command
 from raftsim.server.requests import Command, Query
 
 NAMESPACE: Final = "default"

@@ -18,14 +18,15 @@ from raftsim.machine.base import Listener, Machine
 from raftsim.machine.standard import standard_machine
 from raftsim.raft.config import Config, Server, check, initial
 from raftsim.raft.log import Restored, bootstrapped
-from raftsim.raft.messages import LEADER
+from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
-from raftsim.server import membership
+from raftsim.server import graceful_leave
 from raftsim.server.cluster_id import new_cluster_id
-from raftsim.server.compaction import restore_steps
+from raftsim.server.failure_detector import PING_INTERVAL_S
 from raftsim.server.faults.link_model import NetworkModel
-from raftsim.server.known_servers import PING_INTERVAL_S
-from raftsim.server.ports import PEER_PROTOCOL, NodeSettings
+from raftsim.server.node_settings import NodeSettings
+from raftsim.server.operator_restore import restore_steps
+from raftsim.server.peer_messages import PEER_PROTOCOL
 from raftsim.server.requests import ContactServers, Join, Outcome, Request
 from raftsim.server.status_types import ServerStatus
 from raftsim.sim.disk import DiskModel
@@ -131,16 +132,16 @@ class World(Simulation[Host]):
     def restore(self, name: str, state: Iterable[bytes]) -> PendingOutcome:
         """Replace the state of the machine on all servers, as an operator's restore by way of server `name`.
 
-        The handle's `request` is the step that is being worked on; its `outcome` is that of `compaction.restore_steps`.
+        The handle's `request` is the current step, and its `outcome` comes from `operator_restore.restore_steps`.
         """
         return self.submit_all(name, restore_steps(state))
 
     def leave(self, name: str) -> PendingOutcome:
         """Let server `name` leave the cluster, as at a graceful stop; it runs on. The handle is as for `restore`."""
-        return self.submit_all(name, membership.leave_steps(self.ids[name]))
+        return self.submit_all(name, graceful_leave.leave_steps(self.ids[name]))
 
     def start_pings(self) -> None:
-        """From now on servers ping each other, as live ones do (server/known_servers.py).
+        """From now on servers ping each other, as live ones do (server/failure_detector.py).
 
         This changes every trace, so it is off by default.
         """

@@ -12,7 +12,7 @@ from raftsim.agent.process import DEAD, RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.merged_events import IDLE_WINDOW_S, MergedEvents
-from raftsim.raft.messages import LEADER
+from raftsim.raft.roles import LEADER
 from raftsim.testing.cluster import FaultHistory, RaftsimCluster
 from raftsim.trace.events import DELIVER, ERROR, FAULT, HALT, OUTCOME, ROLE, TOLD_BY_NODE
 from raftsim.trace.file import Record, TraceReader

@@ -27,7 +27,7 @@ from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.server_starters import Start, execute
 from raftsim.local_cluster.state_folder import ClusterError
-from raftsim.server.storage.files import StorageError
+from raftsim.server.storage.errors import StorageError
 
 T = TypeVar("T")
 

@@ -14,7 +14,7 @@ from raftsim.agent import ConfigError
 from raftsim.agent.initial_faults import read_initial_faults
 from raftsim.agent.server_files import FAULTS
 from raftsim.raft.settings import Settings
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from tests.agent.processes import PATIENCE_S, get, running
 
 

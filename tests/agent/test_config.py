@@ -12,7 +12,7 @@ import pytest
 
 from raftsim.agent import ConfigError
 from raftsim.agent.config import AgentConfig, changed, choose_ports, load, with_live_keys, with_room_for_files
-from raftsim.machine.replicated_config import AutopilotConfig
+from raftsim.machine.autopilot_config import AutopilotConfig
 from raftsim.network.limits import HttpLimits
 from raftsim.network.tls.settings import TlsSettings
 

@@ -19,7 +19,7 @@ from raftsim.agent.free_ports import free_ports
 from raftsim.agent.identity import Identity, drop_changed_plan, establish, is_undecided
 from raftsim.raft.config import Config, Server, initial
 from raftsim.raft.log import HardState, bootstrapped
-from raftsim.raft.messages import Write
+from raftsim.raft.output import Write
 from raftsim.server.discovery import Decision
 from raftsim.server.storage.data_dir import DataDir
 from tests.agent.machines import Machines

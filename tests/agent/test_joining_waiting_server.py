@@ -5,8 +5,8 @@ from collections.abc import Callable
 from raftsim.agent.config import load
 from raftsim.agent.waiting_server import WaitingServer
 from raftsim.machine.standard import standard_machine
-from raftsim.server.discovery import Regions, RegionServer
-from raftsim.server.ports import PeerInfo
+from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.regions import Regions, RegionServer
 from raftsim.server.requests import OK, Outcome, ReadStatus, Request
 
 

@@ -21,7 +21,7 @@ from raftsim.agent.observers import combined
 from raftsim.agent.raft_event_log import EventLog
 from raftsim.network.addresses import join_address, split_address
 from raftsim.raft.config import REMOVE, VOTER, Config, Server
-from raftsim.raft.messages import ConfigChanged, DiskLost, RoleChanged, RolledBack
+from raftsim.raft.output import ConfigChanged, DiskLost, RoleChanged, RolledBack
 from raftsim.server.autopilot import Wish
 from raftsim.trace import events
 from tests.capabilities import require_ipv6

@@ -11,7 +11,8 @@ from raftsim.agent.metric_intervals import INTERVAL_S, Aggregate, Intervals
 from raftsim.agent.metrics import COUNTERS, MAX_ON_THEIR_WAY, Metrics
 from raftsim.agent.observers import combined
 from raftsim.raft.log import COMMAND, NOOP, Entry
-from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE, Committed, RoleChanged, Write
+from raftsim.raft.output import Committed, RoleChanged, Write
+from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.trace.events import APPLY, COMMIT, ROLE, SYNCED, WRITE
 from tests.http.fakes import ADDRESSES, status_of
 

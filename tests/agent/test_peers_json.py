@@ -25,10 +25,11 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan
 from raftsim.local_cluster.merged_events import RECOVERY, moments
 from raftsim.raft.config import Config, Server, of
 from raftsim.raft.log import COMMAND, CONFIG, NOOP, Entry, HardState, Restored, SnapshotMeta, bootstrapped
-from raftsim.raft.messages import Write
-from raftsim.server.storage import data_dir
-from raftsim.server.storage.data_dir import DataDir, inspect
-from raftsim.server.storage.files import StorageError
+from raftsim.raft.output import Write
+from raftsim.server.storage import quorum_recovery
+from raftsim.server.storage.data_dir import DataDir
+from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.inspection import inspect
 
 A, B, C, D = (f"127.0.0.1:{4647 + 10 * i}" for i in range(4))
 ID_A, ID_B = "11111111-1111-4111-8111-111111111111", "aaaaaaaa-1111-4111-8111-111111111111"
@@ -180,7 +181,7 @@ def test_a_crash_between_any_two_steps_is_completed_by_the_next_start(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     steps = 0
-    really: Callable[[Path, Path], None] = data_dir._move
+    really: Callable[[Path, Path], None] = quorum_recovery._move
     for survived in range(100):
         path = fill(tmp_path / str(survived), snapshot=6)
         before = inspect(path).restored
@@ -194,12 +195,12 @@ def test_a_crash_between_any_two_steps_is_completed_by_the_next_start(
             left -= 1
             really(source, target)
 
-        monkeypatch.setattr(data_dir, "_move", move)
+        monkeypatch.setattr(quorum_recovery, "_move", move)
         try:
             recover(path, 2, whose())
             steps = survived
         except Crash:
-            monkeypatch.setattr(data_dir, "_move", really)
+            monkeypatch.setattr(quorum_recovery, "_move", really)
             (note,) = recover(path, 2, whose())
             assert "had been interrupted is complete" in note
         assert opened(path) == Restored(RECOVERED, LOG[6:], 6, 1, SnapshotMeta(6, 1, of(A), 1))
@@ -222,7 +223,7 @@ def test_a_crash_while_the_new_state_is_made_leaves_the_old_one(
         raise Crash
 
     with monkeypatch.context() as patch:
-        patch.setattr(data_dir, "publish", crash)
+        patch.setattr(quorum_recovery, "publish", crash)
         with pytest.raises(Crash):
             recover(tmp_path, 2, whose())
     assert (tmp_path / "raft" / "recovering.tmp").is_dir()

@@ -11,9 +11,10 @@ from unittest.mock import patch as temporarily
 from raftsim.raft.config import of
 from raftsim.raft.errors import Rejected
 from raftsim.raft.log import HardState
-from raftsim.raft.messages import CANDIDATE, LEADER, Append, Vote, VoteReply
+from raftsim.raft.messages import Append, Vote, VoteReply
+from raftsim.raft.roles import CANDIDATE, LEADER
 from raftsim.raft.settings import Settings
-from raftsim.server.storage.files import StorageError
+from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.segment import Segment
 from tests.raft.harness import PLAIN, Cluster, Host, log_of
 from tests.server.storage.helpers import CrashDisk, open_wal, reopened, vote

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from raftsim.raft.messages import LEADER, TimeoutNow
+from raftsim.raft.messages import TimeoutNow
+from raftsim.raft.roles import LEADER
 from tests.raft.harness import Cluster
 from tests.sim.leases import DRIFT, LEASES, cut_off
 

@@ -10,20 +10,9 @@ from raftsim.check.expected_state import Limits
 from raftsim.raft.config import Config, of
 from raftsim.raft.log import COMMAND, NOOP, Entry, HardState, Restored, SnapshotMeta, bootstrapped
 from raftsim.raft.log import CONFIG as CONFIG_ENTRY
-from raftsim.raft.messages import (
-    CANDIDATE,
-    FOLLOWER,
-    LEADER,
-    Append,
-    AppendReply,
-    Chunk,
-    Committed,
-    ConfigChanged,
-    RoleChanged,
-    Vote,
-    VoteReply,
-    Write,
-)
+from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
+from raftsim.raft.output import Chunk, Committed, ConfigChanged, RoleChanged, Write
+from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER
 from raftsim.trace.events import (
     APPLY,
     COMMIT,

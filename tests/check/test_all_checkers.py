@@ -7,7 +7,8 @@ from collections.abc import Callable
 from raftsim.check.all_checkers import INVARIANTS
 from raftsim.raft.config import of
 from raftsim.raft.log import Restored
-from raftsim.raft.messages import LEADER, TimeoutNow
+from raftsim.raft.messages import TimeoutNow
+from raftsim.raft.roles import LEADER
 from raftsim.server.requests import Command, Outcome, Query
 from raftsim.trace.events import OUTCOME, READ, REQUEST
 from tests.check import test_commitment, test_elections, test_logs, test_messages

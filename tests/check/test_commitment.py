@@ -6,7 +6,8 @@ import pytest
 
 from raftsim.raft.config import LEARNER, REMOVE, VOTER, Change, enter_joint, leave_joint, of, simple
 from raftsim.raft.log import CONFIG, NOOP, Entry
-from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE, AppendReply, Vote, VoteReply
+from raftsim.raft.messages import AppendReply, Vote, VoteReply
+from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.server.requests import Command, Outcome, Query
 from raftsim.trace.events import DELIVER, OUTCOME, READ, REQUEST
 from tests.check.story import TALES, TRIO, Story, Tale, breaks, command, config, judge, keeps

@@ -6,7 +6,8 @@ import pytest
 
 from raftsim.raft.config import LEARNER, Change, of, simple
 from raftsim.raft.log import NOOP, Entry, HardState, Restored, bootstrapped
-from raftsim.raft.messages import FOLLOWER, LEADER, PRE_CANDIDATE, TimeoutNow, Vote, VoteReply
+from raftsim.raft.messages import TimeoutNow, Vote, VoteReply
+from raftsim.raft.roles import FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.server.requests import REFUSED, TIMED_OUT, TRANSFERRING, Outcome, TransferLeadership
 from raftsim.trace.events import CRASH, OUTCOME, REQUEST, WIPE
 from tests.check.story import TALES, TRIO, Story, Tale, breaks, command, config, judge, keeps

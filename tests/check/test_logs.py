@@ -6,11 +6,8 @@ import pytest
 
 from raftsim.raft.config import of
 from raftsim.raft.log import NOOP, Entry, HardState, Restored, bootstrapped
-from raftsim.raft.messages import (
-    FOLLOWER,
-    Install,
-    InstallReply,
-)
+from raftsim.raft.messages import Install, InstallReply
+from raftsim.raft.roles import FOLLOWER
 from tests.check.story import TALES, TRIO, Story, Tale, breaks, command, judge, keeps, meta
 
 

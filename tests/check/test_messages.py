@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from raftsim.raft.log import HardState, Restored
-from raftsim.raft.messages import FOLLOWER, LEADER, Append, AppendReply, VoteReply
+from raftsim.raft.messages import Append, AppendReply, VoteReply
+from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.server.requests import Command, Outcome
 from raftsim.trace.events import ERROR, HALT, OUTCOME, REQUEST
 from tests.check.story import TALES, Story, Tale, breaks, command, judge, keeps, meta

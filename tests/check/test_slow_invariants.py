@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from raftsim.raft.log import Entry, HardState, Restored
-from raftsim.raft.messages import Chunk, Write
+from raftsim.raft.output import Chunk, Write
 from raftsim.trace.events import START, SYNCED, WRITE, Event
 from tests.check.slow_invariants import SlowInvariants
 from tests.check.story import command, meta

@@ -10,9 +10,9 @@ import pytest
 
 from raftsim.client import Client, Conflict, Deleted, Put, Refused
 from raftsim.client.settings import ClientSettings
-from raftsim.machine.variables import MIN_TTL_NS, acquire_command
+from raftsim.machine.variable_commands import MIN_TTL_NS, acquire_command
 from raftsim.raft.settings import Settings
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from tests.client.helpers import IMPATIENT, QUICK, address, addresses
 from tests.network.cluster import Cluster
 from tests.network.helpers import eventually

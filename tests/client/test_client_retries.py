@@ -10,7 +10,8 @@ import pytest
 
 from raftsim.client import Client, ClientError, Put, Refused, Unknown
 from raftsim.client.session import WINDOW, ClientSession
-from raftsim.machine.sessions import FORGOTTEN, UNKNOWN_SESSION, Limits
+from raftsim.machine.session_table import Limits
+from raftsim.machine.sessions import FORGOTTEN, UNKNOWN_SESSION
 from raftsim.network.wire.client_protocol import ClientRequest, Dismissal, Welcome, encode_hello
 from raftsim.network.wire.frames import frame
 from raftsim.server.requests import (

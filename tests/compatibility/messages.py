@@ -9,7 +9,7 @@ from collections import Counter
 from hypothesis import HealthCheck, Phase, given, seed, settings
 
 from raftsim.network.wire.message_codec import encode
-from raftsim.server.ports import PeerMessage
+from raftsim.server.peer_messages import PeerMessage
 from raftsim.trace.event_json import recorded_name
 from tests.network.wire.strategies import messages
 

@@ -12,7 +12,7 @@ import pytest
 from raftsim import __version__
 from raftsim.cli.commands.replay import DIFFERENT, SAME
 from raftsim.cli.main import main
-from raftsim.server.ports import PEER_PROTOCOL
+from raftsim.server.peer_messages import PEER_PROTOCOL
 from tests.agent import processes
 from tests.agent.processes import running, wait_until
 from tests.compatibility.stored import RELEASES, copy, raftsim, read, unpack_home

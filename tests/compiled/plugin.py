@@ -18,8 +18,8 @@ LEFT_OUT = {
         "tests/sim/test_host.py::test_a_restore_in_one_slice",
     ),
     "they replace a constant, which machine code does not look up": (
-        "tests/server/test_compaction_restore.py",
-        "tests/server/test_compaction_restore_cluster.py",
+        "tests/server/test_operator_restore.py",
+        "tests/server/test_operator_restore_cluster.py",
         "tests/machine/test_acl_machine.py::test_limits_of_tokens_and_policies",
         "tests/machine/test_variable_table.py",
     ),

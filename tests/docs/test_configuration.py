@@ -15,7 +15,7 @@ from raftsim.cli.commands.agent import KEYS as OPTIONS
 from raftsim.network.limits import HttpLimits, RpcLimits
 from raftsim.network.tls.settings import CIPHER_SUITES, VERSIONS, TlsSettings
 from raftsim.raft.settings import Settings
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from tests.docs.tables import REFERENCE, marked, table
 
 PAGE = REFERENCE / "configuration.md"

@@ -32,8 +32,10 @@ from raftsim.scenario.model import selectors
 from raftsim.scenario.model.partition_shapes import SHAPES
 from raftsim.scenario.model.scenario_model import Cluster
 from raftsim.scenario.steps.run_report import Report
-from raftsim.server.faults.fault_json import MUTATING, OPERATORS
-from raftsim.server.faults.link_model import KINDS, NetworkModel, Uniform
+from raftsim.server.faults.delays import Uniform
+from raftsim.server.faults.file_faults import MUTATING
+from raftsim.server.faults.link_model import NetworkModel
+from raftsim.server.faults.message_match import KINDS, OPERATORS
 from tests.docs import step_rows
 from tests.docs.tables import REFERENCE, marked, table, tables
 

@@ -17,7 +17,7 @@ from raftsim.network.wire.client_protocol import encode_hello as encode_client_h
 from raftsim.network.wire.frames import frame
 from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.network.wire.packing import pack
-from raftsim.server.ports import PeerInfo
+from raftsim.server.peer_messages import PeerInfo
 
 MARK = "zq"  # part of every random name, so that none equals an existing name
 _ODD = ["%", "%zz", "%00", "%2f", "%C0%80", ";", "&", "=", "?", "..", ".", "//", "+", "é", "\x7f", "#", "a" * 300, "{}"]

@@ -9,7 +9,7 @@ from http import HTTPStatus
 from typing import Any
 
 from raftsim.http.server_interface import AclFacts, OtherRegion
-from raftsim.raft.messages import Committed
+from raftsim.raft.output import Committed
 from raftsim.server.change_events import Events
 from raftsim.server.node_view import NodeView
 from raftsim.server.requests import OK, REFUSED, STOPPED, UNKNOWN, Outcome, Request

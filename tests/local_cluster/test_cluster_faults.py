@@ -13,7 +13,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_faults import CUT, ServerFaults, StatusChanges, link_changes, server_changes
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.cluster_status import NodeStatus
-from raftsim.server.faults.fault_json import TRUE
+from raftsim.server.faults.clock_model import TRUE
 
 
 def test_a_mended_link_leaves_the_others_as_they_are() -> None:

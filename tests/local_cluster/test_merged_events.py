@@ -13,7 +13,7 @@ import pytest
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.merged_events import MergedEvents
-from raftsim.raft.messages import FOLLOWER, LEADER
+from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.trace.events import CRASH, DELIVER, ROLE, START
 
 

@@ -16,17 +16,17 @@ from raftsim.machine.acl_commands import (
     describe,
     if_unchanged_command,
     put_policy_command,
-    put_role_command,
-    roles,
     update_command,
 )
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.acl_records import PREFIX, Table, Token, digest, pack_table
+from raftsim.machine.acl_roles import put_role_command, roles
+from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot, set_command
 from raftsim.machine.base import InvalidRequest, at_once
-from raftsim.machine.replicated_config import AutopilotConfig, WithAutopilot, set_command
 from raftsim.machine.standard import standard_machine
-from raftsim.machine.variables import Variables, put_command
+from raftsim.machine.variable_commands import put_command
+from raftsim.machine.variables import Variables
 from tests.machine.helpers import REPLACED, Heard, state
 
 PUT = put_command("default", "a", {"b": "c"}, None, 0)

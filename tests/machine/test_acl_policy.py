@@ -8,7 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.machine.acl_policy import MAX_RULES_BYTES, Access, InvalidRules, is_rules, read_rules
+from raftsim.machine.acl_permissions import Access
+from raftsim.machine.acl_policy import MAX_RULES_BYTES, InvalidRules, is_rules, read_rules
 
 NOTHING = read_rules("")
 HCL = """

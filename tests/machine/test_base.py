@@ -22,19 +22,14 @@ from raftsim.machine.acl_commands import delete_command as acl_delete_command
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.acl_records import Token
+from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot, set_command
 from raftsim.machine.base import Change, EventSource, InvalidRequest, Machine, at_once
 from raftsim.machine.locks import Locks, acquire_command, lock_service, release_command
-from raftsim.machine.replicated_config import (
-    ALGORITHMS,
-    SCHEDULER,
-    AutopilotConfig,
-    SchedulerConfig,
-    WithAutopilot,
-    set_command,
-)
+from raftsim.machine.scheduler_config import ALGORITHMS, SCHEDULER, SchedulerConfig
 from raftsim.machine.sessions import Sessions, close_command, register_command, session_command
 from raftsim.machine.standard import standard_machine
-from raftsim.machine.variables import Variables, delete_command, put_command
+from raftsim.machine.variable_commands import delete_command, put_command
+from raftsim.machine.variables import Variables
 from tests.machine.helpers import REPLACED, Heard, cut, state
 
 Factory = Callable[[], Machine]

@@ -7,17 +7,12 @@ from dataclasses import astuple, replace
 import msgpack
 import pytest
 
+from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig, WithAutopilot, set_command
 from raftsim.machine.base import InvalidRequest, at_once
-from raftsim.machine.replicated_config import (
-    AUTOPILOT,
-    SCHEDULER,
-    AutopilotConfig,
-    SchedulerConfig,
-    WithAutopilot,
-    set_command,
-)
+from raftsim.machine.scheduler_config import SCHEDULER, SchedulerConfig
 from raftsim.machine.standard import standard_machine
-from raftsim.machine.variables import Variables, put_command
+from raftsim.machine.variable_commands import put_command
+from raftsim.machine.variables import Variables
 from tests.machine.helpers import state
 
 PUT = put_command("default", "a", {"b": "c"}, None, 0)

@@ -17,18 +17,18 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from raftsim.machine.base import InvalidRequest, Slices, at_once
+from raftsim.machine.session_table import Limits, Session
 from raftsim.machine.sessions import (
     FORGOTTEN,
     OK,
     UNKNOWN_SESSION,
-    Limits,
-    Session,
     Sessions,
     close_command,
     register_command,
     session_command,
 )
-from raftsim.machine.variables import Variables, put_command
+from raftsim.machine.variable_commands import put_command
+from raftsim.machine.variables import Variables
 
 FEW = Limits(sessions=3, results=4)
 Make = Callable[[], Sessions]

@@ -11,15 +11,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from raftsim.machine.base import at_once
+from raftsim.machine.variable_commands import MIN_TTL_NS, acquire_command, delete_command, put_command, release_command
 from raftsim.machine.variable_records import MAX_ITEMS_BYTES, Variable, pack_state
-from raftsim.machine.variables import (
-    MIN_TTL_NS,
-    Variables,
-    acquire_command,
-    delete_command,
-    put_command,
-    release_command,
-)
+from raftsim.machine.variables import Variables
 from tests.machine.helpers import cut
 
 SPACES = st.sampled_from(["default", "a", "b"])

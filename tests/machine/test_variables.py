@@ -10,15 +10,16 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from raftsim.machine.base import InvalidRequest, Machine
-from raftsim.machine.variable_records import MAX_ITEMS_BYTES, MAX_NAME_BYTES
-from raftsim.machine.variables import (
-    Variables,
+from raftsim.machine.variable_commands import (
     acquire_command,
     delete_command,
     put_command,
     put_locked_command,
     release_command,
 )
+from raftsim.machine.variable_records import MAX_ITEMS_BYTES
+from raftsim.machine.variable_validation import MAX_NAME_BYTES
+from raftsim.machine.variables import Variables
 
 K = {"k": "v"}
 

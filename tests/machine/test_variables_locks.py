@@ -13,10 +13,9 @@ from raftsim.machine.base import InvalidRequest, Lease, Leasing, at_once
 from raftsim.machine.locks import Locks
 from raftsim.machine.sessions import Sessions, register_command, session_command
 from raftsim.machine.standard import standard_machine
-from raftsim.machine.variables import (
+from raftsim.machine.variable_commands import (
     MAX_TTL_NS,
     MIN_TTL_NS,
-    Variables,
     acquire_command,
     delete_command,
     expire_command,
@@ -24,6 +23,7 @@ from raftsim.machine.variables import (
     put_locked_command,
     release_command,
 )
+from raftsim.machine.variables import Variables
 
 K = {"k": "v"}
 NOTHING = {"result": "locked", "variable": None, "index": 0}

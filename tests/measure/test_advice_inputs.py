@@ -16,7 +16,7 @@ from raftsim.measure.advice_inputs import (
     parse_pause,
     parse_span,
 )
-from raftsim.server.faults.link_model import LongTail, Uniform
+from raftsim.server.faults.delays import LongTail, Uniform
 
 
 def test_forms_of_a_latency() -> None:

@@ -6,13 +6,14 @@ from pathlib import Path
 from typing import Any
 
 from raftsim.machine.sessions import Sessions
-from raftsim.machine.variables import Variables, put_command
+from raftsim.machine.variable_commands import put_command
+from raftsim.machine.variables import Variables
 from raftsim.network.faults import Faults
 from raftsim.network.live_server import LiveServer
 from raftsim.raft.config import Server, initial
 from raftsim.raft.log import bootstrapped
 from raftsim.raft.settings import Settings
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Command, Outcome, Query
 from raftsim.server.storage.data_dir import DataDir
 from tests.network.helpers import eventually, info_of

@@ -12,7 +12,7 @@ from raftsim.network.remote_log import LogTap, LogWanted
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.messages import Vote
-from raftsim.server.ports import PeerInfo, PeerMessage
+from raftsim.server.peer_messages import PeerInfo, PeerMessage
 from raftsim.server.requests import OK, Outcome, Request
 
 BOUND_S = 60.0  # longer than any step of these tests takes on a busy machine

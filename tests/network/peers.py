@@ -10,7 +10,7 @@ from raftsim.network.link_faults import LinkFaults
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.transport import TcpNetwork
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
-from raftsim.server.ports import PeerMessage
+from raftsim.server.peer_messages import PeerMessage
 from tests.network.helpers import FakeNode, eventually, info_of
 
 LIMITS = RpcLimits(linger_s=0.1, max_frame_bytes=1 << 20)

@@ -28,8 +28,9 @@ from raftsim.network.wire.discovery_messages import (
 from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import MAX_MET, MAX_SERVERS, Assembly, Decision, RegionServer, View
-from raftsim.server.ports import PeerInfo
+from raftsim.server.discovery import MAX_MET, Assembly, Decision, View
+from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.regions import MAX_SERVERS, RegionServer
 from tests.network.helpers import eventually, info_of, vote
 from tests.network.peers import Peers, connected, received
 

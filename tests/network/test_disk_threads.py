@@ -10,8 +10,8 @@ import pytest
 from raftsim.network.disk_threads import DiskThreads
 from raftsim.raft.config import of
 from raftsim.raft.log import HardState, SnapshotMeta
-from raftsim.raft.messages import ChunkWanted, Write
-from raftsim.server.storage.files import DamagedSnapshot, NoSpace, StorageError
+from raftsim.raft.output import ChunkWanted, Write
+from raftsim.server.storage.errors import DamagedSnapshot, NoSpace, StorageError
 from tests.network.helpers import BOUND_S, eventually
 
 META = SnapshotMeta(5, 2, of("n1"), 1)

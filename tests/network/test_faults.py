@@ -14,9 +14,9 @@ from raftsim.network.clock import FaultyClock
 from raftsim.network.disk_faults import DiskFaults
 from raftsim.network.faults import Faults
 from raftsim.raft.messages import Vote
-from raftsim.server.faults.fault_json import ClockModel
+from raftsim.server.faults.clock_model import ClockModel
 from raftsim.server.faults.link_model import CUT, LOSS, SENT
-from raftsim.server.ports import PeerMessage
+from raftsim.server.peer_messages import PeerMessage
 from raftsim.trace.events import APPLY, DELIVER, DUPLICATE
 from tests.network.helpers import eventually, vote
 

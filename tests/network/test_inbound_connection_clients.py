@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.client import Client
-from raftsim.machine.variables import put_command
+from raftsim.machine.variable_commands import put_command
 from raftsim.network.limits import RpcLimits
 from raftsim.network.wire.client_protocol import (
     CLIENT_MAGIC,

@@ -12,13 +12,14 @@ from pathlib import Path
 import pytest
 
 from raftsim.machine.standard import standard_machine
-from raftsim.machine.variables import put_command
+from raftsim.machine.variable_commands import put_command
 from raftsim.network.discovery_request import ask_server
 from raftsim.network.event_loop import loop_factory, run
 from raftsim.network.wire.discovery_messages import DiscoveryRequest
-from raftsim.raft.messages import FOLLOWER, Write
-from raftsim.server.compaction import restore_steps
+from raftsim.raft.output import Write
+from raftsim.raft.roles import FOLLOWER
 from raftsim.server.discovery import View
+from raftsim.server.operator_restore import restore_steps
 from raftsim.server.requests import (
     LEADERSHIP_LOST,
     LINK_LOST,
@@ -31,7 +32,7 @@ from raftsim.server.requests import (
     RemovePeer,
 )
 from raftsim.server.storage.data_dir import DataDir
-from raftsim.server.storage.files import StorageError
+from raftsim.server.storage.errors import StorageError
 from tests.network.cluster import SETTINGS, Cluster, read
 from tests.network.helpers import BOUND_S, eventually, info_of, reserved_ports
 

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from raftsim.machine.variables import put_command
-from raftsim.server.ports import NodeSettings
+from raftsim.machine.variable_commands import put_command
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Command
 from raftsim.server.storage.data_dir import DataDir
 from tests.network.cluster import Cluster, read

@@ -18,8 +18,8 @@ from raftsim.network.wire.message_codec import encode
 from raftsim.raft.log import COMMAND, Entry
 from raftsim.raft.messages import Append
 from raftsim.server.discovery import View
-from raftsim.server.known_servers import MAX_SEEN
 from raftsim.server.requests import OK, TOO_LARGE, UNKNOWN, Outcome, RelayReply
+from raftsim.server.roster import MAX_SEEN
 from raftsim.trace.events import DELIVER, DROP
 from tests.network.helpers import BOUND_S, FakeNode, eventually, info_of, vote
 from tests.network.peers import LIMITS, Peers, connected, received

@@ -10,7 +10,7 @@ from collections import deque
 from collections.abc import Sequence
 
 from raftsim.raft.log import Entry, HardState, Restored, SnapshotMeta
-from raftsim.raft.messages import Chunk, ChunkWanted, Write
+from raftsim.raft.output import Chunk, ChunkWanted, Write
 
 KEPT = 2  # snapshots
 

@@ -14,8 +14,10 @@ from typing import TypeVar
 
 from raftsim.raft.config import Config, of
 from raftsim.raft.log import COMMAND, CONFIG, Entry, HardState, SnapshotMeta
-from raftsim.raft.messages import LEADER, ChunkWanted, Event, Message, Output, Write
+from raftsim.raft.messages import Message
+from raftsim.raft.output import ChunkWanted, Event, Output, Write
 from raftsim.raft.raft import Raft
+from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.disk import HandDisk
 

@@ -7,7 +7,8 @@ import pytest
 from raftsim.raft.config import of
 from raftsim.raft.errors import Busy, NotLeader
 from raftsim.raft.log import NOOP
-from raftsim.raft.messages import LEADER, Append, Vote, VoteReply
+from raftsim.raft.messages import Append, Vote, VoteReply
+from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import Cluster, Host, log_of, terms_of
 from tests.raft.test_progress import leader_of_three, ok, to

@@ -17,17 +17,15 @@ from raftsim.raft.config import (
     Config,
     ConfigError,
     Server,
-    can_be_majority,
     check,
-    committed_index,
     enter_joint,
     initial,
     leave_joint,
     of,
     simple,
-    vote_result,
 )
 from raftsim.raft.progress import Progress, voting_followers
+from raftsim.raft.quorum import can_be_majority, committed_index, vote_result
 from tests.raft.members import add, listen, remove
 
 # majorities and joint majorities, by table and against their definition

@@ -18,7 +18,7 @@ from raftsim.raft.messages import Append, IncarnationCheck
 from raftsim.raft.raft import Raft
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import NetworkModel
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import (
     LAGGING,
     NOT_A_VOTER,

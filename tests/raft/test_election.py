@@ -9,17 +9,9 @@ import pytest
 
 from raftsim.raft.config import LEARNER, Change, of, simple
 from raftsim.raft.log import HardState
-from raftsim.raft.messages import (
-    CANDIDATE,
-    FOLLOWER,
-    LEADER,
-    Append,
-    AppendReply,
-    Message,
-    RoleChanged,
-    Vote,
-    VoteReply,
-)
+from raftsim.raft.messages import Append, AppendReply, Message, Vote, VoteReply
+from raftsim.raft.output import RoleChanged
+from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import PLAIN, Cluster, Host, log_of
 

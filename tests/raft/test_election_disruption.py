@@ -8,7 +8,8 @@ import pytest
 
 from raftsim.raft.config import of
 from raftsim.raft.log import HardState
-from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE, Append, AppendReply, Vote, VoteReply
+from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
+from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.raft.settings import Settings
 from raftsim.raft.vote_refusals import HEARS_LEADER
 from tests.raft.harness import Cluster, Host, log_of

@@ -7,8 +7,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from raftsim.raft.config import of
-from raftsim.raft.log import COMMAND, CONFIG, CONFIG_SIZE, Durable, Entry, HardState, Log
-from raftsim.raft.messages import FOLLOWER, LEADER, Append, AppendReply
+from raftsim.raft.log import COMMAND, CONFIG, CONFIG_SIZE, Entry, HardState, Log
+from raftsim.raft.messages import Append, AppendReply
+from raftsim.raft.pending_writes import Durable
+from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import Cluster, Host
 from tests.raft.members import settled

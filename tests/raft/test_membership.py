@@ -7,17 +7,9 @@ import pytest
 from raftsim.raft.config import LEARNER, Change, enter_joint, of, simple
 from raftsim.raft.errors import CHANGE_IN_FLIGHT, INVALID_CHANGE, NO_OWN_COMMIT, NO_REPLY_YET, NotLeader
 from raftsim.raft.log import CONFIG, Entry, HardState
-from raftsim.raft.messages import (
-    CANDIDATE,
-    FOLLOWER,
-    LEADER,
-    Append,
-    AppendReply,
-    ConfigChanged,
-    RolledBack,
-    Vote,
-    VoteReply,
-)
+from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
+from raftsim.raft.output import ConfigChanged, RolledBack
+from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import PLAIN, Cluster, Host, command, log_of, terms_of
 from tests.raft.members import add, change, listen, rejection, remove, settled

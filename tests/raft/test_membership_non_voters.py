@@ -7,7 +7,8 @@ import pytest
 from raftsim.raft.config import Config, enter_joint, leave_joint, of, simple
 from raftsim.raft.errors import CHANGE_IN_FLIGHT, LAGGING, NO_REPLY_YET
 from raftsim.raft.log import CONFIG, Entry, HardState
-from raftsim.raft.messages import FOLLOWER, LEADER, Append, AppendReply
+from raftsim.raft.messages import Append, AppendReply
+from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import Cluster, Host, log_of, terms_of
 from tests.raft.members import add, change, listen, rejected, rejection, remove, settled

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from raftsim.raft.messages import LEADER, Append, AppendReply
+from raftsim.raft.end_of_turn import has_output
+from raftsim.raft.messages import Append, AppendReply
 from raftsim.raft.progress import PROBE, REPLICATE, SNAPSHOT, Progress
-from raftsim.raft.raft import has_output
+from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import Cluster, Host, terms_of
 

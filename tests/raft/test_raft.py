@@ -13,7 +13,7 @@ import pytest
 
 from raftsim.raft.errors import Busy, NotLeader
 from raftsim.raft.log import Entry
-from raftsim.raft.messages import LEADER
+from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import PLAIN, Cluster
 

@@ -6,7 +6,8 @@ import pytest
 
 from raftsim.raft.config import of
 from raftsim.raft.errors import NotLeader
-from raftsim.raft.messages import FOLLOWER, LEADER, Append, AppendReply
+from raftsim.raft.messages import Append, AppendReply
+from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import Cluster, Host, log_of
 

@@ -11,7 +11,8 @@ from hypothesis import strategies as st
 from raftsim.raft.config import of
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.log import Entry, HardState
-from raftsim.raft.messages import FOLLOWER, LEADER, Append, AppendReply, Message, Vote
+from raftsim.raft.messages import Append, AppendReply, Message, Vote
+from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import Cluster, Host, command, log_of, terms_of
 

@@ -9,7 +9,8 @@ import pytest
 from raftsim.raft.config import of
 from raftsim.raft.errors import NotLeader
 from raftsim.raft.log import HardState
-from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE, Append, AppendReply, Vote, VoteReply
+from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
+from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 from tests.raft.harness import PLAIN, Cluster, Host, command, log_of, terms_of
 
 THREE = of("a", "b", "c")

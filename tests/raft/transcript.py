@@ -25,20 +25,8 @@ from collections.abc import Callable
 
 from raftsim.raft.config import LEARNER, REMOVE, VOTER, Change, Config
 from raftsim.raft.errors import RaftError
-from raftsim.raft.messages import (
-    Append,
-    AppendReply,
-    Committed,
-    ConfigChanged,
-    Event,
-    Install,
-    InstallReply,
-    Message,
-    RoleChanged,
-    TimeoutNow,
-    Vote,
-    VoteReply,
-)
+from raftsim.raft.messages import Append, AppendReply, Install, InstallReply, Message, TimeoutNow, Vote, VoteReply
+from raftsim.raft.output import Committed, ConfigChanged, Event, RoleChanged
 from raftsim.raft.settings import Settings
 from tests.raft.harness import Cluster, Host
 

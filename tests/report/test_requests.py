@@ -7,7 +7,7 @@ from typing import Any
 
 from raftsim.check import Judgement
 from raftsim.machine.sessions import session_command
-from raftsim.machine.variables import decode_command, delete_command, put_command
+from raftsim.machine.variable_commands import decode_command, delete_command, put_command
 from raftsim.report.client_results import clients
 from raftsim.report.report_model import Clients
 from raftsim.report.requests import Requests

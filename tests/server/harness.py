@@ -10,10 +10,13 @@ from typing import Any, TypeVar
 from raftsim.machine.base import InvalidRequest, Slices
 from raftsim.raft.config import Config, of
 from raftsim.raft.log import SnapshotMeta, bootstrapped
-from raftsim.raft.messages import LEADER, Append, AppendReply, ChunkWanted, Vote, VoteReply, Write
+from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
+from raftsim.raft.output import ChunkWanted, Write
+from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 from raftsim.server.node import Node
-from raftsim.server.ports import NodeSettings, PeerInfo, PeerMessage
+from raftsim.server.node_settings import NodeSettings
+from raftsim.server.peer_messages import PeerInfo, PeerMessage
 from raftsim.server.requests import Command, Outcome, Query, Request
 from tests.raft.disk import HandDisk
 

@@ -7,10 +7,11 @@ from typing import Any
 
 import pytest
 
-from raftsim.machine.replicated_config import AutopilotConfig
+from raftsim.machine.autopilot_config import AutopilotConfig
 from raftsim.raft.config import LEARNER, REMOVE, VOTER, Config, Server
-from raftsim.server.autopilot import EVERY_S, Health, health, tolerance, wishes
+from raftsim.server.autopilot import EVERY_S, wishes
 from raftsim.server.requests import ChangeMembership, Command
+from raftsim.server.server_health import Health, health, tolerance
 from raftsim.trace.events import AUTOPILOT_CHANGE
 from tests.server.harness import Station, acknowledge, leader_of_three
 

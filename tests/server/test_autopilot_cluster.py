@@ -9,12 +9,12 @@ import pytest
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import elected, settle
-from raftsim.machine.replicated_config import AutopilotConfig, set_command
+from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.ops.why import collect_status
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.autopilot import EVERY_S
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Command, Query, TransferLeadership
 from raftsim.sim.world import World
 from raftsim.trace.events import REQUEST, Event

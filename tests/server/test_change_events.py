@@ -6,15 +6,15 @@ from typing import Any
 
 import pytest
 
+from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.machine.base import Change, EventSource, Machine, UnreadableState
-from raftsim.machine.replicated_config import AutopilotConfig, set_command
 from raftsim.machine.sessions import register_command, session_command
 from raftsim.machine.standard import standard_machine
-from raftsim.machine.variables import acquire_command, delete_command, put_command
+from raftsim.machine.variable_commands import acquire_command, delete_command, put_command
 from raftsim.raft.log import COMMAND, CONFIG_SIZE, NOOP, Entry
 from raftsim.raft.messages import Append
 from raftsim.server.change_events import ANY, AT_ONCE, MAX_BATCHES, Events, Follower, Gap, Wanted
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, UNKNOWN, Command
 from raftsim.sim.world import World
 from tests.server import harness

@@ -12,18 +12,9 @@ import pytest
 
 from raftsim.raft.config import initial
 from raftsim.server.cluster_id import legacy_cluster_id
-from raftsim.server.discovery import (
-    FORGET_S,
-    MAX_SERVERS,
-    SILENCE_S,
-    Assembly,
-    Decision,
-    Regions,
-    RegionServer,
-    View,
-    name_is_met,
-)
-from raftsim.server.ports import PeerInfo
+from raftsim.server.discovery import Assembly, Decision, View, name_is_met
+from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.regions import FORGET_S, MAX_SERVERS, SILENCE_S, Regions, RegionServer
 
 SEEDS = 300
 

@@ -14,10 +14,11 @@ from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.acl_records import Token
 from raftsim.machine.base import Leasing
 from raftsim.machine.standard import standard_machine
-from raftsim.machine.variables import acquire_command, put_locked_command, release_command
-from raftsim.server.lock_expiry import LATE_S, LOOK_S, TTLS, TokenExpiry
-from raftsim.server.ports import NodeSettings
+from raftsim.machine.variable_commands import acquire_command, put_locked_command, release_command
+from raftsim.server.lock_expiry import TTLS
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import NOT_LEADER, OK, REFUSED, Command, Outcome, Query, RenewLock
+from raftsim.server.token_expiry import LATE_S, LOOK_S, TokenExpiry
 from raftsim.sim.world import World
 from tests.sim.scenes import followers
 

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from raftsim.raft.config import LEARNER, Change, of, simple
 from raftsim.raft.log import CONFIG, Entry
-from raftsim.raft.messages import LEADER, Append, AppendReply, Vote, VoteReply
-from raftsim.server.known_servers import MAX_SEEN
-from raftsim.server.ports import PeerInfo
+from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
+from raftsim.raft.roles import LEADER
+from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.requests import Command, RemovePeer
+from raftsim.server.roster import MAX_SEEN
 from raftsim.trace.events import APPLY, COMMIT, OUTCOME, REQUEST, ROLE, SEND, SYNCED, WRITE
 from raftsim.trace.events import CONFIG as CONFIGURATION
 from tests.server.harness import ALL, Station, acknowledge, depose, follower_of_b, heartbeat, leader_of_three

@@ -9,12 +9,12 @@ import pytest
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.machine.acl_commands import put_policy_command
 from raftsim.machine.acl_policy import read_rules
+from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.machine.base import at_once
-from raftsim.machine.replicated_config import AutopilotConfig, set_command
 from raftsim.raft.config import LEARNER, Change, of, simple
 from raftsim.raft.log import COMMAND, CONFIG, Entry, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.read_requests import WOKEN_A_TURN
 from raftsim.server.requests import (
     BUSY,
@@ -32,7 +32,7 @@ from raftsim.server.requests import (
 )
 from raftsim.sim.world import World
 from tests.server.harness import ALL, Station, acknowledge, follower_of_b, leader_of_three
-from tests.server.test_compaction_restore import alone, ask
+from tests.server.test_operator_restore import alone, ask
 
 # Dissertation 6.4: a follower gets a read index from the leader and answers by itself.
 

@@ -1,4 +1,4 @@
-"""Every request ends as ok, refused or unknown, and never as a guess. A follower's: test_pending_requests.py."""
+"""Every request ends as ok, refused or unknown, and never as a guess. A follower's: test_leader_forwarding.py."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from raftsim.raft.config import of
 from raftsim.raft.log import COMMAND, NOOP, Entry
 from raftsim.raft.messages import Append, AppendReply
 from raftsim.raft.settings import Settings
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import (
     BUSY,
     INVALID,

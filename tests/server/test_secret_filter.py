@@ -7,13 +7,13 @@ from typing import Any
 
 import pytest
 
-from raftsim.machine import variables as locks
+from raftsim.machine import variable_commands
 from raftsim.machine.acl_commands import bootstrap_command
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.base import Lease
 from raftsim.machine.sessions import session_command
 from raftsim.machine.standard import standard_machine
-from raftsim.machine.variables import decode_command, put_command
+from raftsim.machine.variable_commands import decode_command, put_command
 from raftsim.raft.log import COMMAND, Entry
 from raftsim.server.requests import INVALID, REFUSED, Command, Outcome, Query, Relay, RelayReply, RenewLock
 from raftsim.server.secret_filter import SecretFilter
@@ -45,7 +45,9 @@ def results() -> list[Any]:
                 PUT,
                 session_command(1, 1, PUT),
                 put_command("default", "app/db", {"password": "other"}, 99, 1),
-                locks.acquire_command("default", "app/db", None, 1, SECRET, locks.MIN_TTL_NS, 0),
+                variable_commands.acquire_command(
+                    "default", "app/db", None, 1, SECRET, variable_commands.MIN_TTL_NS, 0
+                ),
             ),
             1,
         )
@@ -61,10 +63,10 @@ SUBJECTS = [
             PUT,
             session_command(5, 6, PUT),
             bootstrap_command(0, UUID, SECRET, 1),
-            locks.put_locked_command("default", "a", {"k": VALUE}, None, 1, SECRET),
-            locks.acquire_command("default", "a", {"k": VALUE}, 1, SECRET, locks.MIN_TTL_NS, 0),
-            locks.release_command("default", "a", 1, SECRET),
-            locks.expire_command("default", "a", 1, Lease(SECRET, 1, 1, 1)),
+            variable_commands.put_locked_command("default", "a", {"k": VALUE}, None, 1, SECRET),
+            variable_commands.acquire_command("default", "a", {"k": VALUE}, 1, SECRET, variable_commands.MIN_TTL_NS, 0),
+            variable_commands.release_command("default", "a", 1, SECRET),
+            variable_commands.expire_command("default", "a", 1, Lease(SECRET, 1, 1, 1)),
             f"set {VALUE}".encode(),  # of another state machine
         )
     ),

@@ -6,7 +6,7 @@ from random import Random
 
 from raftsim.raft.config import of
 from raftsim.raft.log import NOOP, Entry, HardState, Restored, SnapshotMeta
-from raftsim.raft.messages import Chunk, ChunkWanted, Write
+from raftsim.raft.output import Chunk, ChunkWanted, Write
 from raftsim.sim.disk import DiskModel, SimDisk
 from raftsim.sim.virtual_time import Timeline
 

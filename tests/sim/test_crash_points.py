@@ -14,11 +14,12 @@ from raftsim.bughunt.swarm.cluster_queries import converged, members
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.check.violation import InvariantViolated
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
-from raftsim.raft.messages import Chunk
-from raftsim.server.ports import NodeSettings
+from raftsim.raft.output import Chunk
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Request, TransferLeadership
 from raftsim.server.storage.segment import Image
-from raftsim.server.storage.snapshots import Snapshots, place_of
+from raftsim.server.storage.snapshot_file import place_of
+from raftsim.server.storage.snapshots import Snapshots
 from raftsim.sim.byte_store import ByteStore, Fate
 from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.simulated_files import SimFile

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from raftsim.raft.log import NOOP, Entry, HardState, Restored
-from raftsim.raft.messages import Chunk, ChunkWanted, Write
+from raftsim.raft.output import Chunk, ChunkWanted, Write
 from raftsim.sim.disk import FORMS, DiskModel, Form
 from tests.sim.parts import SLOW_SYNCS, DiskRecorder, chunks, log_of, meta, terms
 

@@ -11,7 +11,7 @@ import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.bughunt.swarm.final_repair import elected, settle
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, RemovePeer
 from raftsim.sim.byte_store import ByteStore
 from raftsim.sim.disk import BYTES, RECORDS, DiskModel, Form

@@ -10,7 +10,7 @@ from raftsim.machine.base import Slices, at_once
 from raftsim.machine.sessions import Sessions
 from raftsim.machine.variables import Variables
 from raftsim.raft.settings import Settings
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK
 from raftsim.sim.world import World
 from raftsim.trace.events import RESTORE, ROLE, Event

@@ -7,7 +7,8 @@ import pytest
 from raftsim.bughunt.swarm.cluster_queries import leading
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.raft.settings import Settings
-from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.server.faults.delays import Uniform
+from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node import Node
 from raftsim.sim.world import World
 

@@ -13,21 +13,9 @@ from raftsim.raft.messages import (
     Vote,
 )
 from raftsim.raft.settings import Settings
-from raftsim.server.faults.link_model import (
-    CLOG,
-    DROPPED,
-    LOSS,
-    QUEUE,
-    SENT,
-    THIN,
-    Delay,
-    Exponential,
-    LongTail,
-    Match,
-    NetworkModel,
-    Uniform,
-    zoned,
-)
+from raftsim.server.faults.delays import Delay, Exponential, LongTail, Uniform
+from raftsim.server.faults.link_model import CLOG, DROPPED, LOSS, QUEUE, SENT, THIN, NetworkModel, zoned
+from raftsim.server.faults.message_match import Match
 from raftsim.server.requests import OK, Outcome
 from raftsim.sim.world import World
 from raftsim.trace.digest import Digest

@@ -9,7 +9,7 @@ import pytest
 
 from raftsim.machine.base import Machine
 from raftsim.machine.sessions import Sessions
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Command, Outcome, Query
 from raftsim.sim.clients import Clients, Load
 from raftsim.sim.reference_machine import Reference

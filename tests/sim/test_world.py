@@ -10,8 +10,9 @@ from raftsim.bughunt.swarm.client_requests import get, index_of, put
 from raftsim.bughunt.swarm.cluster_queries import converged, members
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.check.violation import InvariantViolated
-from raftsim.raft.messages import RoleChanged
-from raftsim.server.faults.link_model import CUT, Exponential, Link, NetworkModel
+from raftsim.raft.output import RoleChanged
+from raftsim.server.faults.delays import Exponential
+from raftsim.server.faults.link_model import CUT, Link, NetworkModel
 from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, UNREACHABLE, Outcome, RemovePeer
 from raftsim.sim.world import World
 from raftsim.trace.events import ROLE, Event

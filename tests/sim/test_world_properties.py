@@ -13,8 +13,9 @@ from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, w
 from raftsim.bughunt.swarm.final_repair import settle
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
-from raftsim.server.faults.link_model import Exponential, NetworkModel
-from raftsim.server.ports import NodeSettings
+from raftsim.server.faults.delays import Exponential
+from raftsim.server.faults.link_model import NetworkModel
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import ChangeMembership, RemovePeer, TransferLeadership
 from raftsim.sim.disk import BYTES, FORMS, DiskModel, Form
 from raftsim.sim.simulation import PendingOutcome

@@ -6,10 +6,11 @@ from collections.abc import Callable
 from pathlib import Path
 
 from raftsim import __version__
-from raftsim.machine.variables import delete_command, put_command
+from raftsim.machine.variable_commands import delete_command, put_command
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
-from raftsim.server.faults.link_model import NetworkModel, Uniform
-from raftsim.server.ports import NodeSettings
+from raftsim.server.faults.delays import Uniform
+from raftsim.server.faults.link_model import NetworkModel
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import ChangeMembership, Command, Query, RemovePeer, TransferLeadership
 from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.server_config import Observer

@@ -8,7 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.raft.messages import Append, AppendReply, RoleChanged, Vote, Write
+from raftsim.raft.messages import Append, AppendReply, Vote
+from raftsim.raft.output import RoleChanged, Write
 from raftsim.trace import causes
 from raftsim.trace.cause_chain import Chain, pick
 from raftsim.trace.events import (

@@ -15,9 +15,10 @@ from hypothesis import strategies as st
 
 from raftsim.raft.config import of
 from raftsim.raft.log import COMMAND, CONFIG, Entry, HardState
-from raftsim.raft.messages import Append, Write
-from raftsim.raft.messages import Event as CoreEvent
-from raftsim.server.ports import PeerMessage
+from raftsim.raft.messages import Append
+from raftsim.raft.output import Event as CoreEvent
+from raftsim.raft.output import Write
+from raftsim.server.peer_messages import PeerMessage
 from raftsim.server.requests import Request, StateSnapshot
 from raftsim.trace.digest import Digest
 from raftsim.trace.event_json import as_json, compact, plain, recorded_name

@@ -12,7 +12,7 @@ import pytest
 
 from raftsim.check import OK, VIOLATED, Operation, Register, linearizable
 from raftsim.machine.sessions import register_command, session_command
-from raftsim.machine.variables import decode_command, put_command
+from raftsim.machine.variable_commands import decode_command, put_command
 from raftsim.trace.events import DELIVER, OUTCOME, REQUEST, ROLE, SEND, START, SYNCED, WRITE
 from raftsim.trace.export import etcd_tla, jepsen_history, perfetto_json, porcupine_history, shiviz_log
 from raftsim.trace.export.histories import NoRegister, operations

@@ -11,14 +11,14 @@ import pytest
 
 from raftsim.grader import state_facts
 from raftsim.grader.message_forms import CustomMessage
-from raftsim.machine import locks, variables
+from raftsim.machine import locks, variable_commands
 from raftsim.machine.acl_commands import bootstrap_command
-from raftsim.machine.replicated_config import AUTOPILOT
+from raftsim.machine.autopilot_config import AUTOPILOT
 from raftsim.machine.sessions import close_command, register_command, session_command
-from raftsim.machine.variables import delete_command, put_command
+from raftsim.machine.variable_commands import delete_command, put_command
 from raftsim.raft import config, log, messages
 from raftsim.server import ports, requests
-from raftsim.server.ports import Packet, PeerMessage
+from raftsim.server.peer_messages import Packet, PeerMessage
 from raftsim.trace.command_text import command
 from raftsim.trace.event_json import recorded_name
 from raftsim.trace.event_schema import FIELDS, MESSAGES, OBJECTS, fits
@@ -39,7 +39,7 @@ TOLD: Final = {
     put_command("default", "x", {"a": "b" * 5000}, 70_000, NOW): f'put default x {{"a":"{"b" * 80}…',
     put_command("default", "x", {"a": "b" * 50_000}, None, NOW): "a command of 50031 bytes",
     delete_command("default", "x", 300): "delete default x 300",
-    variables.release_command("default", "x", NOW, "an id"): "release default x an id",
+    variable_commands.release_command("default", "x", NOW, "an id"): "release default x an id",
     locks.acquire_command("door", "anna"): "acquire door anna",
     session_command(17, 3, PUT): 'put default app/db {"10":"ä\\n","9":"b"}',
     register_command(NOW): "a command about sessions",

@@ -10,7 +10,8 @@ from typing import Any
 import pytest
 
 from raftsim.raft.log import NOOP, Entry
-from raftsim.raft.messages import Append, AppendReply, Committed, RoleChanged
+from raftsim.raft.messages import Append, AppendReply
+from raftsim.raft.output import Committed, RoleChanged
 from raftsim.server.requests import Command, Relay
 from raftsim.trace import server_event_buffer
 from raftsim.trace.events import COMMIT, DELIVER, REQUEST, ROLE, SEND, SYNCED

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.machine.variables import decode_command
+from raftsim.machine.variable_commands import decode_command
 from raftsim.report.client_waits import MAX_CLIENTS
 from raftsim.report.read_trace import read_trace
 from tests.trace import runs

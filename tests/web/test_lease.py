@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 
 from raftsim import __version__
-from raftsim.machine.variables import put_command
-from raftsim.raft import reads
+from raftsim.machine.variable_commands import put_command
+from raftsim.raft import leases
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import NetworkModel
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import ChangeMembership, Command, Query, TransferLeadership
 from raftsim.sim.world import World
 from raftsim.trace.file import Header, TraceWriter
@@ -31,7 +31,7 @@ def left(world: World, name: str) -> float:
     found, step = 0.0, SETTINGS.lease_s
     for _ in range(BITS):
         step /= 2
-        found += step * reads.holds_lease(raft, now + found + step)
+        found += step * leases.holds_lease(raft, now + found + step)
     return found
 
 

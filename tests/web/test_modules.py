@@ -12,7 +12,8 @@ import pytest
 
 from raftsim.bughunt.mutants.run_with_mutant import player
 from raftsim.cli.page.generated_scripts import modules
-from raftsim.raft.messages import RoleChanged, Vote, VoteReply
+from raftsim.raft.messages import Vote, VoteReply
+from raftsim.raft.output import RoleChanged
 from raftsim.scenario.language.load import load
 from raftsim.scenario.record_replay import play_traced
 from raftsim.server.faults.link_model import LossReason

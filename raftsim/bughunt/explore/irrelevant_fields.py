@@ -5,8 +5,9 @@ from __future__ import annotations
 from random import Random
 from typing import Any, Final
 
-from raftsim.raft.messages import CANDIDATE, LEADER, Message
+from raftsim.raft.messages import Message
 from raftsim.raft.raft import Raft
+from raftsim.raft.roles import CANDIDATE, LEADER
 
 DUE_S: Final = 1.0  # every server's clock shows 0 until its timer is to fire
 

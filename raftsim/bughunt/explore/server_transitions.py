@@ -16,8 +16,10 @@ from raftsim.bughunt.explore import irrelevant_fields, state_hash
 from raftsim.bughunt.explore.symmetry import Prints
 from raftsim.raft.config import Config
 from raftsim.raft.log import HardState, Restored, bootstrapped
-from raftsim.raft.messages import LEADER, Committed, Message, Output
+from raftsim.raft.messages import Message
+from raftsim.raft.output import Committed, Output
 from raftsim.raft.raft import Raft
+from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 
 # All rules that use the clock are off. Each follower gets one Append at a time: windows would multiply the states.

@@ -15,10 +15,11 @@ from raftsim.bughunt.mutants.trap_functions.durability import (
 )
 from raftsim.raft import commitment, replication
 from raftsim.raft.log import COMMAND
-from raftsim.raft.messages import Append, Message, Vote, Write
+from raftsim.raft.messages import Append, Message, Vote
+from raftsim.raft.output import Write
 from raftsim.raft.raft import Raft
 from raftsim.raft.state import RaftState
-from raftsim.server.storage import files, log_records
+from raftsim.server.storage import files, frames
 from raftsim.server.storage.segment import Segment
 from raftsim.server.storage.wal import Wal
 
@@ -141,7 +142,7 @@ def sync_tried_again() -> None:
             append(segment, payload)
         except OSError:
             segment._file.sync()
-            segment._offset += log_records.frame_size(len(payload))
+            segment._offset += frames.frame_size(len(payload))
 
     replace(Segment, "append", stubborn)
 

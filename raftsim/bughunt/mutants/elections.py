@@ -6,7 +6,7 @@ import dataclasses
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.bughunt.mutants.trap_functions.change_faults import one_voter_left
-from raftsim.raft import config, election
+from raftsim.raft import election, quorum
 from raftsim.raft.log import Log
 from raftsim.raft.messages import Vote
 from raftsim.raft.raft import Raft
@@ -22,7 +22,7 @@ def replies_counted() -> None:
     """
     edit(election, "on_vote_reply", ("raft.votes[message.src] = ", 'raft.votes[f"reply {len(raft.votes)}"] = '))
     edit(
-        config,
+        quorum,
         "_majority_vote",
         ("for voter in voters if votes.get(voter) is True", "for vote in votes.values() if vote"),
     )
@@ -139,7 +139,7 @@ def half_of_the_votes() -> None:
 
     Source: Raft section 5.2 (a majority); akka-raft (raft-42) and camunda#57387 counted wrong
     """
-    edit(config, "_majority_vote", ("len(voters) // 2 + 1", "(len(voters) + 1) // 2"))
+    edit(quorum, "_majority_vote", ("len(voters) // 2 + 1", "(len(voters) + 1) // 2"))
 
 
 @mutant(

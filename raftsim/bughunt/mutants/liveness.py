@@ -8,8 +8,9 @@ from weakref import WeakKeyDictionary
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.bughunt.mutants.trap_functions.elections import slow_failovers, ties
 from raftsim.raft import election, fast_failover, replication
-from raftsim.raft.log import Durable, Log
+from raftsim.raft.log import Log
 from raftsim.raft.messages import Append, Vote
+from raftsim.raft.pending_writes import Durable
 from raftsim.raft.raft import Raft
 
 

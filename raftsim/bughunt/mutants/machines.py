@@ -7,7 +7,8 @@ from collections.abc import Iterable
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.bughunt.mutants.trap_functions import clients
 from raftsim.machine.base import Slices
-from raftsim.machine.sessions import Session, Sessions
+from raftsim.machine.session_table import Session
+from raftsim.machine.sessions import Sessions
 from raftsim.machine.variable_records import unpack_state
 from raftsim.machine.variables import Variables
 

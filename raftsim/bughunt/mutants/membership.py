@@ -17,11 +17,11 @@ from raftsim.bughunt.mutants.trap_functions.membership import (
     transfer_during_a_removal,
     two_at_once,
 )
-from raftsim.raft import commitment, config, election, membership, replication
+from raftsim.raft import commitment, election, leadership_transfer, membership, quorum, snapshots
 from raftsim.raft.progress import Progress
 from raftsim.raft.state import RaftState
 from raftsim.server.compaction import Compaction
-from raftsim.server.membership import MembershipRequests
+from raftsim.server.membership_requests import MembershipRequests
 
 
 def _queue_changes_only_if(condition: str) -> None:
@@ -37,7 +37,7 @@ def learners_count() -> None:
 
     Source: Dissertation section 4.2.1 (non-voting members); camunda#57387
     """
-    edit(config, "committed_index", ("_majority_ack(voters, acks)", "_majority_ack({*voters, *acks}, acks)"))
+    edit(quorum, "committed_index", ("_majority_ack(voters, acks)", "_majority_ack({*voters, *acks}, acks)"))
 
 
 @mutant(
@@ -84,7 +84,7 @@ def joint_commit_by_one_half() -> None:
 
     Source: Raft section 6; openraft 6c0ccaf3
     """
-    edit(config, "committed_index", ("incoming if leaving is None else min(incoming, leaving)", "incoming"))
+    edit(quorum, "committed_index", ("incoming if leaving is None else min(incoming, leaving)", "incoming"))
 
 
 @with_trap(the_new_half_alone_elects)
@@ -100,7 +100,7 @@ def joint_election_by_one_half() -> None:
 
     Source: Raft section 6; openraft 6c0ccaf3
     """
-    edit(config, "vote_result", ("_majority_vote(outgoing or (), votes)", ""))
+    edit(quorum, "vote_result", ("_majority_vote(outgoing or (), votes)", ""))
 
 
 @mutant("B58", "a leader that is removed counts itself", needs=("membership", "clog"), judge="commit quorum")
@@ -111,7 +111,7 @@ def removed_leader_counts_itself() -> None:
     Source: Dissertation section 4.2.2; hashicorp/raft#79, #81, camunda#15232, RedisLabs/raft#13, NuRaft#92
     """
     edit(commitment, "advance_commit", ("committed_index(config.voters,", "committed_index({*config.voters, raft.id},"))
-    replace(config, "can_be_majority", lambda *_: True)
+    replace(quorum, "can_be_majority", lambda *_: True)
 
 
 @with_trap(one_of_two_removes_itself)
@@ -163,7 +163,7 @@ def config_survives_snapshot() -> None:
     Source: Raft section 7; openraft#1808
     """
     keep = "raft.configs if not later and raft.config_index > meta.config_index"
-    edit(replication, "install_snapshot", ("raft.configs = [", f"raft.configs = {keep} else ["))
+    edit(snapshots, "install_snapshot", ("raft.configs = [", f"raft.configs = {keep} else ["))
 
 
 @with_trap(a_snapshot_before_a_change)
@@ -221,7 +221,7 @@ def transfer_before_rollback() -> None:
 
     Source: Raft dissertation sections 3.10 and 4.1
     """
-    edit(membership, "send_timeout_now", (" or _may_need_rollback(raft)", ""))
+    edit(leadership_transfer, "send_timeout_now", (" or membership.may_need_rollback(raft)", ""))
 
 
 @with_trap(stall_during_a_removal)

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.bughunt.mutants.trap_functions.transfer import reads_after_handing_over
-from raftsim.raft import commitment, reads
-from raftsim.raft.messages import LEADER, AppendReply
+from raftsim.raft import commitment, leases, reads
+from raftsim.raft.messages import AppendReply
 from raftsim.raft.raft import Raft
+from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 
 
@@ -18,7 +19,7 @@ def lease_kept_in_transfer() -> None:
 
     Source: Raft dissertation sections 6.4.1 and 3.10; etcd-io/raft#99
     """
-    edit(reads, "holds_lease", (" or raft.sent_timeout_now", ""))
+    edit(leases, "holds_lease", (" or raft.sent_timeout_now", ""))
 
 
 @mutant("B66", "read before anything of the term is committed", needs=("crash", "hold"), judge="read index")
@@ -86,4 +87,4 @@ def lease_forgotten_at_restart() -> None:
 
     Source: Raft dissertation section 6.4.1 (followers that heard a leader elect nobody for an election timeout)
     """
-    edit(reads, "vote_is_leased", ("max(raft.leader_contact, raft.started)", "raft.leader_contact"))
+    edit(leases, "vote_is_leased", ("max(raft.leader_contact, raft.started)", "raft.leader_contact"))

@@ -7,15 +7,18 @@ from weakref import WeakKeyDictionary
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
 from raftsim.bughunt.mutants.trap_functions.durability import a_follower_of_release_0_1_0_loses_entries
-from raftsim.raft import commitment, config, membership, replication
-from raftsim.raft.config import committed_index
-from raftsim.raft.log import COMMAND, Durable, Entry, Log
-from raftsim.raft.messages import LEADER, Append, AppendReply, Committed, Message
+from raftsim.raft import commitment, membership, quorum, replication
+from raftsim.raft.log import COMMAND, Entry, Log
+from raftsim.raft.messages import Append, AppendReply, Message
+from raftsim.raft.output import Committed
+from raftsim.raft.pending_writes import Durable
 from raftsim.raft.progress import REPLICATE, Progress
+from raftsim.raft.quorum import committed_index
 from raftsim.raft.raft import Raft
+from raftsim.raft.roles import LEADER
 from raftsim.raft.state import RaftState
-from raftsim.server.known_servers import UpgradeGate
 from raftsim.server.node import Node
+from raftsim.server.rolling_upgrades import UpgradeGate
 
 FEW: Final = 4  # the number of entries that the bounded search checks
 
@@ -236,8 +239,8 @@ def half_is_enough() -> None:
 
     Source: Raft section 5.2; akka-raft, found by fuzzing as raft-42
     """
-    edit(config, "_majority_ack", ("(len(acknowledged) - 1) // 2", "len(acknowledged) // 2"))
-    replace(config, "can_be_majority", lambda *_: True)
+    edit(quorum, "_majority_ack", ("(len(acknowledged) - 1) // 2", "len(acknowledged) // 2"))
+    replace(quorum, "can_be_majority", lambda *_: True)
 
 
 @mutant("B31", "the middle acknowledgement without sorting them", needs=("partition",), judge="commit quorum")
@@ -247,8 +250,8 @@ def unsorted_quorum() -> None:
 
     Source: openraft#1802, found by simulation
     """
-    edit(config, "_majority_ack", ("acknowledged.sort()", "pass"))
-    replace(config, "can_be_majority", lambda *_: True)
+    edit(quorum, "_majority_ack", ("acknowledged.sort()", "pass"))
+    replace(quorum, "can_be_majority", lambda *_: True)
 
 
 @mutant("B36", "a write of an earlier term counts as the own vote", needs=("disk",), judge="voters only")

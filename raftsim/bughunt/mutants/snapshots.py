@@ -11,14 +11,16 @@ from raftsim.bughunt.mutants.trap_functions.snapshots import (
     chunks_of_two_leaders,
     no_space_for_a_snapshot,
 )
-from raftsim.raft import replication
+from raftsim.raft import replication, snapshots
 from raftsim.raft.log import SnapshotMeta
-from raftsim.raft.messages import Append, AppendReply, Chunk, Install
+from raftsim.raft.messages import Append, AppendReply, Install
+from raftsim.raft.output import Chunk
 from raftsim.raft.raft import Raft
 from raftsim.server.compaction import Compaction
 from raftsim.server.storage import log_recovery
-from raftsim.server.storage.files import StorageError
-from raftsim.server.storage.snapshots import Snapshots, Writer
+from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.snapshot_file import Writer
+from raftsim.server.storage.snapshots import Snapshots
 
 
 @mutant("B46", "an old snapshot installed over a newer state", needs=("duplicate", "hold"), judge="ordering")
@@ -28,7 +30,7 @@ def old_snapshot_installed() -> None:
 
     Source: Raft section 7; openraft#543, etcd#1763, camunda#6092
     """
-    on_install, install = replication.on_install, replication.install_snapshot
+    on_install, install = snapshots.on_install, snapshots.install_snapshot
 
     def take(raft: Raft, message: Install, now: float) -> None:
         commit, raft.commit = raft.commit, min(raft.commit, message.meta.index - 1)
@@ -39,8 +41,8 @@ def old_snapshot_installed() -> None:
         raft.commit = min(raft.commit, meta.index - 1)
         install(raft, meta)
 
-    replace(replication, "on_install", take)
-    replace(replication, "install_snapshot", overwrite)
+    replace(snapshots, "on_install", take)
+    replace(snapshots, "install_snapshot", overwrite)
 
 
 @mutant("B47", "entries that contradict a snapshot survive its installation", needs=("partition",), judge="liveness")
@@ -50,7 +52,7 @@ def conflict_survives_install() -> None:
 
     Source: Raft section 7 (Figure 13, step 6); hashicorp/raft#697, openraft#753
     """
-    edit(replication, "install_snapshot", ("term_at(meta.index) == meta.term", "term_at(meta.index) is not None"))
+    edit(snapshots, "install_snapshot", ("term_at(meta.index) == meta.term", "term_at(meta.index) is not None"))
 
 
 @mutant(
@@ -75,7 +77,7 @@ def log_cut_beyond_snapshot() -> None:
 
     Source: Raft section 7; openraft#437, redisraft#43
     """
-    compact = replication.compact
+    compact = snapshots.compact
 
     def greedy(raft: Raft, meta: SnapshotMeta, trailing: int) -> None:
         compact(raft, meta, trailing)
@@ -86,7 +88,7 @@ def log_cut_beyond_snapshot() -> None:
         self._raft.compacted(meta, self.settings.trailing_entries)
         self._disk.compact(min(meta.index, self._raft.log.base_index))
 
-    replace(replication, "compact", greedy)
+    replace(snapshots, "compact", greedy)
     replace(Compaction, "saved", saved)
 
 
@@ -142,7 +144,7 @@ def chunks_mixed() -> None:
             self.save(chunk.meta, [bytes(state)])
         return chunk.last
 
-    edit(replication, "_take_chunk", ("(source, 0)", "(source, raft.incoming[1] if raft.incoming else 0)"))
+    edit(snapshots, "_take_chunk", ("(source, 0)", "(source, raft.incoming[1] if raft.incoming else 0)"))
     replace(Snapshots, "receive", receive)
 
 
@@ -153,7 +155,7 @@ def transfer_never_finished() -> None:
 
     Source: Raft section 7; hashicorp/raft#212, camunda#4451
     """
-    edit(replication, "send_chunk", ("if data is None:", "if data is None or progress.snapshot != raft.snapshot:"))
+    edit(snapshots, "send_chunk", ("if data is None:", "if data is None or progress.snapshot != raft.snapshot:"))
     replace(Compaction, "_sending", lambda *_: False)
 
 
@@ -164,7 +166,7 @@ def chunk_never_sent_again() -> None:
 
     Source: etcd, testdata/snapshot_succeed_via_app_resp.txt and slow_follower_after_compaction.txt
     """
-    edit(replication, "send_snapshot", ("lost = now", "lost = False and now"))
+    edit(snapshots, "send_snapshot", ("lost = now", "lost = False and now"))
 
 
 @with_trap(a_received_snapshot_at_a_power_cut)

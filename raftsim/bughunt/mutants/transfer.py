@@ -10,9 +10,9 @@ from raftsim.bughunt.mutants.trap_functions.transfer import (
     to_one_that_lags,
     writes_meanwhile,
 )
-from raftsim.raft import election, membership
+from raftsim.raft import election, leadership_transfer
 from raftsim.raft.raft import Raft
-from raftsim.server.membership import MembershipRequests
+from raftsim.server.membership_requests import MembershipRequests
 
 
 @with_trap(to_a_learner)
@@ -23,7 +23,7 @@ def transfer_to_non_voter() -> None:
 
     Source: Raft dissertation sections 3.10 and 4.2.1; hashicorp/raft#398
     """
-    edit(membership, "begin_transfer", ("target not in voters", "target not in raft.progress"))
+    edit(leadership_transfer, "begin_transfer", ("target not in voters", "target not in raft.progress"))
 
 
 @with_trap(writes_meanwhile)
@@ -46,7 +46,7 @@ def told_to_stand_too_early() -> None:
     Source: Raft dissertation section 3.10 (the target's log is brought up to date first); hashicorp/raft#487
     """
     edit(
-        membership,
+        leadership_transfer,
         "send_timeout_now",
         ("if progress.match == raft.log.last_index and not progress.lost_disk:", "if True:"),
     )
@@ -70,7 +70,7 @@ def transfer_never_given_up() -> None:
 
     Source: Raft dissertation section 3.10 (ends in an election timeout); etcd#4916; raft-rs#144; hashicorp/raft#413
     """
-    replace(membership, "expire_transfer", lambda *_: None)
+    replace(leadership_transfer, "expire_transfer", lambda *_: None)
 
 
 @with_trap(to_one_that_died)
@@ -99,4 +99,4 @@ def joint_left_after_failed_transfer() -> None:
 
     Source: Ongaro, raft-dev 2015 (a leader first commits an entry of its own term)
     """
-    edit(membership, "expire_transfer", ("if raft.ready:", "if True:"))
+    edit(leadership_transfer, "expire_transfer", ("if raft.ready:", "if True:"))

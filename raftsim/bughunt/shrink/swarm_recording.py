@@ -9,10 +9,11 @@ from typing import Any, Final
 from raftsim.agent.import_state_machine import NamedMachine
 from raftsim.bughunt.swarm.fault_schedule import Storm
 from raftsim.bughunt.swarm.swarm_run import Run
-from raftsim.raft.messages import LEADER
+from raftsim.raft.roles import LEADER
 from raftsim.scenario.language.read_settings import SETTINGS
 from raftsim.scenario.language.yaml_output import Document, duration
-from raftsim.server.faults.link_model import Delay, Exponential, NetworkModel, Normal, Uniform
+from raftsim.server.faults.delays import Delay, Exponential, Normal, Uniform
+from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import ChangeMembership, Command, Query, Relay, TransferLeadership
 from raftsim.sim.disk import DiskModel
 from raftsim.trace import events

@@ -11,7 +11,7 @@ from raftsim.bughunt.swarm import cluster_queries, final_repair
 from raftsim.bughunt.swarm.cluster_queries import raft_of, wipeable
 from raftsim.check.client_history.client_guarantees import DURABILITY as LOST
 from raftsim.check.violation import InvariantViolated
-from raftsim.machine.variables import put_command
+from raftsim.machine.variable_commands import put_command
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import Document, write
 from raftsim.scenario.model.variable_requests import ITEM, NAMESPACE

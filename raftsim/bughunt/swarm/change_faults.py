@@ -15,7 +15,7 @@ from raftsim.check.violation import Violation
 from raftsim.raft.config import LEARNER, REMOVE
 from raftsim.raft.messages import AppendReply
 from raftsim.raft.settings import Settings
-from raftsim.server.faults.link_model import Match
+from raftsim.server.faults.message_match import Match
 from raftsim.server.requests import NOT_FOUND, ChangeMembership, Outcome, RemovePeer, TransferLeadership
 from raftsim.sim.world import World
 

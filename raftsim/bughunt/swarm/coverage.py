@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any, Final
 
-from raftsim.raft.messages import LEADER, PRE_CANDIDATE
+from raftsim.raft.roles import LEADER, PRE_CANDIDATE
 from raftsim.server.requests import UNKNOWN, Query, ReadIndex, Relay
 from raftsim.trace import events
 from raftsim.trace.events import Event

@@ -7,8 +7,9 @@ from random import Random
 from typing import Final
 
 from raftsim.raft.settings import Settings
-from raftsim.server.faults.link_model import Delay, Exponential, NetworkModel, Normal, Uniform
-from raftsim.server.ports import NodeSettings
+from raftsim.server.faults.delays import Delay, Exponential, Normal, Uniform
+from raftsim.server.faults.link_model import NetworkModel
+from raftsim.server.node_settings import NodeSettings
 from raftsim.sim.disk import DiskModel
 
 LITTLE_ROOM_BYTES: Final = 600  # a dozen writes

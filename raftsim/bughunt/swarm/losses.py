@@ -14,7 +14,8 @@ from random import Random
 
 from raftsim.bughunt.swarm.change_history import ChangeHistory, expected_state
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, raft_of
-from raftsim.raft.config import Config, vote_result
+from raftsim.raft.config import Config
+from raftsim.raft.quorum import vote_result
 from raftsim.sim.world import World
 
 

@@ -10,7 +10,8 @@ from raftsim.bughunt.swarm.cluster_queries import leading, members
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, demand
 from raftsim.bughunt.swarm.losses import has_quorum
 from raftsim.raft.settings import Settings
-from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.server.faults.delays import Uniform
+from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
 
 DELAYS: Final = (0.05, 0.15, 0.25)  # one way, as fractions of the shortest election timeout

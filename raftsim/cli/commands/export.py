@@ -16,7 +16,7 @@ import click
 from raftsim.base.errors import BAD_INPUT, failing
 from raftsim.cli.arguments.file_arguments import bad_traces, refuse_input_as_output
 from raftsim.cli.arguments.go_style_options import command, option
-from raftsim.machine.variables import decode_command
+from raftsim.machine.variable_commands import decode_command
 from raftsim.trace.export.histories import NoRegister
 from raftsim.trace.file import Record, TraceReader
 from raftsim.trace.server_names import Names

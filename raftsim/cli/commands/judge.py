@@ -20,7 +20,7 @@ from raftsim.check.expected_state import Limits
 from raftsim.check.recorded_events import WITHOUT_PAST, RecordedRun
 from raftsim.cli.arguments.file_arguments import bad_traces
 from raftsim.cli.arguments.go_style_options import command, option
-from raftsim.machine.variables import decode_command
+from raftsim.machine.variable_commands import decode_command
 from raftsim.report.client_results import judged
 from raftsim.report.linearizability_section import plain_verdict
 from raftsim.report.report_model import Clients
@@ -130,7 +130,7 @@ def _judged_history(file: str, data: bytes, *, edn: bool) -> Clients | None:
 def _judged_trace(file: str) -> tuple[Clients | None, Rules]:
     from raftsim.grader.rules import RULES, invariants
     from raftsim.raft.settings import Settings
-    from raftsim.server.ports import NodeSettings
+    from raftsim.server.node_settings import NodeSettings
 
     requests, end_s = Requests(), 0.0
     with bad_traces(), TraceReader(file) as trace:

@@ -16,7 +16,7 @@ from raftsim.cli.printing.tables import Form, columnize, document_options, show_
 from raftsim.http.go_values import quote
 
 if TYPE_CHECKING:
-    from raftsim.server.storage.data_dir import Inspection
+    from raftsim.server.storage.inspection import Inspection
 
 _PEER = "/v1/operator/raft/peer"
 _CONFIGURATION = "/v1/operator/raft/configuration"

@@ -20,15 +20,19 @@ from raftsim.base.errors import Failure, failing
 from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.machine.acl_commands import describe
 from raftsim.machine.acl_machine import WithAcl
+from raftsim.machine.autopilot_config import AUTOPILOT, WithAutopilot
 from raftsim.machine.base import at_once
-from raftsim.machine.replicated_config import AUTOPILOT, SCHEDULER, ConfigKind, WithAutopilot
+from raftsim.machine.replicated_config import ConfigKind
+from raftsim.machine.scheduler_config import SCHEDULER
 from raftsim.machine.sessions import Sessions
 from raftsim.machine.variables import Variables
 from raftsim.raft.config import Config
 from raftsim.raft.log import COMMAND, RESTORE_STEP, Entry, SnapshotMeta
-from raftsim.server.compaction import RestoreBuffer
-from raftsim.server.storage.data_dir import SNAPSHOTS, Inspection, inspect
-from raftsim.server.storage.files import OsDirectory, StorageError
+from raftsim.server.operator_restore import RestoreBuffer
+from raftsim.server.storage.data_dir import SNAPSHOTS
+from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.files import OsDirectory
+from raftsim.server.storage.inspection import Inspection, inspect
 from raftsim.server.storage.snapshots import Snapshots
 
 _LOG_TYPES: Final = ("LogNoop", "LogCommand", "LogConfiguration", "LogRestoreStep")  # by the kind of an entry

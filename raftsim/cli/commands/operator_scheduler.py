@@ -12,7 +12,7 @@ from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import F, GoGroup, option
 from raftsim.cli.printing.tables import Form, document_options, fields, format_kv, show_answer
 from raftsim.cli.printing.variable_output import check_index_option
-from raftsim.machine.replicated_config import ALGORITHMS
+from raftsim.machine.scheduler_config import ALGORITHMS
 
 _CONFIGURATION: Final = "/v1/operator/scheduler/configuration"
 _SWITCHES: Final = {  # option: its title, and its key

@@ -23,7 +23,7 @@ from raftsim.cli.printing.tables import Form, columnize, document_options, forma
 from raftsim.http.go_values import quote
 
 if TYPE_CHECKING:
-    from raftsim.server.storage.snapshot_archive import Meta
+    from raftsim.server.storage.archive_meta import Meta
 
 PATH: Final = "/v1/operator/snapshot"
 
@@ -206,7 +206,7 @@ def redact(*, file: str) -> None:
 def _redact_file(path: Path) -> None:
     """Replace an archive by one without secrets. Raises Failure, and then leaves the file unchanged."""
     from raftsim.machine.base import at_once
-    from raftsim.server.storage.archive_content import redacted
+    from raftsim.server.storage.archive_redaction import redacted
     from raftsim.server.storage.snapshot_archive import archived_state, write_described
 
     problem = "Failed to redact snapshot"
@@ -238,8 +238,9 @@ def _opened(path: str, problem: str) -> Iterator[BinaryIO]:
 
 def _checked(archive: BinaryIO, problem: str) -> Meta:
     from raftsim.machine.base import at_once
-    from raftsim.server.compaction import MAX_BYTES
-    from raftsim.server.storage.snapshot_archive import ArchiveError, check_archive
+    from raftsim.server.operator_restore import MAX_BYTES
+    from raftsim.server.storage.archive_meta import ArchiveError
+    from raftsim.server.storage.snapshot_archive import check_archive
 
     with failing(ArchiveError, problem):
         return at_once(check_archive(archive, MAX_BYTES))[0]

@@ -16,7 +16,7 @@ from raftsim.grader.judgement import Judgement
 from raftsim.grader.rules import SAYS
 from raftsim.grader.shortest_run import Recorded
 from raftsim.local_cluster.state_folder import state_folder, unwritable
-from raftsim.machine.variables import decode_command
+from raftsim.machine.variable_commands import decode_command
 from raftsim.report.read_trace import read_trace
 from raftsim.report.recording import recording
 from raftsim.report.report_model import Facts, Run

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Final
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.printing import run_output
 from raftsim.cli.runs.scenario_arguments import RunOptions, is_lecture
-from raftsim.machine.variables import decode_command
+from raftsim.machine.variable_commands import decode_command
 from raftsim.report.client_results import calls_of, clients
 from raftsim.report.client_waits import standstill
 from raftsim.report.read_faults import Faults

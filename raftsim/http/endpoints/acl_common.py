@@ -8,16 +8,11 @@ from typing import Any, Final
 
 from raftsim.http.errors import HttpError, multierror
 from raftsim.http.node_requests import Newer
-from raftsim.http.params import (
-    check_region,
-)
+from raftsim.http.params import check_region
 from raftsim.http.request_response import HttpRequest, HttpResponse
 from raftsim.http.server_interface import AclFacts, ServerInfo
 from raftsim.machine import acl_machine
-from raftsim.machine.acl_commands import (
-    add_command,
-    create_command,
-)
+from raftsim.machine.acl_commands import add_command, create_command
 from raftsim.machine.acl_records import Token
 from raftsim.server.requests import Command, Outcome, Query, Request
 

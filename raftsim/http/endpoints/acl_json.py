@@ -10,8 +10,8 @@ from typing import Any, Final
 from raftsim.http.go_json import ordered_response
 from raftsim.http.go_values import duration
 from raftsim.http.request_response import HttpRequest, HttpResponse
-from raftsim.machine.acl_commands import Role, plain_policies, role_ids
 from raftsim.machine.acl_policy import rules_json
+from raftsim.machine.acl_roles import Role, plain_policies, role_ids
 
 ZERO_TIME: Final = "0001-01-01T00:00:00Z"
 

@@ -13,9 +13,10 @@ from raftsim.http.go_json import check_fields, check_texts, decode_body, duratio
 from raftsim.http.go_values import duration
 from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import AclFacts, ServerInfo
-from raftsim.machine import acl_commands
-from raftsim.machine.acl_commands import MAX_POLICIES_OF_TOKEN, Role, is_uuid
+from raftsim.machine import acl_commands, acl_roles
+from raftsim.machine.acl_commands import MAX_POLICIES_OF_TOKEN, is_uuid
 from raftsim.machine.acl_records import CLIENT, MANAGEMENT, Token
+from raftsim.machine.acl_roles import Role
 
 _TOKEN_TYPE: Final = "structs.ACLToken"
 _KINDS: Final = {  # of the fields of a body, in lower case as they are read
@@ -35,7 +36,7 @@ def token_body(request: HttpRequest) -> Mapping[str, Any]:
     body = decode_body(request, _TOKEN_TYPE)
     check_fields(body, _TOKEN_TYPE, **_KINDS)
     check_texts(body.get("policies") or [], f"{_TOKEN_TYPE}.policies")
-    return {**body, "policies": acl_commands.stored_policies(body.get("policies") or [])}
+    return {**body, "policies": acl_roles.stored_policies(body.get("policies") or [])}
 
 
 def with_links(body: Mapping[str, Any], known: Mapping[str, Role]) -> Mapping[str, Any]:
@@ -47,7 +48,7 @@ def with_links(body: Mapping[str, Any], known: Mapping[str, Role]) -> Mapping[st
         role_ids = [role.id for role in known.values() if (role.id == id if id else role.name == name)]
         if not role_ids:
             raise HttpError(400, f"cannot find role {id or name or ''}")
-        policies.append(acl_commands.policy_name(role_ids[0]))
+        policies.append(acl_roles.policy_name(role_ids[0]))
     return {**body, "policies": policies}
 
 

@@ -19,7 +19,8 @@ from raftsim.http.params import check_region, namespace
 from raftsim.http.request_response import JSON, HttpRequest, Streamed
 from raftsim.http.server_interface import ServerInfo
 from raftsim.machine.acl_machine import POLICIES, ROLES, TOKENS
-from raftsim.machine.acl_policy import LIST, Access
+from raftsim.machine.acl_permissions import Access
+from raftsim.machine.acl_policy import LIST
 from raftsim.machine.base import Change
 from raftsim.machine.variables import TOPIC as VARIABLES
 from raftsim.server.change_events import ANY, AT_ONCE, Batch, Gap, Wanted

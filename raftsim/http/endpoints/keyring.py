@@ -19,7 +19,7 @@ from raftsim.http.node_requests import Steps, asks
 from raftsim.http.params import consistency_headers, regional_params
 from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import ServerInfo
-from raftsim.machine.acl_commands import objects, put_object_command
+from raftsim.machine.acl_roles import objects, put_object_command
 from raftsim.server.requests import Command, ReadMembership
 
 KEYRING: Final = "/v1/operator/keyring/"

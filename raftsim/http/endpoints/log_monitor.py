@@ -21,7 +21,7 @@ from raftsim.http.server_interface import ServerInfo
 from raftsim.network.remote_log import LEVELS, WINDOW_S, LogTap
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.change_events import Gap
-from raftsim.server.known_servers import LEFT
+from raftsim.server.failure_detector import LEFT
 from raftsim.server.requests import REFUSED, UNREACHABLE, Outcome
 
 LOGGER: Final = logging.getLogger("raftsim.http")

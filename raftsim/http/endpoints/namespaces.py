@@ -24,8 +24,9 @@ from raftsim.http.params import check_region, consistency_headers, regional_para
 from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import ServerInfo
 from raftsim.machine import acl_commands
-from raftsim.machine.acl_commands import MAX_NAME_CHARS, objects, policy_name, put_object_command
+from raftsim.machine.acl_commands import MAX_NAME_CHARS
 from raftsim.machine.acl_policy import MAX_RULES_BYTES
+from raftsim.machine.acl_roles import objects, policy_name, put_object_command
 from raftsim.server.requests import Command, Query
 
 NAMESPACE: Final = "/v1/namespace/"

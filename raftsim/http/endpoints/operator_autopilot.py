@@ -19,7 +19,7 @@ from raftsim.http.nomad_version import semantic_version
 from raftsim.http.params import check_and_set, check_region, regional_params
 from raftsim.http.request_response import JSON, TEXT, HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
-from raftsim.machine.replicated_config import AutopilotConfig, set_command
+from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.server.requests import Command, Query, ReadStatus
 
 _FIELDS: Final = {  # JSON key, in the order of the response: field of AutopilotConfig, type in Go

@@ -11,7 +11,7 @@ from raftsim.http.node_requests import Steps, asks
 from raftsim.http.params import check_and_set, check_region, consistency_headers, regional_params
 from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import ServerInfo
-from raftsim.machine.replicated_config import ALGORITHMS, SCHEDULER, SchedulerConfig
+from raftsim.machine.scheduler_config import ALGORITHMS, SCHEDULER, SchedulerConfig
 from raftsim.server.requests import Command, Query
 
 _FLAGS: Final = {

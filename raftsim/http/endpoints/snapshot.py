@@ -16,10 +16,11 @@ from raftsim.http.outcome_errors import failure
 from raftsim.http.params import check_region, regional_params
 from raftsim.http.request_response import BackgroundResponse, HttpRequest, HttpResponse, ResponseHead, text_response
 from raftsim.http.server_interface import ServerInfo
-from raftsim.server.compaction import MAX_BYTES, restore_steps
+from raftsim.server.operator_restore import MAX_BYTES, restore_steps
 from raftsim.server.requests import INVALID, OK, Outcome, ReadMembership, ReadState, RestoreStep, StateSnapshot
 from raftsim.server.storage import snapshot_archive
-from raftsim.server.storage.snapshot_archive import CANNOT_RESTORE, ArchiveError, archived_state, check_archive
+from raftsim.server.storage.archive_meta import CANNOT_RESTORE, ArchiveError
+from raftsim.server.storage.snapshot_archive import archived_state, check_archive
 
 PATH: Final = "/v1/operator/snapshot"
 UPLOADS: Final = ("PUT", "POST")

@@ -7,9 +7,9 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from raftsim.http.server_interface import ServerInfo
-from raftsim.machine.acl_commands import role_ids
 from raftsim.machine.acl_machine import POLICIES, ROLES, TOKENS
-from raftsim.machine.acl_policy import Access
+from raftsim.machine.acl_permissions import Access
+from raftsim.machine.acl_roles import role_ids
 from raftsim.server.change_events import ANY, Wanted
 
 

@@ -11,7 +11,8 @@ from raftsim.http.errors import HttpError
 from raftsim.http.go_json import check_fields, check_texts, decode_body, duration_ns, encode, is_pretty
 from raftsim.http.go_values import MAX_INT64, duration, quote
 from raftsim.http.request_response import JSON, HttpRequest, HttpResponse
-from raftsim.machine.acl_policy import READ, Access
+from raftsim.machine.acl_permissions import Access
+from raftsim.machine.acl_policy import READ
 
 _KINDS: Final = {
     **dict.fromkeys(("namespace", "path"), "string"),

@@ -20,7 +20,8 @@ from raftsim.http.endpoints.variable_json import (
 from raftsim.http.filter_expressions import Test
 from raftsim.http.params import ReadParams
 from raftsim.http.request_response import JSON
-from raftsim.machine.acl_policy import LIST, Access
+from raftsim.machine.acl_permissions import Access
+from raftsim.machine.acl_policy import LIST
 from raftsim.machine.base import Slices
 from raftsim.machine.variable_table import BLOCK, VariableList
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from raftsim.measure.published.election_trial import Election, elect
-from raftsim.server.faults.link_model import Uniform
+from raftsim.server.faults.delays import Uniform
 
 AVAILSIM: Final = {
     f"{'logs differ' if unequal else 'equal logs'}, {failed} failed": Election(

@@ -8,10 +8,11 @@ from typing import Final
 
 from raftsim.raft.config import Config
 from raftsim.raft.log import CONFIG, NOOP, Entry, HardState, Restored
-from raftsim.raft.messages import LEADER
 from raftsim.raft.raft import Raft
+from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
-from raftsim.server.faults.link_model import Delay, NetworkModel
+from raftsim.server.faults.delays import Delay
+from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.world import World
 

@@ -13,7 +13,7 @@ from random import Random
 from typing import Final
 
 from raftsim.measure.published.election_trial import Election, elect
-from raftsim.server.faults.link_model import Uniform
+from raftsim.server.faults.delays import Uniform
 
 FIGURE_16: Final = {
     f"{least_ms}-{most_ms}": Election(

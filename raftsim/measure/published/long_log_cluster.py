@@ -13,7 +13,8 @@ from raftsim.raft.log import CONFIG, NOOP, Entry, HardState, Restored
 from raftsim.raft.messages import AppendReply
 from raftsim.raft.raft import Raft
 from raftsim.raft.settings import Settings
-from raftsim.server.faults.link_model import HEADER_BYTES, NetworkModel, Uniform
+from raftsim.server.faults.delays import Uniform
+from raftsim.server.faults.link_model import HEADER_BYTES, NetworkModel
 from raftsim.server.requests import ChangeMembership, Command, Outcome
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.world import World

@@ -27,7 +27,7 @@ from raftsim.measure.published.long_log_cluster import (
 )
 from raftsim.raft.config import LEARNER, REMOVE, VOTER, Config
 from raftsim.raft.log import Restored
-from raftsim.raft.messages import LEADER
+from raftsim.raft.roles import LEADER
 from raftsim.server.requests import LAGGING, OK
 
 TRANSFER_S: Final = ENTRIES / ENTRIES_PER_S

@@ -13,7 +13,7 @@ from typing import Final
 from raftsim.measure.published.election_formula import split_probability
 from raftsim.measure.published.election_trial import Election, elect
 from raftsim.measure.published.experiment_result import Expected, Measured, Part
-from raftsim.server.faults.link_model import Uniform
+from raftsim.server.faults.delays import Uniform
 
 
 def _splits(election: Election, seed: int) -> Measured:

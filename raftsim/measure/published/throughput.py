@@ -18,10 +18,11 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Final
 
-from raftsim.machine.variables import put_command
+from raftsim.machine.variable_commands import put_command
 from raftsim.measure.published.experiment_result import Axis, Chart, Expected, Measured, Part, Point
 from raftsim.measure.published.published_data import published_data
-from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.server.faults.delays import Uniform
+from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import OK, Command, Outcome
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.world import World

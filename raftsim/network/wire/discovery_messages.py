@@ -16,7 +16,8 @@ from raftsim.network.wire.message_codec import ADDRESS, INFO
 from raftsim.network.wire.records import DATA, FLAG, ID, NUMBER, TEXT, Family, Field, Form
 from raftsim.network.wire.refusal import unrefused
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import MAX_MET, MAX_SERVERS, RegionServer, View
+from raftsim.server.discovery import MAX_MET, View
+from raftsim.server.regions import MAX_SERVERS, RegionServer
 
 KNOCK_MAGIC: Final = "raftsim-knock"
 KNOCK_VERSION: Final = 2

@@ -21,8 +21,8 @@ from raftsim.network.wire.records import DATA, TEXT, Family, Form
 from raftsim.network.wire.refusal import OtherCluster, unrefused
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.cluster_id import cluster_conflict
-from raftsim.server.discovery import region_conflict
-from raftsim.server.ports import OLDEST_PROTOCOL, PEER_PROTOCOL, PeerInfo
+from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, PeerInfo
+from raftsim.server.regions import region_conflict
 
 MAGIC: Final = "raftsim"
 

@@ -1,7 +1,7 @@
 """Encodes every message between servers as a msgpack tuple in a frame.
 
 Tags and the order of fields are part of the protocol. Fields may be added at the end (`Form.later`). Other new
-messages are sent only to servers that speak the PEER_PROTOCOL which introduced them (server/known_servers.py).
+messages are sent only to servers that speak the PEER_PROTOCOL which introduced them (server/failure_detector.py).
 """
 
 from __future__ import annotations
@@ -34,9 +34,9 @@ from raftsim.raft.entry_serialization import entry_from_plain, entry_to_plain, m
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.log import Entry, SnapshotMeta
 from raftsim.server import requests
-from raftsim.server.known_servers import LEAVING, MAX_SEEN, PRUNED
-from raftsim.server.ports import OLDEST_PROTOCOL, Known, MemberInfo, PeerInfo, PeerMessage, Ping
+from raftsim.server.peer_messages import OLDEST_PROTOCOL, Known, MemberInfo, PeerInfo, PeerMessage, Ping
 from raftsim.server.requests import OK, REFUSED, UNKNOWN, Outcome, Request
+from raftsim.server.roster import LEAVING, MAX_SEEN, PRUNED
 
 
 def _read_address(value: Any) -> str:

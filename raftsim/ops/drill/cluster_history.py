@@ -12,7 +12,7 @@ from urllib.parse import parse_qs, unquote, urlsplit
 from raftsim.local_cluster import local_node, merged_events
 from raftsim.local_cluster.cluster_spec import Plan
 from raftsim.local_cluster.merged_events import HistoryEvent, Membership
-from raftsim.raft.messages import LEADER
+from raftsim.raft.roles import LEADER
 from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, hand_to
 from raftsim.scenario.language.yaml_output import Step
 

@@ -11,7 +11,7 @@ from raftsim.agent.process import RUNNING
 from raftsim.local_cluster.cluster_spec import BEHIND
 from raftsim.local_cluster.product_node import FAILURES, REQUEST_S, Answer, Member, ProductNode, RaftState
 from raftsim.local_cluster.state_folder import ClusterError
-from raftsim.raft.messages import FOLLOWER, LEADER
+from raftsim.raft.roles import FOLLOWER, LEADER
 
 _NOT_YET: Final = (b"unhealthy cluster", b"in sync with leader")
 _CONNECTED_S: Final = 8.0  # etcd changes its members only after they have been connected for 5 s

@@ -20,7 +20,7 @@ from raftsim.local_cluster.cluster_spec import BEHIND
 from raftsim.local_cluster.credentials import read_secret, write_secret
 from raftsim.local_cluster.local_node import STATUS_TIMEOUT_S
 from raftsim.local_cluster.product_node import REQUEST_S, Answer, Member, ProductNode, RaftState, decoded
-from raftsim.raft.messages import FOLLOWER, LEADER
+from raftsim.raft.roles import FOLLOWER, LEADER
 
 _ROLE: Final = re.compile(rb"storage\.raft: (?:entering (follower|candidate) state|election won: term=(\d+))")
 _KNOWN_S: Final = 1.0  # until then a standby may still send clients to the server that was active before

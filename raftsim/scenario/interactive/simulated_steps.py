@@ -21,7 +21,7 @@ from raftsim.scenario.language.yaml_output import Document, Step
 from raftsim.scenario.model.scenario_model import Cluster, Scenario
 from raftsim.scenario.model.target import InvariantBroken
 from raftsim.scenario.steps.run_context import RunContext
-from raftsim.server.faults.link_model import kind_of
+from raftsim.server.faults.message_match import kind_of
 from raftsim.trace.event_json import recorded_name
 
 MAX_WAITING: Final = 16  # steps that may wait, while another takes time or time stands still

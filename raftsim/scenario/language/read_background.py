@@ -13,7 +13,7 @@ from raftsim.scenario.language.yaml_fields import Field
 from raftsim.scenario.model.partition_shapes import SHAPES
 from raftsim.scenario.model.scenario_model import Background, Chance
 from raftsim.scenario.model.selectors import ANY
-from raftsim.server.faults.link_model import Exponential
+from raftsim.server.faults.delays import Exponential
 
 USUALLY: Final = Exponential(1.0)
 

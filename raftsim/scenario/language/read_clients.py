@@ -13,7 +13,7 @@ from raftsim.scenario.language.schema import an_object, one_of, words
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.client_group import MAX_CLIENTS, PREFIX, ClientGroup
 from raftsim.scenario.model.conditions import Acked, Clause, Elections, Latency, Unavailable
-from raftsim.server.faults.fault_json import Comparison
+from raftsim.server.faults.message_match import Comparison
 from raftsim.sim.workload import Mix
 
 MAX_GROUPS: Final = 16

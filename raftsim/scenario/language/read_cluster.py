@@ -17,7 +17,8 @@ from raftsim.scenario.language.schema import Schema, an_object, one_of, words
 from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Field
 from raftsim.scenario.model import selectors
 from raftsim.scenario.model.scenario_model import Cluster
-from raftsim.server.ports import OLDEST_PROTOCOL, PEER_PROTOCOL, NodeSettings
+from raftsim.server.node_settings import NodeSettings
+from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL
 from raftsim.sim.server_identities import Identity
 
 SNAPSHOT: Final = ("snapshot_threshold_entries", "trailing_entries")

@@ -10,7 +10,7 @@ from raftsim.scenario.language.problems import did_you_mean
 from raftsim.scenario.language.schema import ALIASES
 from raftsim.scenario.language.yaml_fields import Field
 from raftsim.scenario.model.conditions import NUMBERS, Relative
-from raftsim.server.faults.fault_json import OPERATORS, Comparison
+from raftsim.server.faults.message_match import OPERATORS, Comparison
 
 COMPARISON_PATTERN: Final = re.compile(r"(>=|<=|==|!=|>|<)?\s*(\d{1,15})")
 RELATIVE: Final = re.compile(

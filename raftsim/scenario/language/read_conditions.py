@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from raftsim.raft.messages import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
+from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.scenario.language import schema as are
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.problems import Mistake
@@ -16,7 +16,7 @@ from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model import conditions as model
 from raftsim.scenario.model.conditions import NUMBERS, Clause, Condition, Number, Unchanged
 from raftsim.scenario.model.selectors import Selector
-from raftsim.server.faults.fault_json import Comparison
+from raftsim.server.faults.message_match import Comparison
 
 ROLES = (FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER)
 KEYS = {

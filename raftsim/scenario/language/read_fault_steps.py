@@ -19,8 +19,8 @@ from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.partition_shapes import SHAPES
 from raftsim.scenario.model.selectors import ALL
 from raftsim.scenario.steps import fault_actions
-from raftsim.server.faults.fault_json import MUTATING
-from raftsim.server.faults.link_model import KINDS
+from raftsim.server.faults.file_faults import MUTATING
+from raftsim.server.faults.message_match import KINDS
 
 MAX_COUNT: Final = 100_000
 MAX_BYTES: Final = 1 << 30

@@ -14,7 +14,8 @@ from raftsim.scenario.language.read_cluster import ZONE
 from raftsim.scenario.language.schema import DISTRIBUTIONS, Schema, an_object
 from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Block, Field
 from raftsim.scenario.model.scenario_model import Network
-from raftsim.server.faults.link_model import Delay, Exponential, LongTail, NetworkModel, Normal, Uniform
+from raftsim.server.faults.delays import Delay, Exponential, LongTail, Normal, Uniform
+from raftsim.server.faults.link_model import NetworkModel
 
 _TYPO: Final = 0.75  # similarity of a pair with an unknown zone to a pair of known zones that has no model
 _PAIR: Final = re.compile(f"{ZONE.pattern}-{ZONE.pattern}")

@@ -14,7 +14,7 @@ from raftsim.scenario.language import schema as are
 from raftsim.scenario.language.schema import Schema
 from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Field
 from raftsim.scenario.model.scenario_model import Cluster
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 
 ELSEWHERE: Final = (  # keys of `cluster`
     "election_timeout_min_s",

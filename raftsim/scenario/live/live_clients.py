@@ -13,7 +13,7 @@ from raftsim.client.server_connection import Link, LinkLost
 from raftsim.client.settings import ClientSettings
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.product_node import FAILURES, ProductNode
-from raftsim.machine.variables import decode_command
+from raftsim.machine.variable_commands import decode_command
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.scenario.model.client_group import ClientGroup, ServerDirectory
 from raftsim.scenario.model.variable_requests import ITEM

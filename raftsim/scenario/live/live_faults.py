@@ -17,9 +17,11 @@ from raftsim.scenario.live.live_hold import LiveHold
 from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import EffectCount, Pairs, ServerFault
-from raftsim.server.faults.fault_json import MUTATING, plain_delay
-from raftsim.server.faults.link_model import Link, NetworkModel, Uniform, zoned
-from raftsim.server.ports import NodeSettings
+from raftsim.server.faults.delays import Uniform
+from raftsim.server.faults.fault_json import plain_delay
+from raftsim.server.faults.file_faults import MUTATING
+from raftsim.server.faults.link_model import Link, NetworkModel, zoned
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.storage.data_dir import WAL
 from raftsim.sim.disk import DiskModel
 

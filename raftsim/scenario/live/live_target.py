@@ -19,7 +19,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import MACHINE, ClusterSpec
 from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.products import ProductNode
-from raftsim.raft.messages import LEADER
+from raftsim.raft.roles import LEADER
 from raftsim.scenario.live.live_api import STATUS_TIMEOUT_S, StatusReader, call
 from raftsim.scenario.live.live_clients import LiveClients, LiveTicket
 from raftsim.scenario.live.live_faults import LiveFaults

@@ -9,7 +9,7 @@ from typing import Final
 from raftsim.products import adapter_of
 from raftsim.products.facts import PRODUCTS, RAFTSIM, Product
 from raftsim.raft.config import REMOVE
-from raftsim.raft.messages import FOLLOWER, LEADER, PRE_CANDIDATE
+from raftsim.raft.roles import FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.scenario.model.conditions import Answered, Condition, Number, Relative, Role, Unchanged
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Action

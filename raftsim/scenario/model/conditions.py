@@ -10,11 +10,11 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Protocol, runtime_checkable
 
-from raftsim.raft.messages import FOLLOWER, PRE_CANDIDATE
+from raftsim.raft.roles import FOLLOWER, PRE_CANDIDATE
 from raftsim.scenario.model.observed_state import View
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Action, Status
-from raftsim.server.faults.fault_json import Comparison
+from raftsim.server.faults.message_match import Comparison
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,8 +14,10 @@ from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Action
-from raftsim.server.faults.link_model import Delay, NetworkModel
-from raftsim.server.ports import PEER_PROTOCOL, NodeSettings
+from raftsim.server.faults.delays import Delay
+from raftsim.server.faults.link_model import NetworkModel
+from raftsim.server.node_settings import NodeSettings
+from raftsim.server.peer_messages import PEER_PROTOCOL
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.server_identities import Identity
 

@@ -12,8 +12,9 @@ from raftsim.scenario.model.target import (
     Pairs,
     ServerFault,
 )
-from raftsim.server.faults.link_model import Link, Match, NetworkModel, zoned
-from raftsim.server.storage.files import StorageError
+from raftsim.server.faults.link_model import Link, NetworkModel, zoned
+from raftsim.server.faults.message_match import Match
+from raftsim.server.storage.errors import StorageError
 from raftsim.sim.network import Hold
 from raftsim.sim.world import World
 

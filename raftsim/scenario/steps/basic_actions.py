@@ -19,7 +19,7 @@ from raftsim.scenario.steps.put_and_get import PATH, Batch, Reads, numbered_writ
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import INVALID, LIVENESS, VACUOUS
 from raftsim.scenario.steps.server_step import ServerStep
-from raftsim.server.faults.fault_json import Comparison
+from raftsim.server.faults.message_match import Comparison
 from raftsim.server.requests import OK
 
 NO_LOSS: Final = "no message was lost to the cut"

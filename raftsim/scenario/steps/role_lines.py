@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from raftsim.raft.messages import FOLLOWER, LEADER
+from raftsim.raft.roles import FOLLOWER, LEADER
 
 
 class RoleLines:

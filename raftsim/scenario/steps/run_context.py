@@ -10,7 +10,7 @@ from random import Random
 from typing import Final
 
 from raftsim.products.facts import PRODUCTS, RAFTSIM
-from raftsim.raft.messages import FOLLOWER, LEADER
+from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.client_results import ClientGroupResults
 from raftsim.scenario.model.conditions import Condition

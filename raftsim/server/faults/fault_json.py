@@ -2,101 +2,14 @@
 
 from __future__ import annotations
 
-import errno
-import operator
-import os
-from collections import Counter
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, fields
+from collections.abc import Mapping
+from dataclasses import fields
 from math import inf
 from typing import Any, Final
 
-from raftsim.server.faults.link_model import KINDS, Delay, Exponential, LongTail, Match, NetworkModel, Normal, Uniform
-
-# Wrong clocks: the time they show at a given true time.
-
-
-@dataclass(frozen=True, slots=True)
-class ClockModel:
-    """A clock that showed `shown` at the true time `set_at`, and runs `rate` times as fast as true time since.
-
-    Raises ValueError unless the clock runs forward.
-    """
-
-    set_at: float
-    shown: float
-    rate: float
-
-    def __post_init__(self) -> None:
-        if not 0 < self.rate < inf:
-            raise ValueError(f"a clock runs forward: its rate is more than 0, got {self.rate}")
-
-    def shows(self, true: float) -> float:
-        """The time that the clock shows at this true time."""
-        return self.shown + (true - self.set_at) * self.rate
-
-    def true_time(self, shown: float) -> float:
-        """The true time at which the clock shows `shown`."""
-        if self.rate == 1.0 and self.shown == self.set_at:
-            return shown  # without a rounding error
-        return self.set_at + (shown - self.shown) / self.rate
-
-    def turned(self, true: float, rate: float, jump_s: float) -> ClockModel:
-        """The same clock, which at this true time jumps forward and from then on runs at `rate`. Raises ValueError."""
-        if not 0 <= jump_s < inf:
-            raise ValueError(f"a clock runs forward: a jump is not less than 0, got {jump_s}")
-        return ClockModel(true, self.shows(true) + jump_s, rate)
-
-
-TRUE = ClockModel(0.0, 0.0, 1.0)
-
-
-# Injected errors of file operations.
-
-MUTATING: Final = ("create", "open", "write", "sync", "rename", "remove")  # "open" for writing
-
-
-class FileFaults:
-    """`failing`, `failing_once`: operation of MUTATING -> errno. `felt`: how many operations each fault has hit."""
-
-    def __init__(self) -> None:
-        self.failing: dict[str, int] = {}
-        self.failing_once: dict[str, int] = {}
-        self.felt: Counter[str] = Counter()
-
-    def check(self, operation: str, path: str) -> None:
-        """Called before every operation. Raises OSError if the operation is to fail."""
-        number = self.failing_once.pop(operation, None) or self.failing.get(operation)
-        if number is not None:
-            self.felt["read_only" if number == errno.EROFS else "fail"] += 1
-            raise OSError(number, os.strerror(number), path)
-
-
-# Comparisons with a whole number, written as `>= 20`.
-
-OPERATORS: Final[dict[str, Callable[[int, int], bool]]] = {
-    ">=": operator.ge,
-    "<=": operator.le,
-    "==": operator.eq,
-    "!=": operator.ne,
-    ">": operator.gt,
-    "<": operator.lt,
-}
-
-
-@dataclass(frozen=True, slots=True)
-class Comparison:
-    """An operator and a whole number."""
-
-    sign: str
-    number: int
-
-    def holds(self, value: int) -> bool:
-        return OPERATORS[self.sign](value, self.number)
-
-    def __str__(self) -> str:
-        return f"{self.sign} {self.number}"
-
+from raftsim.server.faults.delays import Delay, Exponential, LongTail, Normal, Uniform
+from raftsim.server.faults.link_model import NetworkModel
+from raftsim.server.faults.message_match import KINDS, OPERATORS, Comparison, Match
 
 DELAYS: Final[dict[str, type[Uniform | Normal | Exponential | LongTail]]] = {
     "uniform": Uniform,

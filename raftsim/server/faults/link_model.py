@@ -2,79 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
-from math import exp, inf, log
+from math import inf
 from random import Random
 from typing import Any, Final, Literal
 
 from raftsim.raft.messages import (
     Append,
-    AppendReply,
-    IncarnationCheck,
     Install,
-    InstallReply,
-    Message,
-    TimeoutNow,
-    Vote,
-    VoteReply,
 )
-from raftsim.server.ports import MemberInfo, Packet, PeerMessage
+from raftsim.server.faults.delays import Delay, Uniform
+from raftsim.server.peer_messages import MemberInfo, Packet, PeerMessage
 from raftsim.server.requests import Relay, RelayReply
 from raftsim.trace.events import DUPLICATE
-
-# Distributions of message delays on a link. `draw` returns the seconds from sending to delivery.
-
-Z99: Final = 2.3263478740408408  # 99 of 100 draws of a standard normal distribution are below it
-
-
-@dataclass(frozen=True, slots=True)
-class Uniform:
-    min_s: float
-    max_s: float
-
-    def draw(self, rng: Random) -> float:
-        return self.min_s + (self.max_s - self.min_s) * rng.random()
-
-
-@dataclass(frozen=True, slots=True)
-class Normal:
-    mean_s: float
-    stddev_s: float
-    min_s: float = 0.0
-
-    def draw(self, rng: Random) -> float:
-        return max(self.min_s, rng.gauss(self.mean_s, self.stddev_s))
-
-
-@dataclass(frozen=True, slots=True)
-class Exponential:
-    mean_s: float
-    min_s: float = 0.0
-
-    def draw(self, rng: Random) -> float:
-        return self.min_s - log(1.0 - rng.random()) * (self.mean_s - self.min_s)
-
-
-@dataclass(frozen=True, slots=True)
-class LongTail:
-    """Log-normal, given by two measurable values: the median, and the time that one message in a hundred exceeds."""
-
-    median_s: float
-    p99_s: float
-
-    def __post_init__(self) -> None:
-        if not 0 < self.median_s <= self.p99_s:
-            raise ValueError(f"a long tail needs 0 < median <= p99, got {self.median_s} and {self.p99_s}")
-
-    def draw(self, rng: Random) -> float:
-        return self.median_s * exp(rng.gauss(0, 1) * log(self.p99_s / self.median_s) / Z99)
-
-
-Delay = Uniform | Normal | Exponential | LongTail
-
-
-# Links of limited bandwidth: messages queue up, and are lost if the queue is full.
 
 HEADER_BYTES: Final = 64  # of any message, about
 
@@ -174,9 +115,6 @@ class LinkModel:
         return time
 
 
-# Servers in zones: links given by a matrix of zones.
-
-
 def zoned(
     zone_of: Mapping[str, str], matrix: Mapping[tuple[str, str], NetworkModel]
 ) -> dict[tuple[str, str], NetworkModel]:
@@ -192,64 +130,3 @@ def zoned(
             if src != dst and model is not None:
                 links[src, dst] = model
     return links
-
-
-# Names for the kinds of Raft messages, and the filter by which a fault selects messages.
-
-HEARTBEAT: Final = "heartbeat"  # an Append without entries
-NAMES: Final[dict[type[Message], str]] = {
-    Vote: "vote",
-    VoteReply: "vote-reply",
-    Append: "append",
-    AppendReply: "append-reply",
-    Install: "install",
-    InstallReply: "install-reply",
-    TimeoutNow: "timeout-now",
-    IncarnationCheck: "hail",
-}
-PRE: Final = "pre-"  # before `vote` and `vote-reply` of a pre-vote
-KINDS: Final = (*NAMES.values(), HEARTBEAT, "pre-vote", "pre-vote-reply")
-
-
-def kind_of(message: Message) -> str:
-    if isinstance(message, Append) and not message.entries:
-        return HEARTBEAT
-    pre = PRE if isinstance(message, Vote | VoteReply) and message.pre else ""
-    return pre + NAMES[type(message)]
-
-
-def index_of(message: Message) -> int | None:
-    """The last log index that a message brings, asks with, acknowledges or refuses. None: it has no index."""
-    match message:
-        case Append():
-            return message.prev_index + len(message.entries)
-        case Vote():
-            return message.last_index
-        case Install():
-            return message.meta.index
-        case AppendReply() | InstallReply():
-            return message.index
-    return None
-
-
-@dataclass(frozen=True, slots=True)
-class Match:
-    """Selects messages by kind, sender, receiver (ids), term and index. None: any."""
-
-    kinds: Collection[str] | None = None
-    src: Collection[str] | None = None
-    dst: Collection[str] | None = None
-    term: Callable[[int], bool] | None = None
-    index: Callable[[int], bool] | None = None
-
-    def fits(self, message: Message) -> bool:
-        if self.src is not None and message.src not in self.src:
-            return False
-        if self.dst is not None and message.dst not in self.dst:
-            return False
-        if self.kinds is not None and kind_of(message) not in self.kinds:
-            return False
-        if self.term is not None and not self.term(message.term):
-            return False
-        index = index_of(message)
-        return self.index is None or (index is not None and self.index(index))

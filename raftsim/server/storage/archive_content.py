@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import asdict, dataclass, replace
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import asdict, dataclass
 from itertools import chain
 from typing import Any, Final, NamedTuple
 
 from raftsim.machine.acl_records import Table
 from raftsim.machine.acl_records import pack_table as pack_access
 from raftsim.machine.acl_records import unpack_table as unpack_access
+from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig
 from raftsim.machine.base import at_once
-from raftsim.machine.replicated_config import AUTOPILOT, SCHEDULER, AutopilotConfig
-from raftsim.machine.sessions import Limits, Session, pack_table, pieces_of, unpack_table
-from raftsim.machine.variable_records import Variable, count_of, pack_state, unpack_state
+from raftsim.machine.scheduler_config import SCHEDULER
+from raftsim.machine.session_table import Limits, Session, pack_table, pieces_of, unpack_table
+from raftsim.machine.variable_records import count_of, unpack_state
 
 UNKNOWN: Final = "State"
 
@@ -103,31 +104,3 @@ def _named(plain: Mapping[str, Any], *without: str) -> dict[str, Any]:
 def _name(key: str) -> str:
     """The key in CamelCase: `min_quorum` becomes `MinQuorum`."""
     return "".join(word.capitalize() for word in key.split("_"))
-
-
-# Removes secrets from a state, for an archive that is given to others.
-
-REDACTED: Final = "[REDACTED]"
-
-
-def redacted(state: Iterable[bytes], new_secret: Callable[[], str]) -> Iterator[bytes]:
-    """The state with REDACTED for every value of a variable, and a new secret for every token and lock.
-
-    `new_secret` must return unguessable values: a cluster that restores the state accepts these tokens. Sessions are
-    removed, because they hold responses to clients. Raises ValueError if the state is not raftsim's.
-    """
-    around, rest = opened(state)
-    index, variables = at_once(unpack_state(rest))
-    tokens = {accessor: replace(token, secret=new_secret()) for accessor, token in around.access.tokens.items()}
-    return chain(
-        pack_access(replace(around.access, tokens=tokens)),
-        AUTOPILOT.head(around.autopilot),
-        SCHEDULER.head(around.scheduler),
-        pack_table([]),
-        pack_state(index, len(variables), (_redacted(each, new_secret) for each in variables)),
-    )
-
-
-def _redacted(variable: Variable, new_secret: Callable[[], str]) -> Variable:
-    lock = variable.lock and replace(variable.lock, id=new_secret())
-    return replace(variable, items=dict.fromkeys(variable.items, REDACTED), lock=lock)

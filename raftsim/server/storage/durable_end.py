@@ -15,7 +15,7 @@ from __future__ import annotations
 from struct import Struct
 from typing import Final, NamedTuple
 
-from raftsim.server.storage import log_records
+from raftsim.server.storage import frames
 from raftsim.server.storage.files import TEMPORARY, Directory, publish, read_file
 
 FILE: Final = "durable-end" + TEMPORARY
@@ -38,7 +38,7 @@ class End(NamedTuple):
 def read(directory: Directory) -> End:
     """The end of the log in `directory`, as it was noted. `End()` if there is no valid file. Raises OSError."""
     if FILE in directory.names():
-        payload = log_records.decode_frame(read_file(directory, FILE), *_FRAME)
+        payload = frames.decode_frame(read_file(directory, FILE), *_FRAME)
         if payload is not None and len(payload) >= _NUMBERS.size:
             number, offset, size = _NUMBERS.unpack_from(payload)
             return End(number, offset, size, bytes(payload[_NUMBERS.size :]).decode())
@@ -51,7 +51,7 @@ def write(directory: Directory, end: End) -> None:
 
 
 def _encode(end: End) -> bytes:
-    return log_records.encode_frame(_NUMBERS.pack(*end[:3]) + end.refusal.encode(), *_FRAME)
+    return frames.encode_frame(_NUMBERS.pack(*end[:3]) + end.refusal.encode(), *_FRAME)
 
 
 class DurableEnd:

@@ -1,9 +1,12 @@
-"""The files of the package `storage`: its errors, its operations on a disk, and the lock of a data directory."""
+"""The file port: all operations of this package on a disk, and their implementation for the operating system.
+
+The port is small so that tests can replace it by a disk in memory that loses unsynced data and fails on demand. Every
+method may raise OSError. The guarantee of a `Directory`: content is durable after `File.sync`, names are durable
+after `Directory.sync`, and nothing else is durable.
+"""
 
 from __future__ import annotations
 
-import errno
-import gc
 import os
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
@@ -11,57 +14,6 @@ from pathlib import Path
 from typing import Final, Protocol
 
 from raftsim.base import system
-
-# The errors of the package `storage`. A message is one line for the operator and names the file.
-
-REMEDY: Final = (
-    "What this server had promised to keep is lost, so it must not go on with what is left: move its data directory "
-    "away and start it again. It comes back without a vote, and gets it back when the others have brought it up to date"
-)
-
-
-class StorageError(Exception):
-    """The disk failed, or a server must not start from its content."""
-
-    @classmethod
-    def because(cls, path: str, error: OSError) -> StorageError:
-        """The error of the operating system, with the file."""
-        kind = NoSpace if error.errno in (errno.ENOSPC, errno.EDQUOT) else cls
-        return kind(f"{error.filename or path}: {error.strerror or error}")
-
-
-class NoSpace(StorageError):
-    """The disk is full, or a quota is reached."""
-
-
-class LogRefused(StorageError):
-    """No server may start from this log, for a reason that was noted in it."""
-
-    def __init__(self, path: str, reason: str) -> None:
-        super().__init__(f"{path}: {reason}. {REMEDY}")
-
-
-class DamagedSnapshot(StorageError):
-    """This snapshot is corrupt. An older one and the log may replace it."""
-
-    def __init__(self, path: str, offset: int, reason: str) -> None:
-        super().__init__(f"{path}: damaged at offset {offset}: {reason}")
-
-
-@contextmanager
-def explained(path: str) -> Iterator[None]:
-    """Converts an OSError to a StorageError. `path` is named if the error has no file name."""
-    try:
-        yield
-    except OSError as error:
-        raise StorageError.because(path, error) from error
-
-
-# The file port: all operations of this package on a disk, and their implementation for the operating system.
-#
-# The port is small so that tests can replace it by a disk in memory that loses unsynced data and fails on demand. Every
-# method may raise OSError. The guarantee of a `Directory`: content is durable after `File.sync`, names are durable
-# after `Directory.sync`, and nothing else is durable.
 
 TEMPORARY: Final = ".tmp"
 _CHUNK: Final = 1 << 20
@@ -226,44 +178,3 @@ def _sync_names(path: Path) -> None:
             system.sync(fd)
     finally:
         os.close(fd)
-
-
-# Locks a data directory for one process, with an advisory lock that ends with the process.
-
-_PID_BYTES = 20
-
-
-class Lock:
-    def __init__(self, path: Path) -> None:
-        """Take the lock and write our process id to the file. Raises OSError, and StorageError with the holder's id."""
-        self._fd = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
-        try:
-            system.fcntl.flock(self._fd, system.fcntl.LOCK_EX | system.fcntl.LOCK_NB)
-            os.ftruncate(self._fd, 0)
-            system.pwrite(self._fd, str(os.getpid()).encode(), 0)
-        except BlockingIOError:
-            holder = system.pread(self._fd, _PID_BYTES, 0).decode("ascii", "replace").strip()
-            os.close(self._fd)
-            raise StorageError(f"{path}: in use by process {holder or 'unknown'}") from None
-        except BaseException:
-            os.close(self._fd)
-            raise
-
-    def release(self) -> None:
-        """The file stays: if it were removed, two processes could lock different files with the same name."""
-        os.close(self._fd)
-
-
-# Pauses Python's garbage collector while a large state is loaded.
-
-
-@contextmanager
-def collector_paused() -> Iterator[None]:
-    """Loading creates millions of objects and no garbage. The collector's scans would double the time."""
-    enabled = gc.isenabled()
-    gc.disable()
-    try:
-        yield
-    finally:
-        if enabled:
-            gc.enable()

@@ -31,11 +31,13 @@ from dataclasses import dataclass, field, replace
 from raftsim.raft.log import Restored
 from raftsim.server.storage import durable_end
 from raftsim.server.storage.durable_end import End
-from raftsim.server.storage.files import REMEDY, TEMPORARY, Directory, LogRefused, StorageError, collector_paused
+from raftsim.server.storage.errors import REMEDY, LogRefused, StorageError
+from raftsim.server.storage.files import TEMPORARY, Directory
+from raftsim.server.storage.gc_pause import collector_paused
 from raftsim.server.storage.log_records import BadRecord, NotCovered, Position, begin_anew, replay
 from raftsim.server.storage.segment import SEGMENT_BYTES, Image, Segment, name_of, number_of
+from raftsim.server.storage.snapshot_file import name_of as snapshot_name
 from raftsim.server.storage.snapshots import Snapshots
-from raftsim.server.storage.snapshots import name_of as snapshot_name
 
 
 @dataclass(slots=True)

@@ -16,9 +16,10 @@ import msgpack
 
 from raftsim.raft.entry_serialization import hard_from_plain, hard_to_plain
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.storage import log_records
+from raftsim.server.storage import frames
 from raftsim.server.storage.durable_end import End
-from raftsim.server.storage.files import REMEDY, Directory, File, StorageError, publish, read_file
+from raftsim.server.storage.errors import REMEDY, StorageError
+from raftsim.server.storage.files import Directory, File, publish, read_file
 from raftsim.server.storage.log_records import Position
 
 FORMAT: Final = 1
@@ -52,7 +53,7 @@ class Segment:
     def create(cls, directory: Directory, number: int, position: Position, *, size: int, room: int) -> Segment:
         """Create segment `number` with `size` bytes, or more if a frame of `room` bytes needs them. Durable."""
         header = (number, CHECKSUM, position.index, position.term, hard_to_plain(position.hard))
-        content = _PREFIX + log_records.encode_frame(msgpack.packb(header), number, len(_PREFIX))
+        content = _PREFIX + frames.encode_frame(msgpack.packb(header), number, len(_PREFIX))
         size = max(size, len(content) + room)
         publish(directory, name_of(number), content, size)
         file = directory.open(name_of(number), writable=True)
@@ -68,7 +69,7 @@ class Segment:
 
     def append(self, payload: bytes) -> None:
         """Write one frame; durable on return."""
-        frame = log_records.encode_frame(payload, self.number, self._offset)
+        frame = frames.encode_frame(payload, self.number, self._offset)
         self._file.pwrite(frame, self._offset)
         self._file.sync()
         self._offset += len(frame)
@@ -106,9 +107,9 @@ class Image:
 
     def next_payload(self) -> memoryview | None:
         """The payload of the next frame, or None after the last valid one."""
-        payload = log_records.decode_frame(self.data, self.number, self.offset)
+        payload = frames.decode_frame(self.data, self.number, self.offset)
         if payload is not None:
-            self.last, self.offset = self.offset, self.offset + log_records.frame_size(len(payload))
+            self.last, self.offset = self.offset, self.offset + frames.frame_size(len(payload))
         return payload
 
     def rest(self) -> int:
@@ -117,8 +118,8 @@ class Image:
 
     def frame_begun_later(self) -> bool:
         """Whether there is a frame header after the end of the valid frames."""
-        start, end = self.offset + log_records.ALIGNMENT, self.offset + self.rest()
-        return log_records.begun_between(self.data, self.number, start, end)
+        start, end = self.offset + frames.ALIGNMENT, self.offset + self.rest()
+        return frames.begun_between(self.data, self.number, start, end)
 
     def damaged(self, reason: str, offset: int | None = None) -> StorageError:
         """The error for data that was durable once and is corrupt now."""

@@ -1,194 +1,37 @@
 """Reads and writes archives of a server's state, in the format of `nomad operator snapshot save`.
 
+A reader first checks the whole archive, then yields its state.
+
+The content is not trusted: names, sizes and order may be anything. Memory is bounded, and so is the decompressed
+size, because a small gzip file can expand to more than any disk holds.
+
+A writer works in slices. The metadata needs the size of the state, so the state goes to a temporary file first.
+
+Nomad's command reads the beginning of `state.bin` as a MessagePack map, its header, and skips unknown keys. After it
+come pairs of a type, one byte, and a value. `inspect` counts an unknown type, while `redact` fails at it. Without one
+it would take the state for an empty one, and delete it.
+
+In archives of release 0.2.0 and before the state stood there alone.
+
 Source: https://developer.hashicorp.com/nomad/api-docs/operator/snapshot, and archives written by Nomad.
 """
 
 from __future__ import annotations
 
 import gzip
-import json
-import zlib
-from base64 import b64encode
 from collections.abc import Callable, Generator, Iterator
-from dataclasses import dataclass
 from hashlib import sha256
 from tarfile import BLOCKSIZE, NUL, USTAR_FORMAT, HeaderError, TarInfo
 from tempfile import TemporaryFile
-from typing import Any, BinaryIO, Final
+from typing import BinaryIO, Final
 
-import msgpack
-
-from raftsim.machine.variable_records import MAX_UINT64
-from raftsim.raft.config import Config
 from raftsim.raft.log import SnapshotMeta
-
-# The file `meta.json` of an archive, which describes the state.
+from raftsim.server.storage.archive_meta import ArchiveError, Meta, describe, parse_meta
+from raftsim.server.storage.gunzip import UNEXPECTED_EOF, Damaged, Gunzip
 
 META: Final = "meta.json"
 STATE: Final = "state.bin"
 SUMS: Final = "SHA256SUMS"
-
-CANNOT_RESTORE: Final = "Raft error when restoring snapshot: "
-VERSION: Final = 2  # one that Nomad refuses: a server that fails in the middle of a restore never starts again
-_VERSIONS: Final = (0, 1, VERSION)  # versions that can be restored
-_VOTER, _NONVOTER = 0, 1
-_NUMBERS: Final = ("Version", "Index", "Term", "ConfigurationIndex", "Size")
-
-
-class ArchiveError(Exception):
-    """The file is not an archive, or is damaged. The message is Nomad's."""
-
-
-@dataclass(frozen=True, slots=True)
-class Meta:
-    """`document` is the whole `meta.json`; the other fields are those that raftsim uses."""
-
-    document: dict[str, Any]
-    version: int
-    id: str
-    index: int
-    term: int
-    size: int
-
-    def check(self, size: int) -> None:
-        """Raises ArchiveError unless a state of `size` bytes with this description can be restored."""
-        if self.version not in _VERSIONS:
-            raise ArchiveError(f"{CANNOT_RESTORE}unsupported snapshot version {self.version}")
-        if self.size != size:
-            raise ArchiveError(f"{CANNOT_RESTORE}failed to write snapshot, size didn't match ({size} != {self.size})")
-
-    def of_size(self, size: int) -> bytes:
-        """The same `meta.json` for a state of `size` bytes."""
-        return _encoded({**self.document, "Version": VERSION, "Size": size})
-
-
-def describe(snapshot: SnapshotMeta, size: int, wall_ns: int) -> bytes:
-    """`meta.json` for a state of `size` bytes, taken at `wall_ns` (since 1970)."""
-    config = snapshot.config
-    document = {
-        "Version": VERSION,
-        "ID": f"{snapshot.term}-{snapshot.index}-{wall_ns // 1_000_000}",
-        "Index": snapshot.index,
-        "Term": snapshot.term,
-        "Peers": b64encode(_peers(config)).decode(),
-        "Configuration": {
-            "Servers": [
-                {
-                    "Suffrage": _VOTER if server.id in config.voters else _NONVOTER,
-                    "ID": server.id,
-                    "Address": server.address,
-                }
-                for server in config.servers
-            ]
-        },
-        "ConfigurationIndex": snapshot.config_index,
-        "Size": size,
-    }
-    return _encoded(document)
-
-
-def _encoded(document: dict[str, Any]) -> bytes:
-    return json.dumps(document, separators=(",", ":"), ensure_ascii=False).encode() + b"\n"
-
-
-def _peers(config: Config) -> bytes:
-    """The addresses of the voters, in the format from before Raft's configurations."""
-    addresses = [server.address.encode() for server in config.servers if server.id in config.voters]
-    packed: bytes = msgpack.packb(addresses, use_bin_type=False)
-    return packed
-
-
-def parse_meta(text: bytes) -> Meta:
-    """Raises ArchiveError."""
-    try:
-        document = json.loads(text)
-    except (ValueError, RecursionError) as error:
-        raise _undecodable(str(error) if text else "EOF") from None
-    if not isinstance(document, dict):
-        raise _undecodable("not an object")
-    numbers = {name: document.get(name, 0) for name in _NUMBERS}
-    for name, value in numbers.items():
-        if type(value) is not int or not 0 <= value <= MAX_UINT64:
-            raise _undecodable(f"{name} is not a whole number")
-    id = document.get("ID", "")
-    if not isinstance(id, str):
-        raise _undecodable("ID is not a string")
-    return Meta(document, numbers["Version"], id, numbers["Index"], numbers["Term"], numbers["Size"])
-
-
-def _undecodable(why: str) -> ArchiveError:
-    return ArchiveError(f"failed to read snapshot file: failed to decode snapshot metadata: {why}")
-
-
-# Decompresses gzip in pieces, with bounded memory even for a malicious file.
-
-_GZIP: Final = 31  # zlib's wbits for the gzip format
-_READ_BYTES: Final = 64 << 10
-_MAGIC: Final = b"\x1f\x8b\x08"
-_HEADER_BYTES: Final = 10
-UNEXPECTED_EOF: Final = "unexpected EOF"
-
-
-class Damaged(Exception):
-    """The compressed data is damaged; the text has the reason."""
-
-
-class Gunzip:
-    """Decompresses `file` from its current position on."""
-
-    def __init__(self, file: BinaryIO) -> None:
-        """Raises ArchiveError when the file is not gzip."""
-        self._file = file
-        self._input = file.read(_READ_BYTES)
-        self._whole = False  # between two members; a gzip file may have several
-        self._stream = zlib.decompressobj(_GZIP)
-        if not self._input:
-            raise ArchiveError("failed to decompress snapshot: EOF")
-        if not self._input.startswith(_MAGIC[: len(self._input)]):
-            raise ArchiveError("failed to decompress snapshot: gzip: invalid header")
-        if len(self._input) < _HEADER_BYTES:
-            raise ArchiveError(f"failed to decompress snapshot: {UNEXPECTED_EOF}")
-
-    def read(self, size: int) -> bytes:
-        """The next `size` bytes, fewer only at the end. Raises Damaged."""
-        pieces, missing = [], size
-        while missing and (piece := self._some(missing)):
-            pieces.append(piece)
-            missing -= len(piece)
-        return b"".join(pieces)
-
-    def _some(self, most: int) -> bytes:
-        """Between 1 and `most` bytes; none at the end."""
-        while True:
-            if not self._input:
-                self._input = self._file.read(_READ_BYTES)
-            if self._whole:
-                if not self._input:
-                    return b""
-                self._stream, self._whole = zlib.decompressobj(_GZIP), False
-            at_end = not self._input
-            try:
-                piece = self._stream.decompress(self._input, most)
-            except zlib.error as error:
-                raise Damaged(_go_text(str(error))) from None
-            self._whole = self._stream.eof
-            self._input = self._stream.unused_data if self._whole else self._stream.unconsumed_tail
-            if piece:
-                return piece
-            if at_end and not self._whole:
-                raise Damaged(UNEXPECTED_EOF)
-
-
-def _go_text(error: str) -> str:
-    if "header" in error:
-        return "gzip: invalid header"
-    return "gzip: invalid checksum" if "check" in error else "flate: corrupt input"
-
-
-# Reads an archive: first checks all of it, then yields its state.
-#
-# The content is not trusted: names, sizes and order may be anything. Memory is bounded, and so is the decompressed
-# size, because a small gzip file can expand to more than any disk holds.
 
 PIECE_BYTES: Final = 1 << 20
 MAX_META_BYTES: Final = 1 << 20
@@ -316,14 +159,6 @@ def _conclude(packed: Gunzip) -> Iterator[None]:
     if count:
         raise ArchiveError(f"{count} unread uncompressed bytes remain")
 
-
-# Writes an archive in slices. Its metadata needs the size of the state, which goes to a temporary file first.
-#
-# Nomad's command reads the beginning of `state.bin` as a MessagePack map, its header, and skips unknown keys. After it
-# come pairs of a type, one byte, and a value. `inspect` counts an unknown type, while `redact` fails at it. Without one
-# it would take the state for an empty one, and delete it.
-#
-# In archives of release 0.2.0 and before the state stood there alone.
 
 _KEY: Final = b"\x81\xa7Raftsim\xc0\xff\xc6"  # the header, the type, and the first byte of a value of up to 4 GiB
 _BEGIN_BYTES: Final = len(_KEY) + 4

@@ -18,7 +18,7 @@ from raftsim.network.wire.handshake import Hello
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.scenario.interactive.virtual_agent import Life, VirtualAgent
 from raftsim.server.change_events import Events
-from raftsim.server.ports import PeerInfo
+from raftsim.server.peer_messages import PeerInfo
 from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World

@@ -9,9 +9,10 @@ from typing import Any, Final
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.state_folder import ClusterError
-from raftsim.raft.config import vote_result
-from raftsim.raft.messages import FOLLOWER
-from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.raft.quorum import vote_result
+from raftsim.raft.roles import FOLLOWER
+from raftsim.server.faults.delays import Uniform
+from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
 from raftsim.testing.cluster import disk_fault
 from raftsim.testing.virtual.schedule import Schedule

@@ -7,12 +7,13 @@ from typing import Any
 
 import pytest
 
-from raftsim.raft import commitment, config, election, vote_refusals
+from raftsim.raft import commitment, election, quorum, vote_refusals
 from raftsim.raft import raft as raft_module
 from raftsim.raft.log import HardState
-from raftsim.raft.messages import CANDIDATE, FOLLOWER, Vote, VoteReply
+from raftsim.raft.messages import Vote, VoteReply
 from raftsim.raft.progress import Progress
 from raftsim.raft.raft import Raft
+from raftsim.raft.roles import CANDIDATE, FOLLOWER
 
 Plant = Callable[[pytest.MonkeyPatch], None]
 
@@ -22,7 +23,7 @@ def figure_8(patch: pytest.MonkeyPatch) -> None:
 
     def counting(raft: Raft, now: float) -> None:  # noqa: ARG001
         copies = {id: progress.match for id, progress in raft.progress.items()} | {raft.id: raft.durable.index}
-        index = config.committed_index(raft.config.voters, raft.config.outgoing, copies)
+        index = quorum.committed_index(raft.config.voters, raft.config.outgoing, copies)
         assert index is not None
         if index > raft.commit:
             raft.commit_to(min(index, raft.durable.index))

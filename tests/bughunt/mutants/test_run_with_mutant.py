@@ -12,7 +12,7 @@ import pytest
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.bughunt.mutants.run_with_mutant import Copy, Planted
 from raftsim.bughunt.swarm.swarm_run import play
-from raftsim.raft import commitment, config
+from raftsim.raft import commitment, quorum
 from raftsim.raft.raft import Raft
 
 
@@ -24,8 +24,8 @@ def copy() -> Copy:
 def test_its_classes_and_functions_are_its_own(copy: Copy) -> None:
     assert copy.module("raft.raft").Raft is not Raft
     assert copy.module("raft.raft").Raft is copy.module("server.request_router").Raft
-    assert copy.module("raft.commitment").committed_index is copy.module("raft.config").committed_index
-    assert copy.module("raft.commitment").committed_index is not config.committed_index
+    assert copy.module("raft.commitment").committed_index is copy.module("raft.quorum").committed_index
+    assert copy.module("raft.commitment").committed_index is not quorum.committed_index
     copy.close()
 
 

@@ -12,7 +12,8 @@ from raftsim.check.violation import InvariantViolated
 from raftsim.raft.config import REMOVE
 from raftsim.raft.log import Log
 from raftsim.raft.settings import Settings
-from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.server.faults.delays import Uniform
+from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import OK
 from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.world import World

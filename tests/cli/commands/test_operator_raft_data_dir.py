@@ -11,14 +11,16 @@ from typing import Any
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.machine.replicated_config import SCHEDULER, AutopilotConfig, SchedulerConfig, WithAutopilot, set_command
+from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot, set_command
+from raftsim.machine.scheduler_config import SCHEDULER, SchedulerConfig
 from raftsim.machine.sessions import Sessions, register_command, session_command
 from raftsim.machine.standard import standard_machine
-from raftsim.machine.variables import Variables, delete_command, put_command
+from raftsim.machine.variable_commands import delete_command, put_command
+from raftsim.machine.variables import Variables
 from raftsim.raft.config import Change, Config, Server, enter_joint, of
 from raftsim.raft.log import COMMAND, CONFIG, NOOP, RESTORE_STEP, Entry, HardState, SnapshotMeta, bootstrapped
-from raftsim.raft.messages import Write
-from raftsim.server.compaction import restore_steps
+from raftsim.raft.output import Write
+from raftsim.server.operator_restore import restore_steps
 from raftsim.server.requests import OK, Outcome
 from raftsim.server.storage.data_dir import DataDir
 from tests.agent.processes import get, raftsim, running, wait_until

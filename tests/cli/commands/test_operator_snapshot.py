@@ -13,10 +13,11 @@ from typing import Any
 
 import pytest
 
-from raftsim.machine.replicated_config import AutopilotConfig, WithAutopilot, set_command
+from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot, set_command
 from raftsim.machine.sessions import Sessions, register_command
-from raftsim.machine.variables import Variables, put_command
-from raftsim.server.storage.snapshot_archive import VERSION
+from raftsim.machine.variable_commands import put_command
+from raftsim.machine.variables import Variables
+from raftsim.server.storage.archive_meta import VERSION
 from tests.cli.stub import Stub
 from tests.cli.terminal import run
 from tests.server.storage.craft import archive, meta

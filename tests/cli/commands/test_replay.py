@@ -11,7 +11,8 @@ from raftsim.bughunt.mutants import run_with_mutant
 from raftsim.cli.main import main
 from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.simulated import sim_target
-from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.server.faults.delays import Uniform
+from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
 
 

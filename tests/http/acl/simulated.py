@@ -15,7 +15,7 @@ from raftsim.http.routes import handle
 from raftsim.scenario.language.read_scenario import headed
 from raftsim.scenario.simulated.sim_api import SimAcl, SimAgent
 from raftsim.scenario.simulated.sim_target import SimTarget
-from raftsim.server.ports import PEER_PROTOCOL
+from raftsim.server.peer_messages import PEER_PROTOCOL
 from raftsim.server.requests import OK, ContactServers, Outcome, Request
 from raftsim.sim.world import World
 from tests.http.fakes import FakeFaults

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from raftsim.machine import acl_machine
-from raftsim.server.ports import PEER_PROTOCOL
+from raftsim.server.peer_messages import PEER_PROTOCOL
 from tests.http.acl.simulated import Reply, SimulatedAclCluster
 
 VIEWER = {"Name": "viewer", "Policies": [{"Name": "p"}]}

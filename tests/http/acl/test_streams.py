@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from raftsim.http.endpoints.stream_common import Rights
-from raftsim.machine.acl_policy import Access
+from raftsim.machine.acl_permissions import Access
 from raftsim.machine.base import Change
 from tests.http.acl.server import AclServer
 from tests.http.fakes import FakeAgent

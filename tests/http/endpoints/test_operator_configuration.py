@@ -10,7 +10,7 @@ import pytest
 from raftsim import __version__
 from raftsim.http.http_server import HttpServer
 from raftsim.http.nomad_version import semantic_version
-from raftsim.machine.replicated_config import AutopilotConfig, set_command
+from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.server.requests import LEADERSHIP_LOST, NO_LEADER, Command, Query, ReadStatus
 from tests.http.contract import JSON, REFUSED, TEXT, UNKNOWN, Case, check, names
 from tests.http.fakes import ADDRESSES, FakeAgent, exchange, ok, refused, status_of, unknown

@@ -14,9 +14,10 @@ import pytest
 from raftsim.http.endpoints import event_stream, log_monitor, trace_stream
 from raftsim.http.http_server import HttpServer
 from raftsim.http.request_response import Streamed, make_request
-from raftsim.machine.acl_policy import Access, read_rules
+from raftsim.machine.acl_permissions import Access
+from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.base import Change
-from raftsim.raft.messages import Committed
+from raftsim.raft.output import Committed
 from raftsim.trace.events import COMMIT
 from raftsim.trace.file import SCHEMA
 from tests.http.contract import REFUSED, TEXT, Case, check, names

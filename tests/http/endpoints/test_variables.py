@@ -6,7 +6,13 @@ import pytest
 
 from raftsim.http.endpoints.variable_json import encode_variables
 from raftsim.http.http_server import HttpServer
-from raftsim.machine.variables import acquire_command, delete_command, put_command, put_locked_command, release_command
+from raftsim.machine.variable_commands import (
+    acquire_command,
+    delete_command,
+    put_command,
+    put_locked_command,
+    release_command,
+)
 from raftsim.server.requests import (
     LEADERSHIP_LOST,
     LINK_LOST,

@@ -20,9 +20,11 @@ from raftsim.http.go_json import encode
 from raftsim.http.http_server import HttpServer
 from raftsim.http.params import read_params
 from raftsim.http.query import parse_query
-from raftsim.machine.acl_policy import EVERYTHING, Access, read_rules
+from raftsim.machine.acl_permissions import EVERYTHING, Access
+from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.base import at_once
-from raftsim.machine.variables import MIN_TTL_NS, Variables, acquire_command, put_command
+from raftsim.machine.variable_commands import MIN_TTL_NS, acquire_command, put_command
+from raftsim.machine.variables import Variables
 from tests.http.fakes import Client, FakeAgent, Reply, exchange, ok
 
 COUNT = 1000

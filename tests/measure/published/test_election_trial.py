@@ -9,7 +9,7 @@ from raftsim.measure.published.election_trial import Election, elect
 from raftsim.measure.published.figure16 import FIGURE_16
 from raftsim.raft import election
 from raftsim.raft.raft import Raft
-from raftsim.server.faults.link_model import Uniform
+from raftsim.server.faults.delays import Uniform
 
 
 def test_timeouts_that_are_drawn_once_do_not_pass(monkeypatch: pytest.MonkeyPatch) -> None:

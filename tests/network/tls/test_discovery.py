@@ -15,7 +15,8 @@ from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import ClusterKey
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import Assembly, Decision, RegionServer, View
+from raftsim.server.discovery import Assembly, Decision, View
+from raftsim.server.regions import RegionServer
 from tests.network.helpers import eventually, info_of, vote
 from tests.network.peers import Peers
 from tests.network.test_transport import Process

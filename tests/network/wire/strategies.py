@@ -18,8 +18,7 @@ from raftsim.raft.messages import (
     Vote,
     VoteReply,
 )
-from raftsim.server.known_servers import LEAVING, PRUNED
-from raftsim.server.ports import Known, MemberInfo, PeerInfo, PeerMessage, Ping
+from raftsim.server.peer_messages import Known, MemberInfo, PeerInfo, PeerMessage, Ping
 from raftsim.server.requests import (
     ChangeMembership,
     Command,
@@ -35,6 +34,7 @@ from raftsim.server.requests import (
     RestoreStep,
     TransferLeadership,
 )
+from raftsim.server.roster import LEAVING, PRUNED
 
 numbers = st.integers(0, (1 << 63) - 1)
 ids = st.text(min_size=1, max_size=20)

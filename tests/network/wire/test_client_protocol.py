@@ -8,7 +8,8 @@ import pytest
 
 from raftsim.machine.acl_records import CLIENT, Token, Views
 from raftsim.machine.base import at_once
-from raftsim.machine.variables import Variables, put_command
+from raftsim.machine.variable_commands import put_command
+from raftsim.machine.variables import Variables
 from raftsim.network.wire.client_protocol import Answer, encode_answer, encode_list, has_list
 from raftsim.server.requests import OK, Outcome
 

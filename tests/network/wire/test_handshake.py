@@ -34,7 +34,7 @@ from raftsim.network.wire.message_codec import INFOS
 from raftsim.network.wire.refusal import encode_refusal
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import Assembly, View
-from raftsim.server.ports import OLDEST_PROTOCOL, PEER_PROTOCOL, PeerInfo
+from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, PeerInfo
 from tests.network.helpers import BOUND_S, eventually, info_of, vote
 from tests.network.peers import Peers, connected, received
 

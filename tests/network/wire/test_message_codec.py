@@ -17,7 +17,8 @@ from raftsim.raft.log import COMMAND, Entry, Log, SnapshotMeta
 from raftsim.raft.log import CONFIG as CONFIG_ENTRY
 from raftsim.raft.messages import Append, Install, Vote
 from raftsim.raft.settings import Settings
-from raftsim.server.ports import OLDEST_PROTOCOL, PEER_PROTOCOL, NodeSettings, PeerInfo, PeerMessage
+from raftsim.server.node_settings import NodeSettings
+from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, PeerInfo, PeerMessage
 from raftsim.server.requests import Command, Relay
 from tests.network.wire.strategies import messages
 

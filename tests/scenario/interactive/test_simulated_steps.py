@@ -16,7 +16,8 @@ from raftsim.raft.messages import Message
 from raftsim.scenario.interactive.simulated_steps import GONE, MAX_WAITING
 from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.scenario.language.read_scenario import headed
-from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.server.faults.delays import Uniform
+from raftsim.server.faults.link_model import NetworkModel
 from raftsim.trace.event_json import plain
 from tests.scenario.interactive.serving import PATIENCE_S, THREE, events, served, with_leader
 from tests.scenario.interactive.test_http_ports import asked

@@ -18,8 +18,9 @@ from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.language.step_table import DEFAULT_WITHIN_S
 from raftsim.scenario.steps.basic_actions import Crash, Put, Run, Until
 from raftsim.scenario.steps.final_checks import Durable
-from raftsim.server.faults.link_model import Exponential, LongTail, NetworkModel, Normal, Uniform
-from raftsim.server.ports import NodeSettings
+from raftsim.server.faults.delays import Exponential, LongTail, Normal, Uniform
+from raftsim.server.faults.link_model import NetworkModel
+from raftsim.server.node_settings import NodeSettings
 
 HEAD = "name: x\nsteps:\n"
 CLIENTS = "name: x\nclients: [{name: app}]\nsteps:\n"

@@ -16,7 +16,7 @@ from raftsim.local_cluster import product_node
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.state_folder import ClusterError
-from raftsim.machine.variables import put_command
+from raftsim.machine.variable_commands import put_command
 from raftsim.measure.product_fidelity import Course
 from raftsim.scenario.language.load import drawn, parse
 from raftsim.scenario.live.live_clients import ask_product

@@ -18,18 +18,9 @@ from raftsim.raft.messages import (
     Vote,
     VoteReply,
 )
-from raftsim.server.faults.link_model import (
-    KINDS,
-    Delay,
-    Exponential,
-    LongTail,
-    Match,
-    NetworkModel,
-    Normal,
-    Uniform,
-    index_of,
-    kind_of,
-)
+from raftsim.server.faults.delays import Delay, Exponential, LongTail, Normal, Uniform
+from raftsim.server.faults.link_model import NetworkModel
+from raftsim.server.faults.message_match import KINDS, Match, index_of, kind_of
 from raftsim.sim.world import World
 from tests.raft.harness import command
 

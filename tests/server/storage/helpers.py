@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from raftsim.raft.log import COMMAND, Entry, HardState, Restored, SnapshotMeta
-from raftsim.raft.messages import Chunk, Write
+from raftsim.raft.output import Chunk, Write
 from raftsim.server.storage import durable_end
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.durable_end import End

@@ -8,7 +8,7 @@ from random import Random
 
 from raftsim.raft.config import of
 from raftsim.raft.log import COMMAND, Entry, HardState, Restored, SnapshotMeta
-from raftsim.raft.messages import Chunk, Write
+from raftsim.raft.output import Chunk, Write
 from raftsim.server.storage.wal import Wal
 
 

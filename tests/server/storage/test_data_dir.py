@@ -17,9 +17,12 @@ import pytest
 from raftsim.base import system
 from raftsim.raft.config import of
 from raftsim.raft.log import HardState, Restored, bootstrapped
-from raftsim.raft.messages import Write
-from raftsim.server.storage.data_dir import DataDir, Identity, inspect
-from raftsim.server.storage.files import OsDirectory, OsFile, StorageError
+from raftsim.raft.output import Write
+from raftsim.server.storage.data_dir import DataDir
+from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.files import OsDirectory, OsFile
+from raftsim.server.storage.identity import Identity
+from raftsim.server.storage.inspection import inspect
 from tests.server.storage.helpers import forget_last_sync, frames_in, model, open_dir, put, segments_in, vote
 from tests.server.storage.lives import meta_of
 

@@ -10,9 +10,10 @@ import msgpack
 import pytest
 
 from raftsim.raft.log import COMMAND, Entry, HardState
-from raftsim.raft.messages import Write
-from raftsim.server.storage import durable_end, log_records
-from raftsim.server.storage.files import OsDirectory, StorageError
+from raftsim.raft.output import Write
+from raftsim.server.storage import durable_end, frames
+from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.files import OsDirectory
 from raftsim.server.storage.wal import WalSettings
 from tests.server.storage.helpers import (
     fill,
@@ -238,7 +239,7 @@ def test_a_newer_format_is_refused(wal: Path) -> None:
 )
 def test_a_header_no_server_can_have_written_is_refused(wal: Path, header: object) -> None:
     file = wal / "0000000001.wal"
-    begun = file.read_bytes()[:8] + log_records.encode_frame(msgpack.packb(header), 1, 8)
+    begun = file.read_bytes()[:8] + frames.encode_frame(msgpack.packb(header), 1, 8)
     file.write_bytes(begun.ljust(SEGMENTS.segment_bytes, b"\0"))
     with pytest.raises(StorageError, match=r"0000000001\.wal: damaged at offset 8: its header is not valid: "):
         reopened(OsDirectory(wal))
@@ -270,9 +271,9 @@ def test_a_whole_frame_no_server_can_have_written_is_refused_even_at_the_end(
     """Its checksums are valid, so no crash tore it. Cutting it off could lose acknowledged writes."""
     file = wal / "0000000002.wal"
     _, end = frames_in(OsDirectory(wal), 2)[-1]
-    offset = -(-end // log_records.ALIGNMENT) * log_records.ALIGNMENT
+    offset = -(-end // frames.ALIGNMENT) * frames.ALIGNMENT
     data = file.read_bytes()
-    frame = log_records.encode_frame(msgpack.packb(payload), 2, offset)
+    frame = frames.encode_frame(msgpack.packb(payload), 2, offset)
     file.write_bytes((data[:offset] + frame).ljust(len(data), b"\0"))
     with pytest.raises(StorageError, match=f"damaged at offset {offset}: .*{reason}"):
         reopened(OsDirectory(wal))
@@ -285,7 +286,7 @@ def test_a_value_that_looks_like_a_frame_is_no_frame(tmp_path: Path) -> None:
     fill(directory, BATCHES)
     file = tmp_path / "0000000001.wal"
     copied = file.read_bytes()[:512]
-    for shift in range(log_records.ALIGNMENT):
+    for shift in range(frames.ALIGNMENT):
         wal = open_wal(directory)
         wal.append([put(5, "p" * shift, term=2), Write(0, None, 6, [Entry(2, COMMAND, copied)])])
         wal.close()

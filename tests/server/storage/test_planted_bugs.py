@@ -11,9 +11,9 @@ from unittest.mock import patch
 import pytest
 
 from raftsim.raft.log import HardState, Restored
-from raftsim.raft.messages import Chunk, Write
-from raftsim.server.storage import durable_end, log_records, log_recovery
-from raftsim.server.storage.files import StorageError
+from raftsim.raft.output import Chunk, Write
+from raftsim.server.storage import durable_end, frames, log_recovery
+from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.segment import Image, Segment
 from raftsim.server.storage.snapshots import Snapshots
 from tests.server.storage.helpers import SMALL, CrashDisk, fill, frames_in, model, open_wal, put, reopened, vote
@@ -32,7 +32,7 @@ def a_power_cut_after_acknowledged_writes() -> None:
 
 
 def append_without_sync(segment: Segment, payload: bytes) -> None:
-    frame = log_records.encode_frame(payload, segment.number, segment._offset)
+    frame = frames.encode_frame(payload, segment.number, segment._offset)
     segment._file.pwrite(frame, segment._offset)
     segment._offset += len(frame)
 
@@ -60,7 +60,7 @@ def append_and_try_again(segment: Segment, payload: bytes) -> None:
         append_whole(segment, payload)
     except OSError:
         segment._file.sync()
-        segment._offset += log_records.frame_size(len(payload))
+        segment._offset += frames.frame_size(len(payload))
 
 
 def append_and_ignore(segment: Segment, payload: bytes) -> None:

@@ -15,7 +15,8 @@ from raftsim.machine.base import at_once
 from raftsim.raft.config import Config, Server
 from raftsim.raft.log import SnapshotMeta
 from raftsim.server.storage import snapshot_archive
-from raftsim.server.storage.snapshot_archive import META, STATE, SUMS, ArchiveError, Meta, write_archive
+from raftsim.server.storage.archive_meta import ArchiveError, Meta
+from raftsim.server.storage.snapshot_archive import META, STATE, SUMS, write_archive
 from tests.server.storage.craft import archive, members, meta, packed, sums
 
 NOW_NS = 1_767_323_045_678_000_000

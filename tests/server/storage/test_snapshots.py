@@ -10,8 +10,9 @@ from threading import Thread
 import pytest
 
 from raftsim.raft.log import HardState, Restored
-from raftsim.raft.messages import Chunk, Write
-from raftsim.server.storage.files import DamagedSnapshot, OsDirectory, StorageError
+from raftsim.raft.output import Chunk, Write
+from raftsim.server.storage.errors import DamagedSnapshot, StorageError
+from raftsim.server.storage.files import OsDirectory
 from raftsim.server.storage.snapshots import Snapshots
 from tests.server.storage.helpers import (
     BLOCK_BYTES,

@@ -8,11 +8,13 @@ from pathlib import Path
 import pytest
 
 from raftsim.raft.log import HardState, Restored
-from raftsim.raft.messages import Chunk, Write
-from raftsim.server.storage import log_records
-from raftsim.server.storage.files import OsDirectory, StorageError
+from raftsim.raft.output import Chunk, Write
+from raftsim.server.storage import frames
+from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.files import OsDirectory
 from raftsim.server.storage.segment import Image, number_of
-from raftsim.server.storage.snapshots import Snapshots, Writer, name_of
+from raftsim.server.storage.snapshot_file import Writer, name_of
+from raftsim.server.storage.snapshots import Snapshots
 from raftsim.server.storage.wal import Wal
 from tests.server.storage.helpers import BLOCK_BYTES, SMALL, model, put, segments_in, vote
 from tests.server.storage.lives import meta_of
@@ -69,8 +71,8 @@ def expected_without_newest(found: Restored) -> Restored:
 def offset_of_part(content: bytes, at: int) -> int:
     """The start of the part that contains byte `at`."""
     offset, found = 8, [0, 8]
-    while (payload := log_records.decode_frame(content, NEWEST.index, offset)) is not None:
-        offset += log_records.frame_size(len(payload))
+    while (payload := frames.decode_frame(content, NEWEST.index, offset)) is not None:
+        offset += frames.frame_size(len(payload))
         found.append(offset)
     assert offset == len(content)
     return max(start for start in found if start <= at)
@@ -79,9 +81,9 @@ def offset_of_part(content: bytes, at: int) -> int:
 def padding_of(content: bytes) -> set[int]:
     """The offsets of the padding between frames, which only the checksum of the whole file covers."""
     offset, found = 8, set[int]()
-    while (payload := log_records.decode_frame(content, NEWEST.index, offset)) is not None:
-        end = offset + log_records.HEAD_BYTES + len(payload)
-        offset += log_records.frame_size(len(payload))
+    while (payload := frames.decode_frame(content, NEWEST.index, offset)) is not None:
+        end = offset + frames.HEAD_BYTES + len(payload)
+        offset += frames.frame_size(len(payload))
         found |= {*range(end, offset)}
     return found
 

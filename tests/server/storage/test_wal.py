@@ -10,9 +10,10 @@ import pytest
 
 from raftsim.raft.config import Server, initial
 from raftsim.raft.log import CONFIG, NOOP, Entry, HardState, Restored
-from raftsim.raft.messages import Write
+from raftsim.raft.output import Write
 from raftsim.server.storage import durable_end
-from raftsim.server.storage.files import OsDirectory, StorageError
+from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.files import OsDirectory
 from raftsim.server.storage.wal import WalSettings
 from tests.server.storage.helpers import (
     SMALL,

@@ -13,8 +13,8 @@ from hypothesis import strategies as st
 
 from raftsim.raft.config import of
 from raftsim.raft.log import COMMAND, CONFIG, Entry, HardState, Restored
-from raftsim.raft.messages import Chunk, Write
-from raftsim.server.storage.files import StorageError
+from raftsim.raft.output import Chunk, Write
+from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.wal import Wal, WalSettings
 from raftsim.sim.simulated_files import PowerCut
 from tests.server.storage.helpers import SMALL, CrashDisk, flat, model, open_wal, put, vote

@@ -9,7 +9,7 @@ from pathlib import Path
 import aiohttp
 import pytest
 
-from raftsim.machine.variables import decode_command
+from raftsim.machine.variable_commands import decode_command
 from raftsim.testing import ClusterError, RaftsimCluster, VirtualCluster, simulate
 from raftsim.trace.events import DELIVER
 from raftsim.trace.export.histories import operations

@@ -7,11 +7,11 @@ from typing import Final
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import leading
 from raftsim.bughunt.swarm.final_repair import demand, elected
-from raftsim.machine.replicated_config import AutopilotConfig, set_command
+from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.raft.settings import Settings
 from raftsim.scenario.steps.run_report import LIVENESS
 from raftsim.server.autopilot import EVERY_S
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Command
 from raftsim.sim.world import World
 

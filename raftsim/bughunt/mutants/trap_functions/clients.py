@@ -13,8 +13,9 @@ from raftsim.check import Map
 from raftsim.check.client_history.client_guarantees import exactly_once
 from raftsim.check.violation import InvariantViolated
 from raftsim.machine.sessions import register_command, session_command
-from raftsim.machine.variables import delete_command, put_command
-from raftsim.server.ports import NodeSettings
+from raftsim.machine.variable_commands import delete_command
+from raftsim.machine.variables import put_command
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Command, Query
 from raftsim.sim.workload import Mix, Script
 from raftsim.sim.world import World

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, SERVICE, demand, elected
-from raftsim.server.ports import NodeSettings
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK
 from raftsim.sim.byte_store import ByteStore
 from raftsim.sim.disk import BYTES, DiskModel

@@ -9,7 +9,8 @@ from raftsim.bughunt.swarm.final_repair import converge, demand
 from raftsim.bughunt.swarm.slow_network import fail_over_on_slow_network
 from raftsim.raft.settings import Settings
 from raftsim.scenario.steps.run_report import LIVENESS
-from raftsim.server.faults.link_model import NetworkModel, Uniform
+from raftsim.server.faults.delays import Uniform
+from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
 
 CLUSTERS: Final = 12

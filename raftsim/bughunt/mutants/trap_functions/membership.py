@@ -11,8 +11,8 @@ from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, demand, el
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.scenario.steps.run_report import LIVENESS
-from raftsim.server.faults.link_model import Match
-from raftsim.server.ports import NodeSettings
+from raftsim.server.faults.message_match import Match
+from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, ChangeMembership, RemovePeer, TransferLeadership
 from raftsim.sim.network import Hold
 from raftsim.sim.simulation import PendingOutcome

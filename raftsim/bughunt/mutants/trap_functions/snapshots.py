@@ -13,8 +13,8 @@ from raftsim.bughunt.mutants.trap_functions.cluster_setup import (
 )
 from raftsim.bughunt.swarm.cluster_queries import converged
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, demand, settle
-from raftsim.server.faults.link_model import Match
-from raftsim.server.ports import NodeSettings
+from raftsim.server.faults.message_match import Match
+from raftsim.server.node_settings import NodeSettings
 from raftsim.sim.world import World
 
 

@@ -7,7 +7,7 @@ from raftsim.bughunt.swarm.final_repair import demand, elected
 from raftsim.raft.config import LEARNER
 from raftsim.raft.settings import Settings
 from raftsim.scenario.steps.run_report import LIVENESS
-from raftsim.server.faults.link_model import Match
+from raftsim.server.faults.message_match import Match
 from raftsim.server.requests import OK, ChangeMembership, TransferLeadership
 from raftsim.sim.world import World
 

@@ -1,0 +1,180 @@
+"""The commands that change variables and their locks: encoding, decoding, and validation.
+
+A command is a MessagePack tuple:
+
+    ("put", namespace, path, items, cas, time_ns)
+    ("delete", namespace, path, cas)
+    ("put locked", namespace, path, items, cas, time_ns, lock id)    a put by the lock's holder
+    ("acquire", namespace, path, items, time_ns, lock id, ttl_ns, delay_ns)    items None: keep the current items
+    ("release", namespace, path, time_ns, lock id)
+    ("expire", namespace, path, time_ns, lock id, index)    a release, unless the lock was reacquired after `index`
+
+`cas` is None (no condition), 0 (only if the variable is absent), or the variable's expected modify index. The proposer
+puts the time into the command, because a machine has no clock.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from functools import lru_cache
+from typing import Any, Final
+
+import msgpack
+
+from raftsim.machine import variable_records, variable_validation
+from raftsim.machine.base import InvalidRequest, Lease
+from raftsim.machine.variable_records import MAX_INT64, MAX_UINT64, is_lock_id, is_whole
+from raftsim.machine.variable_validation import check_put
+
+PUT_LOCKED: Final = "put locked"
+ACQUIRE: Final = "acquire"
+RELEASE: Final = "release"
+EXPIRE: Final = "expire"
+PARTS: Final = {PUT_LOCKED: 7, ACQUIRE: 8, RELEASE: 5, EXPIRE: 6}  # of a command, by its kind
+LOCKS_SINCE: Final = 7  # the first peer protocol with locks
+
+MIN_TTL_NS: Final = 10 * 10**9
+MAX_TTL_NS: Final = 24 * 3600 * 10**9
+
+
+def put_locked_command(
+    namespace: str, path: str, items: Mapping[str, str], cas: int | None, time_ns: int, lock_id: str
+) -> bytes:
+    """The command that sets the items of a locked variable. `time_ns` is the proposer's clock, since 1970."""
+    return _pack((PUT_LOCKED, namespace, path, dict(sorted(items.items())), cas, time_ns, lock_id))
+
+
+def acquire_command(
+    namespace: str,
+    path: str,
+    items: Mapping[str, str] | None,
+    time_ns: int,
+    lock_id: str,
+    ttl_ns: int,
+    delay_ns: int,
+) -> bytes:
+    """The command that locks a variable, and makes it if there is none. The proposer draws the id."""
+    plain = None if items is None else dict(sorted(items.items()))
+    return _pack((ACQUIRE, namespace, path, plain, time_ns, lock_id, ttl_ns, delay_ns))
+
+
+def release_command(namespace: str, path: str, time_ns: int, lock_id: str) -> bytes:
+    """The command of a holder that releases its lock."""
+    return _pack((RELEASE, namespace, path, time_ns, lock_id))
+
+
+def expire_command(namespace: str, path: str, time_ns: int, lease: Lease) -> bytes:
+    """The command of the leader that ends a lock which its holder did not renew in time."""
+    return _pack((EXPIRE, namespace, path, time_ns, lease.id, lease.index))
+
+
+def check_lock_command(command: tuple[Any, ...]) -> None:
+    """Raise InvalidRequest unless `command`, decoded and of one of these kinds, can be applied in any state."""
+    kind, namespace, path, *rest = command
+    if not type(namespace) is type(path) is str:
+        raise _not_a_lock_command()
+    match kind, rest:
+        case "put locked", [items, cas, time_ns, id]:
+            known = _is_cas(cas) and _is_time(time_ns) and is_lock_id(id)
+            _check_items(namespace, path, items)
+        case "acquire", [items, time_ns, id, ttl_ns, delay_ns]:
+            known = _is_time(time_ns) and variable_records.is_lock(id, ttl_ns, delay_ns)
+            _check_items(namespace, path, {} if items is None else items)
+            if known and not MIN_TTL_NS <= ttl_ns <= MAX_TTL_NS:
+                raise InvalidRequest("1 error occurred:\n\t* TTL must be between 10 seconds and 24 hours\n\n")
+        case _, [time_ns, id, *since]:
+            known = _is_time(time_ns) and is_lock_id(id) and all(is_whole(index, 1, MAX_UINT64) for index in since)
+            variable_validation.check_delete(namespace, path)
+    if not known:
+        raise _not_a_lock_command()
+
+
+def _check_items(namespace: str, path: str, items: Any) -> None:
+    if type(items) is not dict or not all(type(key) is type(items[key]) is str for key in items):
+        raise _wrong_items()
+    check_put(namespace, path, items)
+
+
+def _not_a_lock_command() -> InvalidRequest:
+    return InvalidRequest("not a command: neither an operation on a variable nor on its lock")
+
+
+def _pack(value: object) -> bytes:
+    packed: bytes = msgpack.packb(value)
+    return packed
+
+
+_PARTS: Final = {"put": 6, "delete": 4, **PARTS}  # of a command, by its kind
+
+
+def put_command(namespace: str, path: str, items: Mapping[str, str], cas: int | None, time_ns: int) -> bytes:
+    """The command that sets the items of a variable. `time_ns` is the proposer's clock, since 1970."""
+    return _pack(("put", namespace, path, dict(sorted(items.items())), cas, time_ns))
+
+
+def delete_command(namespace: str, path: str, cas: int | None) -> bytes:
+    """The command that removes a variable. It is no error if there is none."""
+    return _pack(("delete", namespace, path, cas))
+
+
+@lru_cache(maxsize=64)
+def check_command(data: bytes) -> int | None:
+    """See `Machine.check_command`. Cached like `decode_command`: the leader checks a forwarded command again."""
+    command = decode_command(data)
+    if command[0] == "put":
+        _, namespace, path, items, cas, time_ns = command
+        if not (type(namespace) is type(path) is str and type(items) is dict and _is_cas(cas) and _is_time(time_ns)):
+            raise _not_a_command()
+        for key in items:
+            if not type(key) is type(items[key]) is str:
+                raise _wrong_items()
+        check_put(namespace, path, items)
+    elif command[0] in PARTS:
+        check_lock_command(command)
+        return LOCKS_SINCE
+    else:
+        _, namespace, path, cas = command
+        if not (type(namespace) is type(path) is str and _is_cas(cas)):
+            raise _not_a_command()
+        variable_validation.check_delete(namespace, path)
+    return None
+
+
+@lru_cache(maxsize=64)
+def decode_command(data: bytes) -> tuple[Any, ...]:
+    """The command in `data`, checked for its kind and its number of parts. Raises InvalidRequest.
+
+    The latest results are cached: a leader decodes every write twice, and simulated servers decode the same bytes.
+    So callers must not change the items in a command.
+    """
+    return decode_uncached(data)
+
+
+def decode_uncached(data: bytes) -> tuple[Any, ...]:
+    try:
+        command = msgpack.unpackb(data)  # options would double the time
+        if type(command) is list and command and type(command[0]) is str and _PARTS.get(command[0]) == len(command):
+            if type(items := command[3]) is dict and len(items) > 1:
+                command[3] = dict(sorted(items.items()))  # as in snapshots: equal variables must give equal results
+            return tuple(command)
+    except TypeError:  # keys of different types have no order
+        raise _wrong_items() from None
+    except (ValueError, msgpack.exceptions.UnpackException):
+        raise InvalidRequest("not a command: not msgpack") from None
+    raise _not_a_command()
+
+
+def _not_a_command() -> InvalidRequest:
+    return InvalidRequest("not a command: neither put nor delete")
+
+
+def _wrong_items() -> InvalidRequest:
+    return InvalidRequest("not a command: items map strings to strings")
+
+
+def _is_cas(cas: object) -> bool:
+    return cas is None or (type(cas) is int and 0 <= cas <= MAX_UINT64)
+
+
+def _is_time(time_ns: object) -> bool:
+    return type(time_ns) is int and 0 <= time_ns <= MAX_INT64

@@ -1,0 +1,74 @@
+"""The end of a turn: collects the results of all the turn's inputs in one `Output` (output.py).
+
+This is how requests are batched: however many proposals, reads and replies came in during a turn, there is one write,
+one round for all reads, and as few Appends as the limits allow.
+"""
+
+from __future__ import annotations
+
+from raftsim.raft import reads, replication
+from raftsim.raft.output import Output, Write
+from raftsim.raft.roles import LEADER
+from raftsim.raft.state import RaftState
+
+
+def drain(raft: RaftState, now: float) -> Output | None:
+    if raft.role == LEADER:
+        asked = bool(raft.new_reads) and not reads.by_lease(raft, now)
+        if asked:
+            reads.begin_round(raft, now)
+        if asked or raft.entries_to_send:
+            replication.broadcast(raft, now, heartbeat=asked)
+    unwritten = _unwritten(raft)
+    if not (unwritten or _produced(raft)):
+        return None
+    apply = (raft.applying, raft.commit) if raft.commit > raft.applying else None
+    output = Output(
+        _write(raft, now) if unwritten else None,
+        raft.outbox,
+        raft.messages_after_sync,
+        raft.durable.last_seq,
+        raft.restore,
+        apply,
+        raft.chunks,
+        raft.ready_reads,
+        raft.events,
+    )
+    raft.outbox, raft.messages_after_sync, raft.chunks, raft.ready_reads, raft.events = [], [], [], [], []
+    raft.restore = None
+    raft.applying = raft.commit
+    return output
+
+
+def has_output(raft: RaftState) -> bool:
+    """Whether the inputs since the last turn need a new one. If not, `drain` would return None."""
+    return raft.entries_to_send or bool(raft.new_reads) or _produced(raft) or _unwritten(raft)
+
+
+def _produced(raft: RaftState) -> bool:
+    """Whether there is output besides a write. Entries to apply need no check: a Committed event comes with them."""
+    return bool(
+        raft.messages_after_sync or raft.events or raft.outbox or raft.ready_reads or raft.chunks or raft.restore
+    )
+
+
+def _unwritten(raft: RaftState) -> bool:
+    """Whether there is anything to write: entries, a chunk of a snapshot, or another vote record than the last one."""
+    return (
+        raft.unwritten_from is not None
+        or raft.chunk_received is not None
+        or (raft.hard is not raft.durable.written and raft.hard != raft.durable.written)  # nearly always the same one
+    )
+
+
+def _write(raft: RaftState, now: float) -> Write:
+    hard = raft.hard if raft.hard is not raft.durable.written else None
+    first, chunk = raft.unwritten_from, raft.chunk_received
+    seq = raft.durable.begin(raft.hard, raft.log.last_index, now)
+    write = Write(seq, hard, chunk=chunk)
+    if first is not None:
+        write.first_index, write.entries = first, raft.log.slice(first - 1, raft.log.last_index)
+    if chunk is not None and chunk.last:
+        raft.installing = (seq, chunk.meta)
+    raft.unwritten_from = raft.chunk_received = None
+    return write

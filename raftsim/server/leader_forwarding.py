@@ -1,0 +1,82 @@
+"""Forwards requests to the leader and matches its replies with the pending requests.
+
+Commands and requests of operators are forwarded one by one. For queries the follower asks only for a read index, once
+for all queries of a turn (dissertation 6.4), and answers from its own machine. So reads do not load the leader.
+"""
+
+from __future__ import annotations
+
+from raftsim.raft.raft import Raft
+from raftsim.server.failure_detector import FailureDetector
+from raftsim.server.pending_requests import ASKED, RELAYED, Job, PendingRequests
+from raftsim.server.ports import Network
+from raftsim.server.requests import ReadIndex, ReadMembership, ReadStatus, Relay, RelayReply, Request
+
+
+class LeaderForwarding:
+    def __init__(self, raft: Raft, network: Network, jobs: PendingRequests, detector: FailureDetector) -> None:
+        self._raft = raft
+        self._network = network
+        self._jobs = jobs
+        self._detector = detector
+        self._sent: dict[int, list[Job]] = {}  # by the number of the relay
+        self.readers: list[Job] = []  # they need a read index
+
+    def send(self, job: Job) -> bool:
+        """False if no leader can be reached now."""
+        return self._raft.term != job.refused_term and self._send(job.request, [job])
+
+    def ask_index(self, job: Job) -> None:
+        """Ask for a read index at the end of this turn."""
+        self.readers.append(job)
+
+    def flush(self) -> list[Job]:
+        """End of a turn: ask for the read index. Returns the jobs for which no leader can be asked now."""
+        readers = [job for job in self.readers if job.number in self._jobs.open]
+        asking = [job for job in readers if job.refused_term != self._raft.term]
+        self.readers = []
+        if asking and self._send(ReadIndex(), asking):
+            return [job for job in readers if job.refused_term == self._raft.term]
+        return readers
+
+    def _send(self, request: Request, jobs: list[Job]) -> bool:
+        raft, number = self._raft, self._jobs.next_number()
+        stage = ASKED if isinstance(request, (ReadIndex, ReadMembership, ReadStatus)) else RELAYED
+        if raft.leader is None or not self._network.send(Relay(raft.id, raft.leader, number, request)):
+            return False
+        for job in jobs:
+            job.stage, job.leader, job.term, job.relay_id = stage, raft.leader, raft.term, number
+            job.deposed = False
+            self._jobs.start_timeout(job)
+        self._sent[number] = jobs
+        return True
+
+    def answered(self, reply: RelayReply) -> list[Job]:
+        """The jobs that still wait for this reply: pending, and not forwarded again since."""
+        if reply.id not in self._sent or self._sent[reply.id][0].leader != reply.src:
+            return []
+        return [job for job in self._sent.pop(reply.id) if self._waits_for(reply.id, job)]
+
+    def leader_deposed(self, job: Job) -> None:
+        """Shorten the wait for the answer of a deposed leader. It may have proposed this change.
+
+        A deposed leader that runs answers as soon as it learns of the new term. One that was silent for an election
+        timeout is frozen, or its network is gone. So the job ends once the next leader is known. An injected fault ends
+        at some time, and then the answer comes.
+        """
+        if job.deposed:
+            return  # it may be silent now because followers send each other little
+        job.deposed = self._raft.leader is not None
+        now = self._jobs.clock.now()
+        if self._raft.leader is None or self._network.silences(job.leader):
+            until = now + self._jobs.settings.leader_wait_s
+        else:
+            until = self._detector.last_heard(job.leader) + self._raft.settings.election_timeout_min_s
+        self._jobs.set_deadline(job, min(job.deadline, max(until, now)))
+
+    def prune(self) -> None:
+        """Forget forwarded messages for which no job waits any more."""
+        self._sent = {id: jobs for id, jobs in self._sent.items() if any(self._waits_for(id, job) for job in jobs)}
+
+    def _waits_for(self, id: int, job: Job) -> bool:
+        return job.number in self._jobs.open and job.stage in (ASKED, RELAYED) and job.relay_id == id

@@ -1,0 +1,47 @@
+"""Automatic membership changes: the leader removes members that have left, and updates changed addresses.
+
+A server keeps its identity, id and data, when it moves to another address. In raft protocol 2 the address is the id,
+so there is nothing to update. Both are ordinary membership changes, one at a time, as an operator could request them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from raftsim.raft.config import MOVE
+from raftsim.raft.raft import Raft
+from raftsim.server.failure_detector import FailureDetector
+from raftsim.server.requests import ChangeMembership, Outcome, RemovePeer, Request
+
+
+class MembershipCleanup:
+    """`ask` sends a request to this server's own node."""
+
+    def __init__(
+        self, raft: Raft, failure_detector: FailureDetector, ask: Callable[[Request, Callable[[Outcome], None]], None]
+    ) -> None:
+        self._raft = raft
+        self._failure_detector = failure_detector
+        self._ask = ask
+        self._asked = False
+
+    def tick(self, now: float) -> None:
+        """Call this regularly."""
+        if self._asked or not self._raft.open_to_change:
+            return
+        request = self._wish(now)
+        if request is not None:
+            self._asked = True
+            self._ask(request, self._done)
+
+    def _wish(self, now: float) -> Request | None:
+        for server in self._raft.config.servers:
+            if self._failure_detector.has_left(server.id, now):
+                return RemovePeer(id=server.id)
+            address = self._failure_detector.moved_to(server, now)
+            if address is not None:
+                return ChangeMembership(((MOVE, server.id, address),))
+        return None
+
+    def _done(self, _: Outcome) -> None:
+        self._asked = False

@@ -1,0 +1,98 @@
+"""Rolling upgrades: servers of two versions in one cluster.
+
+An old server ignores unknown fields of messages (network/wire/message_codec.py). Commands that it cannot apply must
+not get into the log: the leader refuses them until every member has announced the peer protocol that introduced them.
+After the first such command there is no downgrade: an old server that finds it in the log or in a snapshot stops.
+
+Peer protocol 7 introduced variable locks and the announcement of the protocol itself, 8 two commands of ACLs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import replace
+from typing import Any, Final
+
+from raftsim.machine.base import Leasing, Machine, Slices, UnreadableState
+from raftsim.machine.variable_commands import LOCKS_SINCE
+from raftsim.raft.raft import Raft
+from raftsim.raft.roles import LEADER
+from raftsim.server import requests
+from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, Known, PeerInfo
+from raftsim.server.requests import REFUSED, Command, Outcome, RenewLock, Request, RestoreStep
+
+_GATED: Final = frozenset({Command, RenewLock, RestoreStep})
+
+
+class NewerState(UnreadableState):
+    """The state contains data of a newer version of raftsim."""
+
+
+class UpgradeGate:
+    """Refuses requests that some member is too old for. `known`: the records of all known servers, by id."""
+
+    def __init__(self, raft: Raft, machine: Machine, leasing: Leasing | None, known: Mapping[str, Known]) -> None:
+        self._raft = raft
+        self._machine = machine
+        self._leasing = leasing
+        self._known = known
+
+    def refusal(self, request: Request) -> Outcome | None:
+        """The refusal of a request that needs upgraded servers, or None."""
+        if type(request) not in _GATED:
+            return None
+        raft, known = self._raft, self._known
+        # The servers that must understand the request: for the leader all members, for others the leader.
+        members: Iterable[str] = raft.config.members() if raft.role == LEADER else known.keys() & {raft.leader}
+        older = [id for id in members if id not in known or known[id].info.peer_protocol < PEER_PROTOCOL]
+        if not older:
+            return None  # the usual case, at the price of one loop
+        needed = self._needed(request)
+        if needed <= LOCKS_SINCE and raft.role == LEADER and self._leasing is not None and self._leasing.leases():
+            return None  # while a lock is held the state is new already, and its holder must be able to release it
+        names = [known[id].info.name for id in older if id in known and known[id].info.peer_protocol < needed]
+        if isinstance(request, Command) and needed:
+            names += [id for id in older if id not in known]
+        return Outcome(REFUSED, reason=requests.TOO_OLD, detail={"needed": needed, "servers": names}) if names else None
+
+    def _needed(self, request: Request) -> int:
+        if isinstance(request, Command):
+            return self._machine.check_command(request.data) or 0
+        return LOCKS_SINCE  # a restored state may hold locks, too
+
+
+def as_read_by(reader: PeerInfo, info: PeerInfo) -> PeerInfo:
+    """`info` as the server `reader` understands it: an old one does not read the peer protocol."""
+    return info if reader.peer_protocol >= LOCKS_SINCE else replace(info, peer_protocol=OLDEST_PROTOCOL)
+
+
+class OldProtocolMachine:
+    """The `Machine` of a server that speaks an older peer protocol: newer commands and states raise NewerState."""
+
+    def __init__(self, machine: Machine, leasing: Leasing | None, speaks: int) -> None:
+        self._machine = machine
+        self._leasing = leasing
+        self._speaks = speaks
+        self.check_command = machine.check_command
+        self.query = machine.query
+        self.snapshot = machine.snapshot
+
+    def apply(self, index: int, data: bytes) -> Any:
+        self._demand(self._machine.check_command(data) or 0, f"the entry at index {index}")
+        return self._machine.apply(index, data)
+
+    def restore(self, state: Iterable[bytes]) -> Slices[None]:
+        yield from self._machine.restore(state)
+        self._look()
+
+    def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
+        yield from self._machine.replace(index, state)
+        self._look()
+
+    def _look(self) -> None:
+        if self._leasing is not None and self._leasing.leases():
+            self._demand(LOCKS_SINCE, "the state in the snapshot")
+
+    def _demand(self, needed: int, what: str) -> None:
+        if needed > self._speaks:
+            raise NewerState(f"{what} is of peer protocol {needed}, and this server speaks {self._speaks}: upgrade it")

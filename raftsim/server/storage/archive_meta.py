@@ -1,0 +1,105 @@
+"""The file `meta.json` in a snapshot archive, which describes the state."""
+
+from __future__ import annotations
+
+import json
+from base64 import b64encode
+from dataclasses import dataclass
+from typing import Any, Final
+
+import msgpack
+
+from raftsim.machine.variable_records import MAX_UINT64
+from raftsim.raft.config import Config
+from raftsim.raft.log import SnapshotMeta
+
+CANNOT_RESTORE: Final = "Raft error when restoring snapshot: "
+VERSION: Final = 2  # one that Nomad refuses: a server that fails in the middle of a restore never starts again
+_VERSIONS: Final = (0, 1, VERSION)  # versions that can be restored
+_VOTER, _NONVOTER = 0, 1
+_NUMBERS: Final = ("Version", "Index", "Term", "ConfigurationIndex", "Size")
+
+
+class ArchiveError(Exception):
+    """The file is not an archive, or is damaged. The message is Nomad's."""
+
+
+@dataclass(frozen=True, slots=True)
+class Meta:
+    """`document` is the whole `meta.json`; the other fields are those that raftsim uses."""
+
+    document: dict[str, Any]
+    version: int
+    id: str
+    index: int
+    term: int
+    size: int
+
+    def check(self, size: int) -> None:
+        """Raises ArchiveError unless a state of `size` bytes with this description can be restored."""
+        if self.version not in _VERSIONS:
+            raise ArchiveError(f"{CANNOT_RESTORE}unsupported snapshot version {self.version}")
+        if self.size != size:
+            raise ArchiveError(f"{CANNOT_RESTORE}failed to write snapshot, size didn't match ({size} != {self.size})")
+
+    def of_size(self, size: int) -> bytes:
+        """The same `meta.json` for a state of `size` bytes."""
+        return _encoded({**self.document, "Version": VERSION, "Size": size})
+
+
+def describe(snapshot: SnapshotMeta, size: int, wall_ns: int) -> bytes:
+    """`meta.json` for a state of `size` bytes, taken at `wall_ns` (since 1970)."""
+    config = snapshot.config
+    document = {
+        "Version": VERSION,
+        "ID": f"{snapshot.term}-{snapshot.index}-{wall_ns // 1_000_000}",
+        "Index": snapshot.index,
+        "Term": snapshot.term,
+        "Peers": b64encode(_peers(config)).decode(),
+        "Configuration": {
+            "Servers": [
+                {
+                    "Suffrage": _VOTER if server.id in config.voters else _NONVOTER,
+                    "ID": server.id,
+                    "Address": server.address,
+                }
+                for server in config.servers
+            ]
+        },
+        "ConfigurationIndex": snapshot.config_index,
+        "Size": size,
+    }
+    return _encoded(document)
+
+
+def _encoded(document: dict[str, Any]) -> bytes:
+    return json.dumps(document, separators=(",", ":"), ensure_ascii=False).encode() + b"\n"
+
+
+def _peers(config: Config) -> bytes:
+    """The addresses of the voters, in the format from before Raft's configurations."""
+    addresses = [server.address.encode() for server in config.servers if server.id in config.voters]
+    packed: bytes = msgpack.packb(addresses, use_bin_type=False)
+    return packed
+
+
+def parse_meta(text: bytes) -> Meta:
+    """Raises ArchiveError."""
+    try:
+        document = json.loads(text)
+    except (ValueError, RecursionError) as error:
+        raise _undecodable(str(error) if text else "EOF") from None
+    if not isinstance(document, dict):
+        raise _undecodable("not an object")
+    numbers = {name: document.get(name, 0) for name in _NUMBERS}
+    for name, value in numbers.items():
+        if type(value) is not int or not 0 <= value <= MAX_UINT64:
+            raise _undecodable(f"{name} is not a whole number")
+    id = document.get("ID", "")
+    if not isinstance(id, str):
+        raise _undecodable("ID is not a string")
+    return Meta(document, numbers["Version"], id, numbers["Index"], numbers["Term"], numbers["Size"])
+
+
+def _undecodable(why: str) -> ArchiveError:
+    return ArchiveError(f"failed to read snapshot file: failed to decode snapshot metadata: {why}")

@@ -1,0 +1,41 @@
+"""Removes the secrets from an archive's state, so that the archive can be shared."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from itertools import chain
+from typing import Final
+
+from raftsim.machine.acl_records import pack_table as pack_access
+from raftsim.machine.autopilot_config import AUTOPILOT
+from raftsim.machine.base import at_once
+from raftsim.machine.scheduler_config import SCHEDULER
+from raftsim.machine.session_table import pack_table
+from raftsim.machine.variable_records import Variable, pack_state, unpack_state
+from raftsim.server.storage.archive_content import opened
+
+REDACTED: Final = "[REDACTED]"
+
+
+def redacted(state: Iterable[bytes], new_secret: Callable[[], str]) -> Iterator[bytes]:
+    """The state with REDACTED for every value of a variable, and a new secret for every token and lock.
+
+    `new_secret` must return unguessable values: a cluster that restores the state accepts these tokens. Sessions are
+    removed, because they hold responses to clients. Raises ValueError if the state is not raftsim's.
+    """
+    around, rest = opened(state)
+    index, variables = at_once(unpack_state(rest))
+    tokens = {accessor: replace(token, secret=new_secret()) for accessor, token in around.access.tokens.items()}
+    return chain(
+        pack_access(replace(around.access, tokens=tokens)),
+        AUTOPILOT.head(around.autopilot),
+        SCHEDULER.head(around.scheduler),
+        pack_table([]),
+        pack_state(index, len(variables), (_redacted(each, new_secret) for each in variables)),
+    )
+
+
+def _redacted(variable: Variable, new_secret: Callable[[], str]) -> Variable:
+    lock = variable.lock and replace(variable.lock, id=new_secret())
+    return replace(variable, items=dict.fromkeys(variable.items, REDACTED), lock=lock)

@@ -1,0 +1,70 @@
+"""Decompresses gzip in pieces, with bounded memory even for a malicious file."""
+
+from __future__ import annotations
+
+import zlib
+from typing import BinaryIO, Final
+
+from raftsim.server.storage.archive_meta import ArchiveError
+
+_GZIP: Final = 31  # zlib's wbits for the gzip format
+_READ_BYTES: Final = 64 << 10
+_MAGIC: Final = b"\x1f\x8b\x08"
+_HEADER_BYTES: Final = 10
+UNEXPECTED_EOF: Final = "unexpected EOF"
+
+
+class Damaged(Exception):
+    """The compressed data is damaged; the text has the reason."""
+
+
+class Gunzip:
+    """Decompresses `file` from its current position on."""
+
+    def __init__(self, file: BinaryIO) -> None:
+        """Raises ArchiveError when the file is not gzip."""
+        self._file = file
+        self._input = file.read(_READ_BYTES)
+        self._whole = False  # between two members; a gzip file may have several
+        self._stream = zlib.decompressobj(_GZIP)
+        if not self._input:
+            raise ArchiveError("failed to decompress snapshot: EOF")
+        if not self._input.startswith(_MAGIC[: len(self._input)]):
+            raise ArchiveError("failed to decompress snapshot: gzip: invalid header")
+        if len(self._input) < _HEADER_BYTES:
+            raise ArchiveError(f"failed to decompress snapshot: {UNEXPECTED_EOF}")
+
+    def read(self, size: int) -> bytes:
+        """The next `size` bytes, fewer only at the end. Raises Damaged."""
+        pieces, missing = [], size
+        while missing and (piece := self._some(missing)):
+            pieces.append(piece)
+            missing -= len(piece)
+        return b"".join(pieces)
+
+    def _some(self, most: int) -> bytes:
+        """Between 1 and `most` bytes; none at the end."""
+        while True:
+            if not self._input:
+                self._input = self._file.read(_READ_BYTES)
+            if self._whole:
+                if not self._input:
+                    return b""
+                self._stream, self._whole = zlib.decompressobj(_GZIP), False
+            at_end = not self._input
+            try:
+                piece = self._stream.decompress(self._input, most)
+            except zlib.error as error:
+                raise Damaged(_go_text(str(error))) from None
+            self._whole = self._stream.eof
+            self._input = self._stream.unused_data if self._whole else self._stream.unconsumed_tail
+            if piece:
+                return piece
+            if at_end and not self._whole:
+                raise Damaged(UNEXPECTED_EOF)
+
+
+def _go_text(error: str) -> str:
+    if "header" in error:
+        return "gzip: invalid header"
+    return "gzip: invalid checksum" if "check" in error else "flate: corrupt input"

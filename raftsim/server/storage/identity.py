@@ -1,0 +1,67 @@
+"""The file identity.json, which records the server and cluster that own the data. No other server may use it (B44)."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass
+from typing import Final
+
+from raftsim.raft.log import INCARNATIONS
+from raftsim.server.storage import files
+from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.files import Directory, publish
+
+FORMAT: Final = 1
+FILE: Final = "identity.json"
+
+
+@dataclass(frozen=True, slots=True)
+class Identity:
+    """`incarnation` is the random number of this data directory (raft/disk_incarnation.py); 0 if it has none."""
+
+    cluster_id: str
+    server_id: str
+    incarnation: int = 0
+
+
+def read_identity(directory: Directory) -> Identity | None:
+    """The identity in `directory`, or None without the file. Raises StorageError, OSError."""
+    if FILE not in directory.names():
+        return None
+    path = f"{directory.path}/{FILE}"
+    try:
+        document = json.loads(files.read_file(directory, FILE))
+    except ValueError:
+        raise StorageError(f"{path}: not valid JSON") from None
+    match document:
+        case {"format": int(number)} if number != FORMAT:
+            raise StorageError(f"{path}: format {number}; this program reads format {FORMAT} only")
+        case {"format": int(), "cluster_id": str(cluster_id), "server_id": str(server_id)}:
+            incarnation = document.get("incarnation", 0)
+            if type(incarnation) is int and 0 <= incarnation <= INCARNATIONS:
+                return Identity(cluster_id, server_id, incarnation)
+    raise StorageError(
+        f"{path}: not an identity: it needs format, cluster_id, server_id and an incarnation that is a number"
+    )
+
+
+def write_identity(directory: Directory, identity: Identity) -> None:
+    """Write `identity` durably and atomically. Raises OSError."""
+    plain: dict[str, str | int] = {"format": FORMAT, "cluster_id": identity.cluster_id, "server_id": identity.server_id}
+    if identity.incarnation:
+        plain["incarnation"] = identity.incarnation
+    publish(directory, FILE, (json.dumps(plain) + "\n").encode())
+
+
+def check_identity(directory: Directory, stored: Identity, expected: Identity) -> None:
+    """Raise StorageError, with both values, unless cluster and server are the same."""
+    if stored.cluster_id != expected.cluster_id:
+        raise StorageError(
+            f"{directory.path}: holds the data of cluster {stored.cluster_id!r}, this is cluster "
+            f"{expected.cluster_id!r}. If the data is left from an earlier cluster, move this directory away and start "
+            "the server again. Otherwise, correct raftsim.cluster_id"
+        )
+    if stored.server_id != expected.server_id:
+        raise StorageError(
+            f"{directory.path}: holds the data of server {stored.server_id!r}, this is server {expected.server_id!r}"
+        )

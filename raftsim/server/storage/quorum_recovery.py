@@ -1,0 +1,170 @@
+"""Recovery from the permanent loss of a quorum (peers.json): replaces the membership in a stopped server's data.
+
+This writes a new log from the old one, in which every configuration, and that of the snapshot, is the new one.
+Entries, their places, their terms and the vote stay the same. The operator's file gives the server its vote, as a
+founder has (raft/disk_incarnation.py). If every survivor gets the same members:
+
+- Equal (index, term) still means equal entries (Log Matching): equal entries were replaced by equal ones, and nothing
+  was added, so no two servers can have added different entries at one place.
+- The new members are in force in every part of the log that a survivor, or a server that joins later, has or
+  receives.
+- Logs compare as before, so the best log of a majority of the new voters wins, by the ordinary rules. A single new
+  voter elects itself at once, and everything on its disk is committed, even entries that were not committed before.
+
+Acknowledged entries are lost if none of the voters in that election has them. If the server with the best log is not
+among them, its extra entries are lost, and if they were compacted into its snapshot, that server's state differs from
+then on. So make the survivor with the best log (the highest last term, then the highest last index) the only voter,
+and the others non-voters until they have caught up. This code cannot check whether the removed servers are really
+stopped: if a majority of them runs on, there are two clusters.
+
+The old state is moved to a directory of its own. The new one is complete before any directory is renamed, so a crash
+leaves the old state, or an exchange that the next start completes:
+
+    raft/recovering.tmp/    incomplete; removed at the next start
+    raft/recovering/        complete and durable: moved into place, piece by piece
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Final
+
+from raftsim.raft.config import Config
+from raftsim.raft.log import CONFIG, Entry, Restored
+from raftsim.raft.output import Write
+from raftsim.server.storage import files
+from raftsim.server.storage.data_dir import SNAPSHOTS, WAL
+from raftsim.server.storage.directory_lock import Lock
+from raftsim.server.storage.errors import StorageError, explained
+from raftsim.server.storage.files import OsDirectory, publish
+from raftsim.server.storage.identity import FILE, Identity, check_identity, read_identity
+from raftsim.server.storage.log_records import Position
+from raftsim.server.storage.log_recovery import DiskContent, look, segment_numbers
+from raftsim.server.storage.snapshots import Snapshots
+from raftsim.server.storage.wal import Wal
+
+_READY: Final = "recovering"
+_DRAFT: Final = _READY + files.TEMPORARY
+_ASIDE: Final = "aside"  # a file with the name of the directory for the old state
+_BATCH: Final = 1024  # entries per write
+
+
+@dataclass(frozen=True, slots=True)
+class Replaced:
+    """`last_index`, `last_term`: the end of the log. `notes`: messages of the recovery of the old state."""
+
+    last_index: int
+    last_term: int
+    aside: Path
+    notes: list[str]
+
+
+def replace_members(path: Path, members: Config, *, whose: Identity, order: str, aside: str) -> Replaced:
+    """Put `members` in force in the data directory `path`, and move the old state to `<path>/<aside>/raft`.
+
+    `order` is the file in `<path>/raft` with the members; it is moved, too. Raises StorageError if the data is in use,
+    of another server, damaged or missing, and for errors of the operating system. Then nothing has changed, or
+    `complete` does the rest.
+    """
+    with _locked(path) as raft:
+        _remove_draft(raft)
+        content = _read(raft, whose)
+        _make(raft, content.restored, members, aside)
+        _exchange(path, order)
+        last = Position.after(content.restored)
+        return Replaced(last.index, last.term, path / aside, content.notes)
+
+
+def complete_replacement(path: Path, order: str) -> Path | None:
+    """Complete a replacement that a crash interrupted. Returns the directory of the old state, None if there was none.
+
+    Raises StorageError.
+    """
+    if not any((path / "raft" / name).is_dir() for name in (_READY, _DRAFT)):
+        return None
+    with _locked(path) as raft:
+        _remove_draft(raft)
+        return _exchange(path, order) if (raft / _READY).is_dir() else None
+
+
+@contextmanager
+def _locked(path: Path) -> Iterator[Path]:
+    raft = path / "raft"
+    with explained(str(raft)):
+        lock = Lock(raft / "LOCK")
+        try:
+            yield raft
+        finally:
+            lock.release()
+
+
+def _remove_draft(raft: Path) -> None:
+    if (raft / _DRAFT).is_dir():
+        shutil.rmtree(raft / _DRAFT)
+
+
+def _read(raft: Path, whose: Identity) -> DiskContent:
+    directory = OsDirectory(raft)
+    known = read_identity(directory)
+    wal = OsDirectory(raft / WAL)
+    if known is None or not segment_numbers(wal):
+        raise StorageError(f"{raft}: there is no Raft state here to recover")
+    check_identity(directory, known, whose)
+    content = look(wal, Snapshots(OsDirectory(raft / SNAPSHOTS)))
+    if content.restored.snapshot is None and not content.restored.entries:
+        raise StorageError(f"{raft}: there is no Raft state here to recover")
+    return content
+
+
+def _make(raft: Path, restored: Restored, members: Config, aside: str) -> None:
+    draft = raft / _DRAFT
+    snapshot, base = restored.snapshot, restored.base_index
+    snapshots = OsDirectory(draft / SNAPSHOTS)
+    if snapshot is not None:
+        state = Snapshots(OsDirectory(raft / SNAPSHOTS)).load(snapshot)
+        Snapshots(snapshots).save(replace(snapshot, config=members), state)
+        base = snapshot.index
+    entries = [_with(members, entry) for entry in restored.entries[base - restored.base_index :]]
+    with closing(Wal.open(OsDirectory(draft / WAL), Snapshots(snapshots))) as wal:
+        # The operator decided that this server has a vote, whatever its incarnation.
+        wal.append([Write(0, replace(restored.hard, founder=True))])
+        for start in range(0, len(entries), _BATCH):
+            wal.append([Write(0, None, base + 1 + start, entries[start : start + _BATCH])])
+    publish(OsDirectory(draft), _ASIDE, aside.encode())
+    os.rename(draft, raft / _READY)
+    OsDirectory(raft).sync()
+
+
+def _with(members: Config, entry: Entry) -> Entry:
+    return Entry(entry.term, CONFIG, members) if entry.kind == CONFIG else entry
+
+
+def _exchange(path: Path, order: str) -> Path:
+    """Move the old state out and the new one in. After a crash at any step this can be called again."""
+    raft = path / "raft"
+    ready = raft / _READY
+    aside = path / (ready / _ASIDE).read_text()
+    old = aside / "raft"
+    OsDirectory(old)
+    for name in (WAL, SNAPSHOTS):
+        if (ready / name).exists():
+            if (raft / name).exists():
+                _move(raft / name, old / name)
+            _move(ready / name, raft / name)
+    publish(OsDirectory(old), FILE, (raft / FILE).read_bytes())
+    if (raft / order).exists():
+        _move(raft / order, old / order)
+    _move(ready, raft / _DRAFT)
+    shutil.rmtree(raft / _DRAFT)
+    return aside
+
+
+def _move(source: Path, target: Path) -> None:
+    os.rename(source, target)
+    for directory in (target.parent, source.parent):  # the new name must be durable before the old one is gone
+        OsDirectory(directory).sync()

@@ -1,0 +1,390 @@
+"""Dissertation 3.10, leadership transfer: to a voter whose log is complete, over within an election timeout."""
+
+from __future__ import annotations
+
+import pytest
+
+from raftsim.raft.config import of, simple
+from raftsim.raft.errors import NO_TARGET, NOT_A_VOTER, TRANSFER_IN_PROGRESS, NotLeader, Rejected
+from raftsim.raft.log import HardState
+from raftsim.raft.messages import Append, AppendReply, TimeoutNow, Vote, VoteReply
+from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER
+from raftsim.raft.settings import Settings
+from tests.raft.harness import Host, log_of, terms_of
+from tests.raft.members import add, change, listen, rejection, remove, settled
+
+THREE = of("a", "b", "c")
+SETTINGS = Settings()
+
+
+def transfer(host: Host, target: str | None = None) -> str:
+    chosen = host.raft.transfer(target, host.time.now)
+    host.turn()
+    return chosen
+
+
+def refusal(host: Host, target: str | None) -> str:
+    with pytest.raises(Rejected) as rejected:
+        host.raft.transfer(target, host.time.now)
+    return rejected.value.reason
+
+
+def proposal_is_refused(host: Host) -> bool:
+    try:
+        host.propose(b"x")
+    except Rejected as rejected:
+        return rejected.reason == TRANSFER_IN_PROGRESS
+    return False
+
+
+def told(host: Host) -> list[str]:
+    """The servers that were sent a TimeoutNow since the last call."""
+    return [message.dst for message in host.took(TimeoutNow)]
+
+
+# the target
+
+
+@pytest.mark.parametrize("target", ["b", "c"])
+def test_a_named_voter_leads_at_once(target: str) -> None:
+    cluster, leader = settled("a", "b", "c")
+    began = cluster.time.now
+    assert transfer(leader, target) == target
+    cluster.run()
+    assert [cluster.raft(id).role == LEADER for id in "abc"] == [id == target for id in "abc"]
+    assert (cluster.raft(target).term, cluster.raft(target).ready, cluster.time.now) == (2, True, began)
+
+
+BEST = [  # the match indexes of b and c, of six entries; the server that was heard last -> the target
+    ((6, 4), "c", "b"),
+    ((4, 6), "b", "c"),
+    ((5, 6), "b", "c"),
+    ((6, 6), "b", "b"),  # equal: the one that was heard last, since a silent one may be down
+    ((6, 6), "c", "c"),
+]
+
+
+@pytest.mark.parametrize(("held", "heard", "best"), BEST)
+def test_by_default_to_the_voter_that_holds_most_of_the_log(held: tuple[int, int], heard: str, best: str) -> None:
+    cluster, leader = settled("a", "b", "c")
+    cluster.down = {"b", "c"}
+    leader.propose(*[b"x"] * 4)
+    leader.time_out()
+    for src, index in zip("bc", held, strict=True):
+        leader.receive(AppendReply(1, src, "a", ok=True, index=index, round=leader.raft.round if src == heard else 0))
+    assert transfer(leader) == best
+
+
+NOBODY = [("d", NOT_A_VOTER), ("stranger", NOT_A_VOTER), ("a", NOT_A_VOTER)]
+
+
+@pytest.mark.parametrize(("target", "reason"), NOBODY)
+def test_never_to_a_non_voter_a_stranger_or_oneself(target: str, reason: str) -> None:
+    """A non-voter that starts an election could become a leader that is no voter of the configuration."""
+    cluster, leader = settled("a", "b", "c", "d", config=simple(THREE, [listen("d")]))
+    assert refusal(leader, target) == reason
+    cluster.run()
+    assert not proposal_is_refused(leader)
+    assert told(leader) == []
+
+
+def test_by_default_never_to_a_non_voter_even_if_it_alone_has_caught_up() -> None:
+    cluster, leader = settled("a", "b", "c", "d", config=simple(THREE, [listen("d")]))
+    cluster.down = {"b", "c"}
+    leader.propose(b"x")
+    cluster.run()
+    assert leader.raft.progress["d"].match == leader.raft.log.last_index
+    assert transfer(leader) in "bc"
+
+
+def test_a_leader_alone_has_nobody_to_hand_over_to() -> None:
+    _, leader = settled("a", "b", config=simple(of("a"), [listen("b")]))
+    assert refusal(leader, None) == NO_TARGET
+
+
+def test_only_a_leader_hands_over_and_to_one_at_a_time() -> None:
+    cluster, leader = settled("a", "b", "c")
+    with pytest.raises(NotLeader):
+        cluster["b"].raft.transfer("c", 0.0)
+    cluster.down = {"b", "c"}
+    transfer(leader, "b")
+    for target in ("b", "c", None):
+        assert refusal(leader, target) == TRANSFER_IN_PROGRESS
+
+
+# the log first
+
+
+def test_a_target_that_lags_gets_the_log_first() -> None:
+    """A target that starts its election before its log is complete loses it."""
+    cluster, leader = settled("a", "b", "c")
+    cluster.blocked = {("a", "b")}
+    leader.propose(b"1")
+    leader.propose(b"2")
+    cluster.run()
+    cluster.blocked.clear()
+    transfer(leader, "b")
+    assert told(leader) == []
+    cluster.beat("a")
+    assert (cluster.raft("b").role, terms_of(cluster.raft("b"))) == (LEADER, [0, 1, 1, 1, 2])
+
+
+def test_a_target_that_has_the_log_in_memory_only_is_not_told_yet() -> None:
+    cluster, leader = settled("a", "b", "c")
+    cluster["b"].slow_disk = True
+    leader.propose(b"1")
+    cluster.run()
+    transfer(leader, "b")
+    assert told(leader) == []
+    cluster["b"].sync()
+    cluster.collect()
+    cluster.deliver(lambda message: isinstance(message, AppendReply))
+    assert told(leader) == ["b"]
+
+
+def test_a_target_that_has_just_started_is_found_and_fed() -> None:
+    cluster, leader = settled("a", "b", "c")
+    cluster.down.add("b")
+    leader.propose(b"1")
+    cluster.run()
+    transfer(leader, "b")
+    cluster.down.clear()
+    cluster["b"].restart()
+    cluster.beat("a")
+    assert (cluster.raft("b").role, cluster["b"].state) == (LEADER, [b"1"])
+
+
+def test_a_target_that_is_behind_the_log_gets_the_snapshot_first() -> None:
+    cluster, leader = settled("a", "b", "c")
+    cluster.down.add("b")
+    leader.propose(b"1", b"2")
+    cluster.run()
+    leader.snapshot()
+    cluster.down.clear()
+    transfer(leader, "b")
+    cluster.beat("a")
+    cluster.beat("a")
+    assert (cluster.raft("b").role, cluster["b"].state) == (LEADER, [b"1", b"2"])
+
+
+# during a transfer
+
+
+def test_nothing_new_enters_the_log_meanwhile() -> None:
+    """If proposals were accepted during a transfer, the log of the target might never be complete."""
+    cluster, leader = settled("a", "b", "c")
+    cluster.down.add("b")
+    transfer(leader, "b")
+    last = leader.raft.log.last_index
+    assert proposal_is_refused(leader)
+    assert rejection(leader, remove("c")) == TRANSFER_IN_PROGRESS
+    assert not leader.raft.open_to_change
+    cluster.beat("a")
+    assert proposal_is_refused(leader)
+    assert leader.raft.log.last_index == last
+
+
+def test_a_joint_configuration_is_not_left_meanwhile_but_afterwards() -> None:
+    """Leaving the joint configuration appends an entry, which a target that starts its election now would lack."""
+    cluster, leader = settled("a", "b", "c", "d", "e", config=simple(THREE, [listen("d"), listen("e")]))
+    index = change(leader, remove("b"), remove("c"), add("d"), add("e"))
+    cluster.down.add("d")
+    transfer(leader, "d")
+    cluster.run()
+    assert (leader.raft.commit, leader.raft.log.last_index, leader.raft.config.joint) == (index, index, True)
+    for _ in range(12):
+        cluster.beat("a")
+    assert (leader.raft.commit, leader.raft.config.voters, leader.raft.config.joint) == (index + 1, tuple("ade"), False)
+
+
+def test_the_next_leader_leaves_a_joint_configuration() -> None:
+    cluster, leader = settled("a", "b", "c", "d", "e", config=simple(THREE, [listen("d"), listen("e")]))
+    change(leader, remove("b"), remove("c"), add("d"), add("e"))
+    transfer(leader, "d")
+    cluster.run()
+    assert (cluster.raft("d").role, cluster.raft("d").config.outgoing) == (LEADER, ())
+    assert cluster.raft("d").config_index == cluster.raft("d").commit
+
+
+def test_a_new_leader_leaves_it_only_after_a_commit_of_its_own_term() -> None:
+    """Before that, a configuration that it does not know may be committed. A failed transfer is no reason to hurry."""
+    config = simple(THREE, [listen("d"), listen("e")])
+    cluster, old = settled("a", "b", "c", "d", "e", config=config, settings=Settings(check_quorum=False))
+    index = change(old, remove("b"), remove("c"), add("d"), add("e"))
+    cluster.blocked = {("a", "e")}
+    transfer(old, "e")
+    cluster.run()
+    cluster.beat("a")
+    cluster.down = {"a"}
+    cluster.blocked = {(src, "d") for src in "bce"}
+    new = cluster["d"]
+    cluster.time.now += 1.0
+    new.time_out()
+    for pre in (True, False):
+        new.receive(*[VoteReply(2, src, "d", granted=True, pre=pre) for src in "bce"])
+    transfer(new, "e")
+    for _ in range(12):
+        cluster.beat("d")
+    assert (new.raft.role, new.raft.commit, new.raft.transfer_target, new.raft.ready) == (LEADER, index, None, False)
+    assert (new.raft.config.joint, new.raft.config_index) == (True, index)
+    cluster.blocked.clear()
+    cluster.beat("d")
+    cluster.beat("d")
+    assert (new.raft.config.joint, new.raft.open_to_change) == (False, True)
+
+
+def test_reads_go_on_meanwhile() -> None:
+    cluster, leader = settled("a", "b", "c")
+    cluster.down.add("b")
+    transfer(leader, "b")
+    leader.read(7)
+    cluster.run()
+    assert leader.reads == [(7, 2)]
+
+
+# how it ends
+
+
+def test_a_transfer_that_fails_is_given_up_after_an_election_timeout() -> None:
+    """If a transfer to a dead server were never given up, the leader would refuse all proposals for ever."""
+    cluster, leader = settled("a", "b", "c")
+    cluster.down.add("b")
+    transfer(leader, "b")
+    end = cluster.time.now + SETTINGS.election_timeout_max_s
+    while cluster.time.now + SETTINGS.heartbeat_interval_s < end:
+        cluster.beat("a")
+        assert proposal_is_refused(leader)
+    cluster.beat("a")
+    cluster.beat("a")
+    assert (leader.raft.role, leader.raft.term, leader.raft.transfer_target) == (LEADER, 1, None)
+    assert not proposal_is_refused(leader)
+    assert leader.raft.open_to_change
+    cluster.run()
+    leader.take()
+    cluster.beat("a")
+    assert told(leader) == []
+    assert transfer(leader, "c") == "c"
+    cluster.run()
+    assert cluster.raft("c").role == LEADER
+
+
+def test_nobody_is_told_to_stand_when_the_time_is_up() -> None:
+    """After a pause the leader gives up and accepts proposals in one turn. A TimeoutNow then would come too late."""
+    cluster, leader = settled("a", "b", "c")
+    cluster.down.add("b")
+    leader.propose(b"x")
+    cluster.run()
+    transfer(leader, "b")
+    cluster.time.now = leader.raft.transfer_deadline
+    leader.receive(AppendReply(1, "b", "a", ok=True, index=leader.raft.log.last_index, round=leader.raft.round))
+    assert told(leader) == []
+
+
+def test_leadership_lost_ends_it_and_the_next_time_is_a_new_one() -> None:
+    cluster, leader = settled("a", "b", "c")
+    transfer(leader, "b")
+    cluster.run()
+    assert (leader.raft.role, leader.raft.transfer_target) == (FOLLOWER, None)
+    cluster.elect("a")
+    assert not proposal_is_refused(leader)
+
+
+# the target receives a TimeoutNow and asks the others for their votes
+
+WORDS = [  # (term of the TimeoutNow, id of the receiver) -> whether it starts an election
+    (3, "b", True),
+    (4, "b", True),
+    (2, "b", False),  # of an earlier term
+    (3, "d", False),  # a non-voter
+    (3, "stranger", False),
+]
+
+
+@pytest.mark.parametrize(("term", "id", "stands"), WORDS)
+def test_who_stands_at_the_word(term: int, id: str, stands: bool) -> None:
+    host = Host(id, log_of(simple(THREE, [listen("d")])), hard=HardState(3))
+    host.receive(TimeoutNow(term, "a", id))
+    assert (host.raft.role == CANDIDATE) is stands
+    assert host.raft.term == (max(3, term) + 1 if stands else 3)
+    assert bool(host.took(Vote)) is stands
+
+
+def test_a_leader_told_to_stand_goes_on_leading() -> None:
+    _, leader = settled("a", "b", "c")
+    leader.receive(TimeoutNow(1, "b", "a"))
+    assert (leader.raft.role, leader.raft.term) == (LEADER, 1)
+
+
+def test_the_target_asks_with_force_and_without_a_pre_vote() -> None:
+    """Servers that still hear the old leader would refuse a pre-vote, and a vote request without `force`."""
+    cluster, leader = settled("a", "b", "c")
+    leader.raft.transfer("b", leader.time.now)
+    leader.turn()
+    (word,) = leader.took(TimeoutNow)
+    cluster["b"].receive(word)
+    asked = cluster["b"].took(Vote)
+    assert [(vote.dst, vote.term, vote.pre, vote.force) for vote in asked] == [
+        ("a", 2, False, True),
+        ("c", 2, False, True),
+    ]
+    assert cluster["b"].disk.hard == HardState(2, "b")
+    cluster["c"].receive(asked[1])
+    assert cluster.raft("c").vote == "b"
+    without = Vote(2, "b", "a", 2, 1)
+    leader.receive(without)
+    assert leader.raft.role == LEADER
+    leader.receive(asked[0])
+    assert (leader.raft.role, leader.raft.vote) == (FOLLOWER, "b")
+
+
+def test_force_does_not_outlive_the_transfer() -> None:
+    """The next election of the same server is an ordinary one."""
+    cluster, leader = settled("a", "b", "c")
+    cluster.down = {"a", "c"}
+    leader.raft.transfer("b", leader.time.now)
+    leader.turn()
+    (word,) = leader.took(TimeoutNow)
+    cluster["b"].receive(word)
+    cluster["b"].take()
+    cluster["b"].time_out()
+    assert [(vote.pre, vote.force) for vote in cluster["b"].took(Vote)] == [(True, False)] * 2
+
+
+def test_an_append_of_the_old_leader_does_not_stop_the_candidate() -> None:
+    """A late heartbeat must not make the target a follower again: the cluster would wait for an election timeout."""
+    cluster, leader = settled("a", "b", "c")
+    leader.raft.transfer("b", leader.time.now)
+    leader.turn()
+    leader.time_out()
+    cluster.collect()
+    cluster.deliver(lambda message: isinstance(message, TimeoutNow))
+    assert cluster.raft("b").role == CANDIDATE
+    cluster.deliver(lambda message: isinstance(message, Append))
+    assert (cluster.raft("b").role, cluster.raft("b").term) == (CANDIDATE, 2)
+    cluster.run()
+    assert cluster.raft("b").role == LEADER
+
+
+def test_the_word_is_repeated_with_every_heartbeat() -> None:
+    """If a lost TimeoutNow were not repeated, no proposals would be accepted for a whole election timeout."""
+    cluster, leader = settled("a", "b", "c")
+    leader.raft.transfer("b", leader.time.now)
+    leader.turn()
+    for _ in range(3):
+        assert leader.only(TimeoutNow).dst == "b"
+        leader.time_out()
+    cluster.beat("a")
+    assert cluster.raft("b").role == LEADER
+
+
+def test_the_word_said_twice_makes_one_election() -> None:
+    cluster, leader = settled("a", "b", "c")
+    leader.raft.transfer("b", leader.time.now)
+    leader.turn()
+    (word,) = leader.took(TimeoutNow)
+    cluster["b"].receive(word)
+    cluster["b"].receive(word)
+    assert (cluster.raft("b").role, cluster.raft("b").term) == (CANDIDATE, 2)
+    cluster.run()
+    cluster["b"].receive(word)
+    assert (cluster.raft("b").role, cluster.raft("b").term) == (LEADER, 2)

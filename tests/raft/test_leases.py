@@ -1,0 +1,377 @@
+"""Dissertation 6.4.1, leases: a leader that a quorum has answered recently answers reads without another round."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from raftsim.raft.config import of, simple
+from raftsim.raft.log import CONFIG, Entry, SnapshotMeta
+from raftsim.raft.messages import Append, AppendReply, Install, InstallReply, TimeoutNow, Vote, VoteReply
+from raftsim.raft.roles import FOLLOWER, LEADER
+from raftsim.raft.settings import Settings
+from tests.raft.harness import Cluster, Host, log_of
+from tests.raft.members import add, change, listen, remove, settled
+
+LEASED = Settings(lease_reads=True, max_clock_drift=0.25, fast_failover=False, check_quorum=False)
+LEASE_S = 0.4
+PROMISE_S = LEASED.election_timeout_min_s
+
+
+def is_answered_at_once(host: Host) -> bool:
+    """Ask for a read. Returns whether it was answered without a round."""
+    round = host.raft.round
+    host.reads.clear()
+    host.read(7)
+    assert (host.raft.round == round) is bool(host.reads)
+    assert host.reads in ([], [(7, host.raft.commit)])
+    return bool(host.reads)
+
+
+def begin_round(host: Host) -> int:
+    """Returns its number."""
+    host.time_out()
+    host.take()
+    return host.raft.round
+
+
+def leading(*ids: str) -> Host:
+    """Leader `a` in term 1, whose followers hold its log. Its leases are over, and its messages are lost."""
+    cluster, host = settled(*ids, settings=LEASED)
+    cluster.down = {*ids} - {"a"}
+    cluster.time.now += 1.0
+    host.wake()
+    host.take()
+    assert not is_answered_at_once(host)
+    return host
+
+
+def answer(src: str, round: int, *, ok: bool = True) -> AppendReply:
+    return AppendReply(1, src, "a", ok=ok, index=2, round=round)
+
+
+# the replies that a lease needs
+
+
+QUORUMS = [  # (servers, servers that reply) -> a lease
+    ("a", "", True),
+    ("ab", "", False),
+    ("ab", "b", True),
+    ("abc", "", False),
+    ("abc", "c", True),
+    ("abcd", "b", False),
+    ("abcd", "bd", True),
+    ("abcde", "c", False),
+    ("abcde", "ce", True),
+]
+
+
+@pytest.mark.parametrize(("ids", "answering", "lease"), QUORUMS)
+def test_a_quorum_that_answered_a_round_is_a_lease(ids: str, answering: str, lease: bool) -> None:
+    if ids == "a":
+        _, host = settled("a", settings=LEASED)
+    else:
+        host = leading(*ids)
+    round = begin_round(host)
+    host.receive(*[answer(src, round) for src in answering])
+    assert is_answered_at_once(host) is lease
+
+
+def test_who_has_lost_its_memory_gives_no_lease() -> None:
+    """A server that lost its disk has forgotten that it heard the leader, so it may vote for another one."""
+    host = leading("a", "b", "c")
+    lost = replace(answer("b", begin_round(host)), incarnation=7)
+    host.receive(lost)
+    assert not is_answered_at_once(host)
+    host.receive(answer("c", begin_round(host)))
+    assert is_answered_at_once(host)
+
+
+@pytest.mark.parametrize("ok", [True, False])
+def test_a_refused_append_is_an_answer(ok: bool) -> None:
+    host = leading("a", "b", "c")
+    host.receive(answer("b", begin_round(host), ok=ok))
+    assert is_answered_at_once(host)
+
+
+def test_so_is_the_answer_to_a_part_of_a_snapshot() -> None:
+    host = leading("a", "b", "c")
+    host.receive(InstallReply(1, "b", "a", 2, 0, done=False, round=begin_round(host)))
+    assert is_answered_at_once(host)
+
+
+AGES = [(0.0, True), (0.2, True), (0.399, True), (0.4, False), (0.6, False), (2.0, False)]  # age of round -> lease
+
+
+@pytest.mark.parametrize(("age_s", "lease"), AGES)
+@pytest.mark.parametrize("answered_after_s", [0.0, 0.15])
+def test_it_lasts_from_the_beginning_of_the_round(age_s: float, answered_after_s: float, lease: bool) -> None:
+    """A lease that counted from the replies would last longer than the voters wait, by the time of a round trip."""
+    host = leading("a", "b", "c")
+    round = begin_round(host)
+    began = host.time.now
+    host.time.now = began + min(answered_after_s, age_s)
+    host.receive(answer("b", round))
+    host.time.now = began + age_s
+    assert is_answered_at_once(host) is lease
+
+
+def test_the_last_of_the_quorum_counts() -> None:
+    host = leading("a", "b", "c", "d", "e")
+    first = begin_round(host)
+    began = host.time.now
+    host.receive(answer("b", first), answer("c", first))
+    second = begin_round(host)
+    host.receive(answer("b", second))
+    host.time.now = began + LEASE_S
+    assert not is_answered_at_once(host)
+    host.receive(answer("e", second))
+    assert is_answered_at_once(host)
+
+
+def test_an_answer_that_took_too_long_proves_nothing() -> None:
+    host = leading("a", "b", "c")
+    round = begin_round(host)
+    host.time.now += 2.0
+    host.wake()
+    host.receive(answer("b", round))
+    assert not is_answered_at_once(host)
+
+
+DRIFTS = [(0.01, 0.5 / 1.01), (0.25, 0.4), (1.0, 0.25), (3.0, 0.125)]
+
+
+@pytest.mark.parametrize(("drift", "lease_s"), DRIFTS)
+def test_the_faster_the_clocks_of_the_others_may_be_the_shorter_it_is(drift: float, lease_s: float) -> None:
+    assert replace(LEASED, max_clock_drift=drift).lease_s == pytest.approx(lease_s)
+    assert replace(LEASED, max_clock_drift=drift).scaled(5).lease_s == pytest.approx(5 * lease_s)
+
+
+def test_without_the_setting_every_read_costs_a_round() -> None:
+    _, host = settled("a", "b", "c")
+    assert not Settings().lease_reads
+    assert not is_answered_at_once(host)
+
+
+# no lease
+
+
+def test_the_votes_are_no_lease() -> None:
+    """The time that check-quorum gives the followers of a new leader to reply is no lease either."""
+    cluster = Cluster("a", "b", "c", settings=LEASED)
+    host = cluster.elect("a")
+    assert host.raft.ready
+    assert not is_answered_at_once(host)
+
+
+def test_a_new_member_that_was_not_heard_yet_does_not_count() -> None:
+    """Check-quorum counts it as heard, so that its leader is not deposed. Leases must not."""
+    _, host = settled("a", "b", settings=LEASED)
+    host.time.now += 1.0
+    host.receive(AppendReply(1, "b", "a", ok=True, index=change(host, listen("c"))))
+    host.raft.progress["c"].catch_up.last_was_short = True
+    assert host.raft.progress["c"].contact == host.time.now
+    change(host, add("c"))
+    assert not is_answered_at_once(host)
+
+
+HALVES = [("bc", False), ("de", False), ("b", False), ("bd", True)]  # servers that replied -> a lease
+
+
+@pytest.mark.parametrize(("answering", "lease"), HALVES)
+def test_in_a_joint_configuration_both_halves_must_have_answered(answering: str, lease: bool) -> None:
+    _, host = settled(*"abcde", config=simple(simple(of("a", "b", "c"), [listen("d")]), [listen("e")]), settings=LEASED)
+    host.raft.progress["d"].catch_up.last_was_short = host.raft.progress["e"].catch_up.last_was_short = True
+    change(host, remove("b"), remove("c"), add("d"), add("e"))
+    assert host.raft.config.joint
+    host.time.now += 1.0
+    host.wake()
+    host.take()
+    host.receive(*[answer(src, host.raft.round) for src in answering])
+    assert is_answered_at_once(host) is lease
+
+
+def test_none_before_the_first_commit_of_the_term() -> None:
+    """A new leader does not know its commit index yet, so a read by lease could return an old value."""
+    cluster = Cluster("a", "b", "c", settings=LEASED)
+    cluster.blocked = {("b", "a"), ("c", "a")}
+    host = cluster["a"]
+    cluster.time.now += 1.0
+    host.time_out()
+    cluster.run()
+    host.receive(VoteReply(1, "b", "a", granted=True, pre=True), VoteReply(1, "b", "a", granted=True))
+    assert host.raft.role == LEADER
+    round = begin_round(host)
+    host.receive(AppendReply(1, "b", "a", ok=False, index=1, round=round))
+    assert not is_answered_at_once(host)
+
+
+def test_none_for_who_learns_in_the_same_turn_that_it_is_deposed() -> None:
+    host = leading("a", "b", "c")
+    host.receive(answer("b", begin_round(host)))
+    host.reads.clear()
+    host.raft.read(7)
+    host.receive(AppendReply(2, "c", "a", ok=False, index=2))
+    assert (host.raft.role, host.reads) == (FOLLOWER, [])
+
+
+# leadership transfer
+
+
+def test_who_told_another_to_stand_has_no_lease_for_the_rest_of_the_term() -> None:
+    """This holds after a failed transfer too: the TimeoutNow may arrive late, and its election ignores leases."""
+    cluster, host = settled("a", "b", "c", settings=LEASED)
+    assert is_answered_at_once(host)
+    cluster.blocked = {("a", "c")}
+    host.raft.transfer("c", host.time.now)
+    assert not is_answered_at_once(host)
+    for _ in range(20):
+        cluster.beat("a")
+    assert host.raft.transfer_target is None
+    assert not is_answered_at_once(host)
+
+
+def test_the_next_term_has_leases_again() -> None:
+    cluster, host = settled("a", "b", "c", settings=LEASED)
+    host.raft.transfer("c", host.time.now)
+    host.turn()
+    cluster.run()
+    assert cluster.raft("c").role == LEADER
+    cluster.beat("c")
+    assert is_answered_at_once(cluster["c"])
+    cluster.elect("a")
+    cluster.beat("a")
+    assert is_answered_at_once(host)
+
+
+def test_a_target_that_lags_was_not_told_yet() -> None:
+    cluster, host = settled("a", "b", "c", settings=LEASED)
+    cluster.down = {"c"}
+    host.propose(b"x")
+    cluster.beat("a")
+    host.raft.transfer("c", host.time.now)
+    host.turn()
+    assert host.took(TimeoutNow) == []
+    assert is_answered_at_once(host)
+
+
+# the voters
+
+
+def hearing(settings: Settings = LEASED) -> Host:
+    """`b`, which has just heard the leader `a` in term 1."""
+    host = Host("b", log_of(of("a", "b", "c")), settings=settings)
+    host.time.now = 10.0
+    host.receive(Append(1, "a", "b", 1, 0))
+    host.take()
+    return host
+
+
+def votes_for_c(host: Host, *, force: bool = False) -> bool:
+    host.receive(Vote(host.raft.term + 1, "c", "b", 9, 1, force=force))
+    return host.only(VoteReply).granted
+
+
+def forget_by_a_refusal(host: Host) -> None:
+    host.receive(VoteReply(2, "c", "b", granted=False, pre=True))
+
+
+def forget_by_an_old_leader(host: Host) -> None:
+    host.receive(AppendReply(2, "c", "b", ok=False, index=0))
+
+
+def forget_by_a_restart(host: Host) -> None:
+    host.restart()
+
+
+def forget_nothing(_: Host) -> None:
+    pass
+
+
+WAYS = [forget_nothing, forget_by_a_refusal, forget_by_an_old_leader, forget_by_a_restart]
+
+
+@pytest.mark.parametrize("forget", WAYS)
+def test_the_vote_is_bound_for_an_election_timeout_whatever_is_forgotten(forget: Callable[[Host], None]) -> None:
+    """A voter that restarts or takes over a higher term must not elect another leader during a lease."""
+    host = hearing()
+    forget(host)
+    host.take()
+    host.time.now = 10.0 + PROMISE_S - 0.001
+    assert host.raft.role == FOLLOWER
+    assert not votes_for_c(host)
+    host.time.now = 10.0 + PROMISE_S
+    assert votes_for_c(host)
+
+
+@pytest.mark.parametrize("forget", WAYS)
+def test_nor_does_it_stand_sooner(forget: Callable[[Host], None]) -> None:
+    host = hearing()
+    forget(host)
+    host.take()
+    assert host.raft.deadline >= 10.0 + PROMISE_S
+
+
+def peers_json(host: Host) -> None:
+    """An operator makes `b` the only member."""
+    host.disk.entries.append(Entry(1, CONFIG, of("b")))
+
+
+def removals(host: Host) -> None:
+    """The leader removes `c`, then itself. No server but `b` has to agree to the second change."""
+    both = simple(host.raft.config, [remove("c")])
+    host.receive(Append(1, "a", "b", 1, 0, [Entry(1, CONFIG, both), Entry(1, CONFIG, simple(both, [remove("a")]))]))
+
+
+def snapshot(host: Host) -> None:
+    """The leader sends a snapshot after which `b` is the only member."""
+    meta = SnapshotMeta(9, 1, of("b"), 8)
+    host.receive(Install(1, "a", "b", meta, 0, b"state", last=True))
+    assert host.raft.snapshot == meta
+
+
+@pytest.mark.parametrize("become_single", [peers_json, removals, snapshot])
+def test_a_single_voter_that_restarts_does_not_elect_itself_during_a_lease(
+    become_single: Callable[[Host], None],
+) -> None:
+    """The leader may not know yet that this server is the only voter left, and hold a lease from it."""
+    for settings, wait_s in ((LEASED, PROMISE_S), (replace(LEASED, lease_reads=False), 0.0)):
+        host = hearing(settings)
+        become_single(host)
+        assert host.raft.deadline >= 10.0 + PROMISE_S
+        host.restart()
+        assert host.raft.config.voters == ("b",)
+        assert host.raft.deadline == 10.0 + wait_s
+        host.time_out()
+        assert host.raft.role == LEADER
+
+
+@pytest.mark.parametrize("forget", WAYS[1:])
+def test_without_leases_it_is_free_at_once(forget: Callable[[Host], None]) -> None:
+    host = hearing(Settings(check_quorum=False))
+    forget(host)
+    host.take()
+    assert votes_for_c(host)
+
+
+def test_who_says_that_the_leader_told_it_to_stand_is_believed() -> None:
+    assert votes_for_c(hearing(), force=True)
+
+
+# settings that contradict each other
+
+CONTRADICTIONS: list[tuple[dict[str, Any], str]] = [
+    ({"stickiness": False}, "lease_reads needs stickiness"),
+    ({"fast_failover": True}, "lease_reads and fast_failover exclude each other"),
+    ({"max_clock_drift": 4.0}, "with max_clock_drift 4 a lease is 0.1 s, which must be more than heartbeat_interval_s"),
+    ({"max_clock_drift": 0.0}, "max_clock_drift must be positive, got 0"),
+]
+
+
+@pytest.mark.parametrize(("settings", "why"), CONTRADICTIONS)
+def test_settings_under_which_a_lease_would_be_a_lie_are_refused(settings: dict[str, Any], why: str) -> None:
+    with pytest.raises(ValueError, match=why):
+        Settings(**{"lease_reads": True, "fast_failover": False, **settings})

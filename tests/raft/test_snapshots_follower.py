@@ -1,0 +1,362 @@
+"""Section 7, a follower that receives a snapshot: its replies, and its log and configuration afterwards."""
+
+from __future__ import annotations
+
+import pytest
+
+from raftsim.raft.config import Config, of, simple
+from raftsim.raft.errors import ProtocolViolation
+from raftsim.raft.log import CONFIG, Entry, HardState, SnapshotMeta
+from raftsim.raft.messages import Append, AppendReply, Install, InstallReply, Vote
+from raftsim.raft.output import Committed, ConfigChanged
+from raftsim.raft.roles import CANDIDATE, FOLLOWER
+from raftsim.raft.settings import Settings
+from tests.raft.harness import Host, command, log_of, terms_of
+from tests.raft.members import add, listen, settled
+
+THREE = of("a", "b", "c")
+FOUR = simple(THREE, [listen("d")])
+STATE = b"one|two|x"  # nine bytes: chunks of 4, 4 and 1
+META = SnapshotMeta(5, 2, THREE, 1)
+
+
+def follower(*terms: int, commit: int = 0, slow_disk: bool = False, config: Config = THREE) -> Host:
+    """`b` in term 2, whose log has these terms from index 2 on."""
+    host = Host("b", log_of(config, *terms), hard=HardState(2), slow_disk=slow_disk)
+    if commit:
+        host.receive(Append(2, "a", "b", commit, host.raft.log.term_at(commit) or 0, [], commit, 1))
+        host.take()
+    return host
+
+
+def chunk(offset: int, *, meta: SnapshotMeta = META, term: int = 2, src: str = "a", size: int = 4) -> Install:
+    data = STATE[offset : offset + size]
+    return Install(term, src, "b", meta, offset, data, offset + size >= len(STATE), 3)
+
+
+def whole(meta: SnapshotMeta = META, *, term: int = 2, src: str = "a") -> Install:
+    return chunk(0, meta=meta, term=term, src=src, size=len(STATE))
+
+
+def answers(host: Host) -> list[tuple[int, bool]]:
+    """(offset, done) of each InstallReply that was sent since the last call."""
+    return [(reply.offset, reply.done) for reply in host.took(InstallReply)]
+
+
+# the chunks that it accepts, and its replies
+
+# chunks
+
+
+def test_chunks_in_order_become_the_state() -> None:
+    host = follower()
+    for offset, answer in ((0, (4, False)), (4, (8, False)), (8, (9, True))):
+        host.receive(chunk(offset))
+        assert answers(host) == [answer]
+    assert (host.restored, host.state) == ([META], [b"one", b"two", b"x"])
+    raft = host.raft
+    assert (raft.commit, raft.log.last_index, raft.log.last_term, raft.log.base_index) == (5, 5, 2, 5)
+    assert (raft.snapshot, raft.durable.index, raft.incoming, raft.installing) == (META, 5, None, None)
+    assert host.events[-1] == Committed(5, FOLLOWER, 2)
+
+
+OTHERS = [META, SnapshotMeta(6, 2, THREE, 1), SnapshotMeta(5, 1, THREE, 1), SnapshotMeta(5, 2, FOUR, 4)]
+
+SEQUENCES = [  # chunks: (offset, which of OTHERS, term) -> the answer to each: (offset of the next, done)
+    ([(4, 0, 2)], [(0, False)]),  # the beginning is missing
+    ([(0, 0, 2), (8, 0, 2)], [(4, False), (4, False)]),  # a chunk is missing
+    ([(0, 0, 2), (0, 0, 2)], [(4, False), (4, False)]),  # the same chunk twice
+    ([(0, 0, 2), (4, 0, 2), (0, 0, 2), (8, 0, 2)], [(4, False), (8, False), (8, False), (9, True)]),
+    ([(0, 0, 2), (4, 1, 2)], [(4, False), (0, False)]),  # another snapshot: it begins at 0
+    ([(0, 0, 2), (4, 2, 2)], [(4, False), (0, False)]),
+    ([(0, 0, 2), (4, 3, 2)], [(4, False), (0, False)]),
+    ([(0, 0, 2), (4, 0, 3)], [(4, False), (0, False)]),  # another leader may have a different snapshot at this index
+    ([(0, 0, 2), (0, 1, 2), (4, 1, 2), (8, 1, 2)], [(4, False), (4, False), (8, False), (9, True)]),
+    ([(0, 0, 2), (4, 0, 2), (8, 0, 2), (8, 0, 2)], [(4, False), (8, False), (9, True), (0, True)]),
+]
+
+
+@pytest.mark.parametrize(("sent", "expected"), SEQUENCES)
+def test_only_the_next_chunk_of_the_same_snapshot_is_taken(
+    sent: list[tuple[int, int, int]], expected: list[tuple[int, bool]]
+) -> None:
+    """If only the offset counted, chunks of two snapshots could be joined to a state that no server ever had."""
+    host = follower()
+    for (offset, which, term), answer in zip(sent, expected, strict=True):
+        host.receive(chunk(offset, meta=OTHERS[which], term=term, src="a" if term == 2 else "c"))
+        assert answers(host) == [answer]
+    assert host.state in ([], STATE.split(b"|"))
+
+
+def test_of_several_chunks_in_a_turn_one_is_taken_and_the_next_is_asked_for() -> None:
+    host = follower()
+    host.receive(chunk(0), chunk(4), chunk(8))
+    assert answers(host) == [(4, False)] * 3
+    host.receive(chunk(4), chunk(4))
+    host.receive(chunk(8), chunk(8))
+    assert answers(host) == [(8, False), (8, False), (9, True), (9, True)]
+    assert host.state == STATE.split(b"|")
+
+
+def test_an_empty_state_is_a_state() -> None:
+    host = follower()
+    host.receive(Install(2, "a", "b", META, 0, b"", last=True))
+    assert (answers(host), host.restored, host.raft.commit) == ([(0, True)], [META], 5)
+
+
+def test_nothing_is_done_before_it_is_taken_even_if_it_is_empty() -> None:
+    """While a chunk of another snapshot is being written, the follower asks for this chunk again."""
+    host = follower(slow_disk=True)
+    empty = SnapshotMeta(6, 2, THREE, 1)
+    host.receive(chunk(0), Install(2, "a", "b", empty, 0, b"", last=True))
+    host.sync()
+    assert [(reply.index, reply.done) for reply in host.took(InstallReply)] == [(5, False), (6, False)]
+
+
+# terms and leaders
+
+
+def test_a_leader_of_an_earlier_term_is_told_and_not_obeyed() -> None:
+    host = follower()
+    host.receive(whole(term=1))
+    reply = host.only(InstallReply)
+    assert (reply.term, reply.offset, reply.done, reply.round) == (2, 0, False, 0)
+    assert (host.raft.commit, host.restored, host.raft.leader) == (0, [], None)
+
+
+def test_a_chunk_is_a_sign_of_life_of_the_leader() -> None:
+    """A chunk resets the election timer. Otherwise the follower would start an election during a long transfer."""
+    host = follower()
+    host.time_out()
+    assert host.raft.role != FOLLOWER
+    host.take()
+    host.receive(chunk(0, term=3))
+    assert (host.raft.role, host.raft.leader, host.raft.term) == (FOLLOWER, "a", 3)
+    assert host.raft.deadline >= host.time.now + host.settings.election_timeout_min_s
+    host.receive(Vote(9, "c", "b", 9, 8))
+    assert host.raft.term == 3
+
+
+def test_no_second_leader_of_a_term() -> None:
+    _, leader = settled("a", "b", "c")
+    with pytest.raises(ProtocolViolation):
+        leader.raft.receive(Install(1, "b", "a", META, 0, STATE, last=True), 0.0)
+
+
+def test_the_answer_echoes_the_round_it_was_asked_in() -> None:
+    host = follower()
+    host.receive(chunk(0))
+    reply = host.only(InstallReply)
+    assert (reply.term, reply.index, reply.round) == (2, META.index, 3)
+
+
+# the disk
+
+
+def test_nothing_is_promised_or_installed_before_it_is_durable() -> None:
+    host = follower(slow_disk=True)
+    host.receive(chunk(0, size=8))
+    assert answers(host) == []
+    host.sync()
+    assert answers(host) == [(8, False)]
+    host.receive(chunk(8))
+    assert (answers(host), host.raft.commit, host.restored) == ([], 0, [])
+    host.sync()
+    assert (answers(host), host.raft.commit, host.restored) == ([(9, True)], 5, [META])
+
+
+@pytest.mark.parametrize(("surviving", "commit"), [(0, 0), (1, 5)])
+def test_a_crash_leaves_all_of_it_or_nothing(surviving: int, commit: int) -> None:
+    host = follower(1, 1, 1, 1, 1, 1, slow_disk=True)
+    host.receive(chunk(0, size=8))
+    host.sync()
+    host.receive(chunk(8, size=8))
+    host.restart(surviving_writes=surviving)
+    host.turn()
+    assert (host.raft.commit, host.raft.incoming) == (commit, None)
+    assert terms_of(host.raft) == ([] if surviving else [0, 1, 1, 1, 1, 1, 1])
+    host.receive(chunk(8))
+    assert answers(host)[0][1] == bool(surviving)
+
+
+def test_a_restart_in_the_middle_begins_anew() -> None:
+    host = follower()
+    host.receive(chunk(0))
+    host.restart()
+    host.receive(chunk(4))
+    assert answers(host) == [(0, False)]
+    for offset in (0, 4, 8):
+        host.receive(chunk(offset))
+    assert host.state == STATE.split(b"|")
+
+
+def test_writes_under_way_when_the_log_is_replaced_vouch_for_nothing() -> None:
+    """The end of an older write must not make the entries durable that the log has now at the same indexes."""
+    host = follower(slow_disk=True)
+    host.receive(whole(term=3))
+    old = [command(1, index) for index in range(2, 9)]
+    host.receive(Append(3, "a", "b", 1, 0, old, 0, 4))  # still being written, and in conflict with the snapshot
+    host.sync_one()
+    assert (host.raft.log.last_index, host.raft.durable.index) == (5, 5)
+    host.receive(Append(3, "a", "b", 5, 2, [command(3, 6), command(3, 7)], 0, 5))
+    host.take()
+    host.sync_one()
+    assert host.raft.durable.index == 5
+    host.sync_one()
+    assert (host.raft.durable.index, host.took(AppendReply)[-1].index) == (7, 7)
+
+
+def test_what_arrives_while_one_is_installed_waits_its_turn() -> None:
+    host = follower(slow_disk=True)
+    host.receive(whole())
+    newer = SnapshotMeta(9, 2, THREE, 1)
+    host.receive(whole(newer))
+    assert [write.chunk.meta for write in host.unsynced if write.chunk] == [META]
+    host.sync()
+    assert answers(host) == [(9, True), (0, False)]
+    assert (host.raft.commit, host.restored) == (5, [META])
+    host.receive(whole(newer))
+    host.sync()
+    assert (host.raft.commit, host.restored) == (9, [META, newer])
+
+
+def test_a_candidate_that_installs_goes_on_with_its_election() -> None:
+    host = follower(slow_disk=True)
+    host.settings = host.raft.settings = Settings(pre_vote=False)
+    host.receive(whole())
+    host.time_out()
+    assert host.raft.role == CANDIDATE
+    host.sync()
+    assert (host.raft.role, host.raft.commit, host.restored) == (CANDIDATE, 5, [META])
+
+
+# its log and configuration afterwards
+
+LOGS = [  # terms from index 2 on, snapshot (index, term) -> (base, terms above it)
+    ((), (5, 2), (5, [])),
+    ((1, 1), (5, 2), (5, [])),
+    ((1, 1, 2, 2), (5, 2), (5, [])),
+    ((1, 1, 2, 2, 2, 2), (5, 2), (5, [2, 2])),  # the log agrees at 5: entries after it are kept
+    ((1, 1, 1, 1, 1, 1), (5, 2), (5, [])),  # the log differs at 5: no entry is kept
+    ((1, 1, 1, 1, 2, 2), (5, 2), (5, [])),
+    ((1, 1, 2, 2, 2, 2), (3, 1), (3, [2, 2, 2, 2])),
+]
+
+
+@pytest.mark.parametrize(("terms", "place", "expected"), LOGS)
+def test_entries_beyond_a_snapshot_are_kept_only_if_the_log_agrees_with_it(
+    terms: tuple[int, ...], place: tuple[int, int], expected: tuple[int, list[int]]
+) -> None:
+    """If entries that contradict the snapshot were kept, they could be applied, or all later Appends be rejected."""
+    host = follower(*terms)
+    host.receive(whole(SnapshotMeta(*place, THREE, 1), term=3))
+    raft = host.raft
+    assert ((raft.log.base_index, terms_of(raft)), raft.commit) == (expected, place[0])
+    assert raft.log.last_index == raft.durable.index == place[0] + len(expected[1])
+    assert (raft.log.base_term, host.state, host.applied) == (place[1], STATE.split(b"|"), [])
+    host.take()
+    host.receive(Append(3, "a", "b", raft.log.last_index, raft.log.last_term, [command(3, 99)], 0, 1))
+    assert host.only(AppendReply).ok
+    host.restart()
+    assert (host.raft.commit, host.raft.log.last_index) == (place[0], raft.log.last_index)
+    assert terms_of(host.raft)[-len(expected[1]) - 1 :] == [*expected[1], 3]
+
+
+@pytest.mark.parametrize("index", [2, 3, 4])
+def test_a_snapshot_never_takes_a_server_back(index: int) -> None:
+    """If a late snapshot replaced a newer state, it would undo applied entries."""
+    host = follower(1, 1, 2, 2, commit=4)
+    before = terms_of(host.raft), list(host.state)
+    host.receive(whole(SnapshotMeta(index, 1, FOUR, 1)))
+    assert answers(host) == [(0, True)]  # the follower holds all entries that it covers
+    assert (terms_of(host.raft), host.state) == before
+    assert (host.raft.commit, host.restored, host.raft.config, host.raft.snapshot) == (4, [], THREE, None)
+
+
+def test_what_was_committed_while_it_came_in_is_not_taken_back_either() -> None:
+    host = follower(1, 1, 2, 2, slow_disk=True)
+    host.receive(whole(SnapshotMeta(3, 1, FOUR, 2)))
+    host.receive(Append(2, "a", "b", 5, 2, [], 5, 4))
+    host.sync()
+    assert (host.raft.commit, host.restored, host.raft.config, len(host.applied)) == (5, [], THREE, 5)
+    assert (host.raft.incoming, host.raft.installing) == (None, None)
+    newest = host.raft.snapshot
+    assert newest is not None
+    assert newest.index == 3  # it is the newest on the disk, and an older one does not replace it
+    host.raft.compacted(SnapshotMeta(2, 1, THREE, 1), 0)
+    assert (host.raft.snapshot, host.raft.log.base_index) == (newest, 0)
+
+
+def test_a_received_snapshot_does_not_replace_a_newer_one_of_the_server() -> None:
+    host = follower(1, 1, 2, 2, slow_disk=True)
+    host.receive(whole(SnapshotMeta(3, 1, FOUR, 2)))
+    host.receive(Append(2, "a", "b", 5, 2, [], 5, 4))
+    own = host.snapshot()
+    host.sync()  # the received snapshot is durable only now
+    assert (own.index, host.raft.snapshot, host.restored) == (5, own, [])
+
+
+def test_what_was_handed_out_to_be_applied_is_not_handed_out_again() -> None:
+    host = follower(1, 1, 2, 2, commit=3)
+    host.receive(whole())
+    host.receive(Append(2, "a", "b", 5, 2, [command(2, 6)], 6, 4))
+    assert [entry.data for entry in host.applied[3:]] == [b"2.6"]
+    assert host.state == [*STATE.split(b"|"), b"2.6"]
+
+
+def test_entries_of_the_same_turn_are_written_behind_it() -> None:
+    host = follower(slow_disk=True)
+    host.receive(whole())
+    entries = [command(1, 2), command(1, 3), command(2, 4), command(2, 5), command(2, 6)]
+    host.raft.receive(Append(2, "a", "b", 1, 0, entries, 0, 4), host.time.now)
+    host.raft.persisted(host.disk.keep_write(), host.time.now)
+    host.turn()
+    assert (host.raft.log.base_index, terms_of(host.raft), host.raft.durable.index) == (5, [2], 5)
+    (write,) = host.unsynced
+    assert (write.first_index, [entry.term for entry in write.entries]) == (6, [2])
+    host.sync()
+    host.restart()
+    assert (host.raft.log.base_index, terms_of(host.raft)) == (5, [2])
+
+
+# the configuration
+
+
+def test_the_configuration_of_the_snapshot_takes_force() -> None:
+    """If the server kept its old configuration, it would count servers that were removed."""
+    host = follower(1)
+    host.receive(whole(SnapshotMeta(5, 2, FOUR, 3)))
+    assert (host.raft.config, host.raft.config_index, host.raft.configs) == (FOUR, 3, [(3, FOUR)])
+    assert ConfigChanged(3, FOUR) in host.events
+    host.restart()
+    assert (host.raft.config, host.raft.config_index) == (FOUR, 3)
+
+
+def test_an_uncommitted_configuration_is_rolled_back_to_the_one_of_the_snapshot() -> None:
+    """The configuration with the higher index may belong to an entry that the snapshot has replaced."""
+    dead = simple(FOUR, [add("d")])
+    entries = [*log_of(THREE), command(1, 2), command(1, 3), command(1, 4), command(1, 5), Entry(1, CONFIG, dead)]
+    host = Host("b", entries, hard=HardState(2))
+    assert (host.raft.config, host.raft.config_index) == (dead, 6)
+    host.receive(whole(SnapshotMeta(5, 2, FOUR, 3)))
+    assert (host.raft.config, host.raft.config_index) == (FOUR, 3)
+    assert host.events[-2:] == [ConfigChanged(3, FOUR), Committed(5, FOLLOWER, 2)]
+
+
+def test_a_configuration_beyond_a_snapshot_that_agrees_stays_in_force() -> None:
+    later = simple(FOUR, [add("d")])
+    entries = [*log_of(THREE), Entry(1, CONFIG, FOUR), command(1, 3), Entry(1, CONFIG, later)]
+    host = Host("b", entries, hard=HardState(2))
+    host.turn()
+    host.events.clear()
+    host.receive(whole(SnapshotMeta(3, 1, FOUR, 2)))
+    assert (host.raft.configs, host.raft.config) == ([(2, FOUR), (4, later)], later)
+    assert not any(isinstance(event, ConfigChanged) for event in host.events)
+    host.receive(Append(3, "a", "b", 3, 1, [command(3, 4)], 0, 4))
+    assert host.raft.config == FOUR
+
+
+def test_whoever_is_new_learns_the_members_from_the_snapshot() -> None:
+    host = Host("d", [])
+    host.receive(Install(2, "a", "d", SnapshotMeta(5, 2, FOUR, 3), 0, STATE, last=True))
+    assert (host.raft.config, host.only(InstallReply).done) == (FOUR, True)

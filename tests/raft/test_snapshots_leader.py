@@ -1,0 +1,412 @@
+"""Section 7, a leader that sends a snapshot: lost, repeated and reordered messages, and changes during the transfer."""
+
+from __future__ import annotations
+
+from random import Random
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from raftsim.raft.errors import ProtocolViolation
+from raftsim.raft.messages import Append, AppendReply, Install, InstallReply
+from raftsim.raft.progress import REPLICATE, SNAPSHOT
+from raftsim.raft.roles import LEADER
+from raftsim.raft.settings import Settings
+from tests.raft.harness import Cluster, Host
+from tests.raft.members import settled
+
+SETTINGS = Settings()
+COMMANDS = [b"one", b"two", b"three", b"four"]  # 18 bytes of state: chunks of 4, 4, 4, 4 and 2
+CHUNKS = [0, 4, 8, 12, 16]
+
+
+def compacted(*, settings: Settings | None = None, trailing: int = 0) -> tuple[Cluster, Host]:
+    """A cluster in which leader `a` has compacted the entries that c lacks. c was unreachable until now."""
+    cluster, leader = settled("a", "b", "c", settings=settings)
+    cluster.down.add("c")
+    leader.propose(*COMMANDS)
+    cluster.run()
+    leader.snapshot(trailing=trailing)
+    cluster.down.clear()
+    return cluster, leader
+
+
+def offsets(host: Host) -> list[int]:
+    """The offsets of the chunks that were sent since the last call."""
+    return [message.offset for message in host.took(Install)]
+
+
+def pass_time(cluster: Cluster, seconds: float) -> None:
+    """Let time pass. Heartbeats are delivered and answered, chunks are lost."""
+    end = cluster.time.now + seconds
+    while cluster.time.now < end:
+        cluster["a"].time_out()
+        for _ in range(2):
+            cluster.collect()
+            cluster.deliver(lambda message: isinstance(message, Append | AppendReply))
+
+
+def asked(cluster: Cluster, leader: Host) -> None:
+    """Let c reject a heartbeat, so that the leader sends the first chunk. The test delivers it."""
+    leader.slow_reads = True
+    cluster.beat("a")
+    assert [(wanted.follower, wanted.offset) for wanted in leader.wanted] == [("c", 0)]
+    leader.slow_reads = False
+
+
+def all_agree(cluster: Cluster, leader: Host) -> None:
+    end = cluster.time.now + 2 * SETTINGS.election_timeout_min_s
+    while cluster.time.now < end:
+        cluster.beat(leader.id)
+    leader.propose(b"last")
+    cluster.run()
+    cluster.beat(leader.id)
+    for host in cluster.hosts.values():
+        assert (host.state, host.raft.commit) == (leader.state, leader.raft.commit), host.id
+    assert {progress.state for progress in leader.raft.progress.values()} == {REPLICATE}
+
+
+def test_a_follower_behind_the_log_gets_the_snapshot_in_chunks_and_then_the_rest() -> None:
+    cluster, leader = compacted()
+    leader.propose(b"five")
+    sent = []
+    leader.time_out()
+    while cluster.collect():
+        sent += [message.offset for message in cluster.net if isinstance(message, Install)]
+        cluster.deliver()
+    assert sent == CHUNKS
+    assert (cluster["c"].restored, cluster.raft("c").log.base_index) == ([leader.raft.snapshot], 6)
+    all_agree(cluster, leader)
+    assert cluster["c"].state == [*COMMANDS, b"five", b"last"]
+
+
+def test_a_new_server_gets_the_snapshot_too() -> None:
+    cluster, leader = compacted()
+    cluster["c"].disk.entries.clear()
+    cluster["c"].restart()
+    all_agree(cluster, leader)
+
+
+# lost, late and repeated messages
+
+
+def test_a_lost_chunk_is_sent_again_after_an_election_timeout() -> None:
+    cluster, leader = compacted()
+    asked(cluster, leader)
+    leader.read_chunks()
+    assert offsets(leader) == [0]
+    pass_time(cluster, SETTINGS.election_timeout_min_s * 0.7)
+    assert not any(isinstance(message, Install) for message in cluster.net)
+    pass_time(cluster, SETTINGS.election_timeout_min_s * 0.7)
+    assert [message.offset for message in cluster.net if isinstance(message, Install)] == [0]
+    all_agree(cluster, leader)
+
+
+def test_who_was_away_gets_the_newest_snapshot_and_none_before() -> None:
+    cluster, leader = compacted()
+    asked(cluster, leader)
+    leader.read_chunks()
+    assert offsets(leader) == [0]
+    cluster.down.add("c")
+    leader.propose(b"five")
+    cluster.run()
+    leader.snapshot(trailing=0)
+    pass_time(cluster, SETTINGS.election_timeout_min_s * 1.4)
+    cluster.down.clear()
+    all_agree(cluster, leader)
+    assert cluster["c"].restored == [leader.raft.snapshot]
+
+
+def test_a_lost_answer_costs_one_chunk_twice() -> None:
+    cluster, leader = compacted()
+    asked(cluster, leader)
+    leader.read_chunks()
+    cluster["c"].receive(leader.only(Install))
+    assert cluster["c"].only(InstallReply).offset == 4
+    pass_time(cluster, SETTINGS.election_timeout_min_s * 1.4)
+    sent = []
+    while cluster.collect():
+        sent += [message.offset for message in cluster.net if isinstance(message, Install)]
+        cluster.deliver()
+    assert sent == CHUNKS
+    all_agree(cluster, leader)
+
+
+def test_an_old_answer_sends_an_old_chunk_and_the_follower_says_where_it_is() -> None:
+    cluster, leader = compacted()
+    asked(cluster, leader)
+    leader.read_chunks()
+    cluster["c"].receive(leader.only(Install))
+    first = cluster["c"].only(InstallReply)
+    leader.receive(first)
+    cluster["c"].receive(leader.only(Install))
+    second = cluster["c"].only(InstallReply)
+    leader.receive(second)
+    leader.receive(first)
+    assert offsets(leader) == [8, 4]
+    leader.receive(second)
+    assert offsets(leader) == [8]
+    leader.receive(second)
+    assert offsets(leader) == []  # it is under way
+    all_agree(cluster, leader)
+
+
+@pytest.mark.parametrize("seed", range(40))
+def test_losses_repetitions_overtaking_crashes_and_compactions(seed: int) -> None:
+    """The follower always receives a state that the leader had."""
+    rng = Random(seed)
+    cluster, leader = compacted()
+    for number in range(150):
+        chance = rng.random()
+        cluster.collect()
+        if cluster.net and chance < 0.7:
+            message = rng.choice(cluster.net)
+            if chance > 0.1:
+                cluster[message.dst].receive(message)
+            if chance < 0.55:
+                cluster.net.remove(message)
+        elif chance < 0.9:
+            cluster.time.now += 0.07
+            leader.wake()
+        elif chance < 0.96:
+            cluster["c"].restart()
+        elif leader.raft.role == LEADER:
+            leader.propose(b"%d" % number)
+            leader.snapshot(trailing=rng.randint(0, 2))
+            leader.chunk_bytes = rng.randint(2, 9)
+    cluster.net.clear()
+    all_agree(cluster, leader if leader.raft.role == LEADER else cluster.elect("b"))
+
+
+# changes during the transfer, and replies of faulty followers.
+
+
+def test_a_transfer_is_finished_even_if_a_newer_snapshot_was_taken() -> None:
+    """If every new snapshot restarted the transfer, a slow follower of a busy leader would never finish it."""
+    cluster, leader = compacted()
+    asked(cluster, leader)
+    old = leader.raft.snapshot
+    leader.slow_reads = True
+    leader.propose(b"five")
+    cluster.deliver(lambda message: message.src != "c" and message.dst != "c")
+    cluster.deliver(lambda message: message.src != "c" and message.dst != "c")
+    assert leader.snapshot().index == 7
+    for offset in CHUNKS:
+        assert [(wanted.index, wanted.offset) for wanted in leader.wanted] == [(6, offset)]
+        leader.read_chunks()
+        cluster["c"].receive(leader.only(Install))
+        leader.receive(cluster["c"].only(InstallReply))
+    assert (cluster["c"].restored, cluster["c"].state) == ([old], COMMANDS)
+    leader.slow_reads = False
+    all_agree(cluster, leader)
+
+
+def test_a_snapshot_that_is_gone_is_replaced_by_the_newest() -> None:
+    cluster, leader = compacted()
+    asked(cluster, leader)
+    leader.slow_reads = True
+    leader.read_chunks()
+    cluster["c"].receive(leader.only(Install))
+    leader.receive(cluster["c"].only(InstallReply))
+    for data in (b"five", b"six"):
+        leader.propose(data)
+        cluster.deliver(lambda message: message.src != "c" and message.dst != "c")
+        cluster.deliver(lambda message: message.src != "c" and message.dst != "c")
+        leader.snapshot()
+    assert [(wanted.index, wanted.offset) for wanted in leader.wanted] == [(6, 4)]
+    leader.read_chunks()
+    assert [(wanted.index, wanted.offset) for wanted in leader.wanted] == [(8, 0)]
+    leader.slow_reads = False
+    leader.read_chunks()
+    cluster.run()
+    assert cluster["c"].restored == [leader.raft.snapshot]
+    assert cluster["c"].state == [*COMMANDS, b"five", b"six"]
+
+
+def test_a_snapshot_that_is_not_there_any_more_is_begun_anew() -> None:
+    cluster, leader = compacted()
+    asked(cluster, leader)
+    (wanted,) = leader.wanted
+    leader.wanted.clear()
+    leader.slow_reads = True
+    leader.raft.chunk(wanted, None, last=False, now=cluster.time.now)
+    leader.turn()
+    assert offsets(leader) == []
+    assert leader.wanted == [wanted]
+    leader.slow_reads = False
+    leader.read_chunks()
+    all_agree(cluster, leader)
+
+
+def test_a_new_leader_begins_its_own_transfer() -> None:
+    """Chunks of the old leader's snapshot must not be joined with those of the new one's."""
+    cluster, leader = compacted()
+    cluster["b"].receive(Append(1, "a", "b", 6, 1, [], 6, 1))
+    cluster["b"].snapshot(trailing=1)
+    asked(cluster, leader)
+    leader.read_chunks()
+    cluster["c"].receive(leader.only(Install))
+    assert cluster["c"].only(InstallReply).offset == 4
+    cluster["b"].chunk_bytes = 5
+    cluster.down.add("a")
+    new = cluster.elect("b")
+    cluster.beat("b")
+    assert (cluster["c"].state, new.raft.progress["c"].state) == (COMMANDS, REPLICATE)
+    leader.slow_reads = True
+    cluster.down.clear()
+    leader.restart()
+    all_agree(cluster, new)
+
+
+def test_who_leads_no_more_sends_no_chunk() -> None:
+    cluster, leader = compacted()
+    asked(cluster, leader)
+    leader.receive(AppendReply(5, "b", "a", ok=False, index=0))
+    leader.take()
+    leader.read_chunks()
+    assert leader.take() == []
+
+
+def test_a_chunk_that_is_not_wanted_any_more_is_not_sent() -> None:
+    cluster, leader = compacted()
+    asked(cluster, leader)
+    leader.slow_reads = True
+    assert leader.raft.snapshot is not None
+    leader.receive(InstallReply(1, "c", "a", leader.raft.snapshot.index, 0, done=True))
+    leader.take()
+    leader.read_chunks()
+    assert offsets(leader) == []
+    assert leader.raft.progress["c"].state == REPLICATE
+
+
+def test_a_chunk_that_was_read_twice_is_sent_once() -> None:
+    """The leader asks a slow disk again, so one chunk can come from it twice."""
+    cluster, leader = compacted()
+    asked(cluster, leader)
+    (first,) = leader.wanted
+    leader.read_chunks()
+    cluster["c"].receive(leader.only(Install))
+    leader.slow_reads = True
+    leader.receive(cluster["c"].only(InstallReply))
+    leader.raft.chunk(first, b"one|", last=False, now=cluster.time.now)
+    leader.turn()
+    assert offsets(leader) == []
+    leader.read_chunks()
+    assert offsets(leader) == [4]
+
+
+def test_a_follower_that_catches_up_otherwise_is_fed_from_the_log() -> None:
+    """If the leader went on sending chunks, it would ignore the follower's rejections and send no entries."""
+    cluster, leader = settled("a", "b", "c")
+    cluster.blocked = {("a", "c")}
+    leader.propose(*COMMANDS)
+    delayed = [message for message in leader.sent if message.dst == "c"]
+    cluster.run()
+    leader.propose(b"five")
+    cluster.run()
+    leader.snapshot(trailing=2)  # the base is 5, the snapshot at 7
+    cluster.blocked.clear()
+    asked(cluster, leader)
+    leader.wanted.clear()
+    cluster["c"].receive(*delayed)
+    reply = cluster["c"].only(AppendReply)
+    assert (reply.ok, reply.index) == (True, 6)
+    leader.receive(reply)
+    leader.take()  # the messages of the leader are lost
+    for _ in range(20):
+        cluster.beat("a")
+    assert cluster.raft("c").commit == leader.raft.commit
+    all_agree(cluster, leader)
+
+
+# heartbeats go on
+
+
+def test_during_a_transfer_the_follower_hears_its_leader_and_the_leader_its_follower() -> None:
+    """Without heartbeats during a slow transfer, the follower would start an election, or the leader resign."""
+    cluster, leader = compacted()
+    cluster.down.add("b")
+    asked(cluster, leader)
+    leader.slow_reads = True
+    for _ in range(40):
+        leader.time_out()
+        heartbeats = [message for message in cluster.collect() if isinstance(message, Append) and message.dst == "c"]
+        assert [(message.prev_index, message.entries, message.commit) for message in heartbeats] == [(0, [], 0)]
+        cluster.run()
+        cluster["c"].wake()
+    assert (leader.raft.role, leader.raft.term, cluster.raft("c").leader) == (LEADER, 1, "a")
+    assert (leader.raft.progress["c"].match, leader.raft.progress["c"].state) == (2, SNAPSHOT)
+    assert len(leader.wanted) > 1  # the leader asks its disk again if there is no answer
+    leader.slow_reads = False
+    leader.read_chunks()
+    cluster.down.clear()
+    all_agree(cluster, leader)
+
+
+def test_an_installed_snapshot_counts_for_commitment() -> None:
+    cluster, leader = compacted()
+    cluster.down.add("b")
+    cluster.beat("a")
+    cluster.beat("a")
+    leader.propose(b"x")
+    cluster.run()
+    assert leader.raft.commit == leader.raft.log.last_index == 7
+
+
+# replies of faulty followers
+
+
+def in_transfer() -> Host:
+    cluster, leader = compacted()
+    asked(cluster, leader)
+    leader.read_chunks()
+    leader.take()
+    return leader
+
+
+HOSTILE = [  # (index, offset, done, round) -> the next offset; None: ProtocolViolation
+    ((6, 4, False, 0), 4),
+    ((6, 1 << 62, False, 0), 1 << 62),  # no bytes are left there
+    ((0, 0, False, 0), 0),
+    ((99, 4, False, 0), 0),  # another snapshot
+    ((5, 4, False, 0), 0),
+    ((7, 0, True, 0), None),  # more entries than the leader has
+    ((1 << 62, 0, True, 0), None),
+    ((6, 0, True, 99), None),  # a round that never began
+    ((6, 4, False, 99), None),
+    ((6, 4, False, -1), None),
+]
+
+
+@pytest.mark.parametrize(("answer", "wanted"), HOSTILE)
+def test_a_hostile_answer_is_a_violation_or_harmless(answer: tuple[int, int, bool, int], wanted: int | None) -> None:
+    leader = in_transfer()
+    index, offset, done, round = answer
+    reply = InstallReply(1, "c", "a", index, offset, done, round)
+    if wanted is None:
+        with pytest.raises(ProtocolViolation):
+            leader.receive(reply)
+    else:
+        leader.receive(reply)
+    progress = leader.raft.progress["c"]
+    assert (progress.match, progress.offset) == (2, wanted or 0)
+    assert len(offsets(leader)) == bool(wanted)
+    leader.time_out()
+    assert leader.raft.role == LEADER
+
+
+numbers = st.integers(0, 9) | st.integers(0, 1 << 63)
+
+
+@given(st.lists(st.tuples(st.sampled_from("bcd"), numbers, numbers, st.booleans(), numbers), max_size=8))
+def test_no_answer_at_all_breaks_a_leader(answers: list[tuple[str, int, int, bool, int]]) -> None:
+    leader = in_transfer()
+    for src, index, offset, done, round in answers:
+        try:
+            leader.receive(InstallReply(1, src, "a", index, offset, done, round))
+        except ProtocolViolation:
+            continue
+    leader.time_out()
+    assert leader.raft.role == LEADER
+    assert all(progress.match <= 6 for progress in leader.raft.progress.values())

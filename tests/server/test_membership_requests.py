@@ -1,0 +1,432 @@
+"""Requests of operators: the list of members, the removal of one, and other changes of the membership."""
+
+from __future__ import annotations
+
+import pytest
+
+from raftsim.raft.config import LEARNER, REMOVE, VOTER, Change, Server, initial, of, simple
+from raftsim.raft.log import CONFIG, Entry
+from raftsim.raft.messages import Append
+from raftsim.raft.roles import FOLLOWER
+from raftsim.raft.settings import Settings
+from raftsim.server.membership_requests import removal
+from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.requests import (
+    INVALID,
+    LAGGING,
+    LAST_VOTER,
+    LEADERSHIP_LOST,
+    NO_LEADER,
+    NOT_A_VOTER,
+    NOT_FOUND,
+    NOT_READY,
+    OK,
+    REFUSED,
+    TIMED_OUT,
+    UNKNOWN,
+    ChangeMembership,
+    Command,
+    Join,
+    Outcome,
+    ReadMembership,
+    Relay,
+    RelayReply,
+    RemovePeer,
+    TransferLeadership,
+)
+from tests.server.harness import Station, World, acknowledge, depose, follower_of_b, heartbeat, leader_of_three
+
+DONE = [Outcome(OK, None)]
+
+
+def test_membership_is_the_configuration_in_force_with_names_and_protocols() -> None:
+    station = follower_of_b()
+    four = simple(of("a", "b", "c"), [Change(LEARNER, "d", "host:4")])
+    station.receive(Append(1, "b", "a", 1, 0, [Entry(1, CONFIG, four)], 1, 1))
+    station.node.peer_seen(PeerInfo("b", "b.global", "b", 2))
+    (outcome,) = station.ask(ReadMembership(stale=True))
+    assert {key: outcome.value[key] for key in ("index", "committed", "leader")} == {
+        "index": 2,
+        "committed": False,
+        "leader": "b",
+    }
+    servers = [tuple(server.values()) for server in outcome.value["servers"]]
+    assert servers == [
+        ("a", "a", "a.global", 3, False, True, False),
+        ("b", "b", "b.global", 2, True, True, False),
+        ("c", "c", None, None, False, True, False),
+        ("d", "host:4", None, None, False, False, False),
+    ]
+    assert list(outcome.value["servers"][0]) == [
+        "id",
+        "address",
+        "name",
+        "raft_protocol",
+        "leader",
+        "voter",
+        "returning",
+    ]
+
+
+def test_membership_that_is_not_stale_is_confirmed_like_any_read() -> None:
+    station = leader_of_three()
+    outcomes = station.ask(ReadMembership())
+    assert outcomes == []
+    acknowledge(station)
+    assert (outcomes[0].kind, outcomes[0].value["leader"]) == (OK, "a")
+
+
+def test_a_removal_is_ok_when_it_is_committed() -> None:
+    station = leader_of_three()
+    outcomes = station.ask(RemovePeer(id="c"))
+    station.sync()
+    assert outcomes == []
+    acknowledge(station)
+    assert outcomes == DONE
+    assert station.node.raft.config.voters == ("a", "b")
+
+
+def test_by_address_or_by_id() -> None:
+    config = initial([Server("one", "host:1"), Server("two", "host:2")])
+    assert (
+        removal(config, RemovePeer(address="host:2"))
+        == removal(config, RemovePeer(id="two"))
+        == Change("remove", "two")
+    )
+    for request, wanted in (
+        (RemovePeer(id="host:2"), {"id": "host:2"}),
+        (RemovePeer(address="two"), {"address": "two"}),
+    ):
+        assert removal(config, request) == Outcome(REFUSED, reason=NOT_FOUND, detail=wanted)
+
+
+def test_the_last_voter_stays() -> None:
+    alone = simple(of("a"), [Change(LEARNER, "b", "host:2")])
+    assert removal(alone, RemovePeer(id="a")) == Outcome(REFUSED, reason=LAST_VOTER, detail=[["b", "host:2"]])
+    assert removal(alone, RemovePeer(id="b")) == Change("remove", "b")
+
+
+def test_a_server_that_is_no_member_cannot_be_removed() -> None:
+    station = leader_of_three()
+    outcomes = station.ask(RemovePeer(address="z"))
+    acknowledge(station)
+    assert outcomes == [Outcome(REFUSED, reason=NOT_FOUND, detail={"address": "z"})]
+    assert station.node.raft.log.last_index == 2
+
+
+@pytest.mark.parametrize("request_", [RemovePeer(id="z"), Join("b", "b")])
+def test_a_deposed_leader_does_not_answer_from_its_outdated_configuration(request_: RemovePeer | Join) -> None:
+    """The next leader may have added z, or removed b."""
+    station = leader_of_three()
+    outcomes = station.ask(request_)
+    depose(station)
+    assert outcomes == []
+    station.wait(5.1)
+    assert outcomes == [Outcome(REFUSED, reason=NO_LEADER)]
+
+
+def test_a_peer_is_not_reported_missing_while_its_removal_is_uncommitted() -> None:
+    station = leader_of_three()
+    station.ask(RemovePeer(id="c"))
+    repeated = station.ask(RemovePeer(id="c"))
+    station.sync()
+    acknowledge(station, by="c")
+    assert repeated == []
+    (transfer,) = station.ask(TransferLeadership(id="c"))
+    assert transfer.reason == NOT_A_VOTER
+
+
+def test_a_join_is_not_ok_while_the_same_join_is_uncommitted() -> None:
+    station = leader_of_three()
+    station.ask(Join("d", "host:4"))
+    repeated = station.ask(Join("d", "host:4"))
+    station.sync()
+    assert repeated == []
+    acknowledge(station)
+    acknowledge(station)
+    assert repeated == DONE
+
+
+def test_a_second_change_waits_for_the_first() -> None:
+    """When it was refused, the second of two operators had to retry by hand."""
+    station = leader_of_three()
+    first, second = station.ask(RemovePeer(id="b")), station.ask(RemovePeer(id="c"))
+    station.sync()
+    assert (first, second, station.node.raft.config_index) == ([], [], 3)
+    acknowledge(station, by="c")
+    assert first == DONE
+    assert (second, station.node.raft.config.voters) == ([], ("a",))
+    station.sync()
+    assert second == DONE
+
+
+def test_a_waiting_removal_is_checked_against_the_later_configuration() -> None:
+    station = leader_of_three()
+    first, again = station.ask(RemovePeer(id="c")), station.ask(RemovePeer(id="c"))
+    station.sync()
+    acknowledge(station)
+    assert first == DONE
+    acknowledge(station)
+    assert again == [Outcome(REFUSED, reason=NOT_FOUND, detail={"id": "c"})]
+
+
+def test_a_change_waits_for_the_first_commit_of_the_term() -> None:
+    station = leader_of_three(ready=False)
+    outcomes = station.ask(RemovePeer(id="c"))
+    assert station.node.raft.config_index == 1
+    acknowledge(station)
+    assert station.node.raft.config_index == 3
+    station.sync()
+    acknowledge(station)
+    assert outcomes == DONE
+
+
+def test_a_leader_that_is_not_ready_refuses_a_change_after_the_wait_for_a_leader() -> None:
+    station = leader_of_three(ready=False, settings=Settings(check_quorum=False))
+    outcomes = station.ask(RemovePeer(id="c"))
+    station.wait(5.1)
+    assert outcomes == [Outcome(REFUSED, reason=NOT_READY)]
+
+
+def test_a_leader_may_remove_itself_and_says_so_before_it_goes() -> None:
+    station = leader_of_three()
+    outcomes = station.ask(RemovePeer(id="a"))
+    station.sync()
+    acknowledge(station, by="b")
+    assert outcomes == []
+    acknowledge(station, by="c")
+    assert outcomes == DONE
+    assert station.node.raft.role == FOLLOWER
+
+
+def test_a_change_under_way_is_unknown_when_leadership_is_lost_and_one_that_waits_goes_on() -> None:
+    station = leader_of_three()
+    under_way, waiting = station.ask(RemovePeer(id="b")), station.ask(RemovePeer(id="c"))
+    depose(station)
+    assert under_way == [Outcome(UNKNOWN, reason=LEADERSHIP_LOST)]
+    assert waiting == []
+
+
+# Outcomes of membership changes by an operator.
+
+LISTEN = ChangeMembership(((LEARNER, "d", "host:4"),))
+PROMOTE = ChangeMembership(((VOTER, "d", ""),))
+
+
+def listening() -> Station:
+    """A leader with the non-voter d, which has caught up."""
+    station = leader_of_three()
+    assert station.ask(LISTEN) == []
+    station.sync()
+    acknowledge(station)
+    station.linked.add("d")
+    acknowledge(station, by="d")
+    return station
+
+
+def test_a_non_voter_comes_and_gets_its_vote() -> None:
+    station = leader_of_three()
+    outcomes = station.ask(LISTEN)
+    assert station.peers == {"b": "b", "c": "c", "d": "host:4"}
+    station.sync()
+    assert outcomes == []
+    acknowledge(station)
+    assert outcomes == DONE
+    acknowledge(station, by="d")
+    outcomes = station.ask(PROMOTE)
+    station.sync()
+    acknowledge(station)
+    assert outcomes == []  # two of four
+    acknowledge(station, by="d")
+    assert outcomes == DONE
+    assert station.node.raft.config.voters == ("a", "b", "c", "d")
+
+
+def test_a_member_with_an_endless_name_is_refused() -> None:
+    """A configuration that fits into no message could never be committed."""
+    station = leader_of_three()
+    (outcome,) = station.ask(ChangeMembership(((LEARNER, "d" * (1 << 20), "host:4"),)))
+    assert (outcome.kind, outcome.reason) == (REFUSED, INVALID)
+    assert "ids and addresses of members would have 3145" in outcome.detail
+
+
+def test_one_that_lags_gets_no_vote_and_the_reason_is_told() -> None:
+    station = leader_of_three()
+    assert station.ask(ChangeMembership(((VOTER, "d", "host:4"),))) == [
+        Outcome(REFUSED, reason=LAGGING, detail="d is not a non-voter yet")
+    ]
+    station.ask(LISTEN)
+    station.sync()
+    acknowledge(station)
+    assert station.ask(PROMOTE) == [
+        Outcome(REFUSED, reason=LAGGING, detail="d is 3 entries behind and was last heard 0.000 s ago")
+    ]
+
+
+BAD = [
+    (((LEARNER, "d", ""),), "no address for the new server 'd'"),
+    ((("raise", "b", ""),), "unknown change 'raise'"),
+    (((REMOVE, "a", ""), (REMOVE, "b", ""), (REMOVE, "c", "")), "no voter would remain"),
+    (((REMOVE, "z", ""),), "it changes nothing"),
+    ((), "it changes nothing"),
+]
+
+
+@pytest.mark.parametrize(("changes", "why"), BAD)
+def test_a_change_to_an_invalid_configuration_is_refused(changes: tuple[tuple[str, str, str], ...], why: str) -> None:
+    station = leader_of_three()
+    assert station.ask(ChangeMembership(changes)) == [Outcome(REFUSED, reason=INVALID, detail=why)]
+    assert station.node.raft.log.last_index == 2
+
+
+def test_a_change_waits_behind_another() -> None:
+    station = listening()
+    first, second, third = station.ask(RemovePeer(id="c")), station.ask(PROMOTE), station.ask(RemovePeer(id="z"))
+    station.sync()
+    assert station.node.raft.config.voters == ("a", "b")
+    acknowledge(station)
+    assert (first, second) == (DONE, [])
+    station.sync()
+    acknowledge(station)
+    assert second == DONE
+    assert station.node.raft.config.members() == ("a", "b", "d")
+    acknowledge(station)
+    acknowledge(station, by="d")
+    assert third[0].reason == NOT_FOUND
+
+
+def test_a_change_that_waits_too_long_is_refused() -> None:
+    station = leader_of_three(settings=Settings(check_quorum=False), request_timeout_s=0.5)
+    first, second = station.ask(RemovePeer(id="c")), station.ask(LISTEN)
+    station.wait(0.6)
+    assert (first, second) == ([Outcome(UNKNOWN, reason=TIMED_OUT)], [Outcome(REFUSED, reason=TIMED_OUT)])
+    station.sync()
+    acknowledge(station)
+    assert station.node.raft.config.members() == ("a", "b")
+
+
+# several at once
+
+
+REPLACE = ChangeMembership(((VOTER, "d", ""), (REMOVE, "c", "")))
+
+
+def test_a_joint_change_is_ok_when_it_was_left() -> None:
+    """When the answer came with the commit of the joint configuration, the operator stopped servers that the cluster
+    still needed to leave it."""
+    station = listening()
+    outcomes = station.ask(REPLACE)
+    assert station.node.raft.config.joint
+    station.sync()
+    for by in "bd":
+        acknowledge(station, by=by)
+    raft = station.node.raft
+    assert (raft.config.joint, raft.config_index, raft.commit, outcomes) == (False, 5, 4, [])
+    station.sync()
+    acknowledge(station, by="d")
+    assert (raft.commit, outcomes) == (5, DONE)
+    assert raft.config.voters == ("a", "b", "d")
+
+
+@pytest.mark.parametrize("half", [False, True])
+def test_a_joint_change_is_unknown_when_leadership_is_lost(half: bool) -> None:
+    station = listening()
+    outcomes = station.ask(REPLACE)
+    station.sync()
+    if half:
+        for by in "bd":
+            acknowledge(station, by=by)
+        assert station.node.raft.config_index == 5
+    depose(station)
+    assert outcomes == [Outcome(UNKNOWN, reason=LEADERSHIP_LOST)]
+    raft = station.node.raft
+    entries = [station.node.raft.log.slice(4, 5)[0]] if half else []
+    station.receive(Append(raft.term, "b", "a", 4, 1, entries, 5, 1))
+    assert len(outcomes) == 1
+
+
+def test_a_joint_change_during_a_transfer_is_ok_in_the_end() -> None:
+    """The joint configuration is left after the transfer, by this leader, because the transfer failed."""
+    station = listening()
+    outcomes = station.ask(REPLACE)
+    station.sync()
+    station.ask(TransferLeadership(id="b"))
+    acknowledge(station, by="d")
+    acknowledge(station, by="c")
+    acknowledge(station, by="b")
+    raft = station.node.raft
+    assert (raft.commit, raft.config.joint, outcomes) == (4, True, [])
+    for _ in range(13):
+        station.wait(0.1)
+        acknowledge(station, by="b")
+        acknowledge(station, by="d")
+    station.sync()
+    assert (raft.commit, outcomes) == (5, DONE)
+
+
+def test_a_leader_that_replaces_itself_says_so_before_it_goes() -> None:
+    station = listening()
+    outcomes = station.ask(ChangeMembership(((VOTER, "d", ""), (REMOVE, "a", ""))))
+    for by in "bcd":
+        station.sync()
+        acknowledge(station, by=by)
+    assert outcomes == []
+    for by in "bc":
+        acknowledge(station, by=by)
+    assert outcomes == DONE
+    assert (station.node.raft.role, station.node.raft.config.voters) == (FOLLOWER, ("b", "c", "d"))
+
+
+def test_a_change_behind_a_joint_one_waits_until_it_was_left() -> None:
+    station = listening()
+    first, second = station.ask(REPLACE), station.ask(RemovePeer(id="b"))
+    station.sync()
+    for by in "bd":
+        acknowledge(station, by=by)
+    assert (first, second) == ([], [])
+    station.sync()
+    acknowledge(station, by="d")
+    assert (first, second) == (DONE, [])
+    assert station.node.raft.config.voters == ("a", "d")
+
+
+# elsewhere
+
+
+def test_a_follower_passes_it_on() -> None:
+    station = follower_of_b()
+    outcomes = station.ask(LISTEN)
+    (relay,) = station.took(Relay)
+    assert (relay.dst, relay.request) == ("b", LISTEN)
+    refusal = Outcome(REFUSED, reason=LAGGING, detail="it lags")
+    station.receive(RelayReply("b", "a", relay.id, refusal))
+    assert [(outcome.kind, outcome.reason, outcome.forwarded) for outcome in outcomes] == [(REFUSED, LAGGING, True)]
+
+
+def test_a_waiting_change_continues_under_the_next_leader() -> None:
+    station = leader_of_three()
+    station.ask(RemovePeer(id="b"))
+    waiting = station.ask(LISTEN)
+    depose(station)
+    station.receive(heartbeat(station, term=2, leader="c"))
+    assert (waiting, [relay.request for relay in station.took(Relay)]) == ([], [LISTEN])
+
+
+def test_in_a_cluster_all_servers_but_one_are_replaced_under_load() -> None:
+    first = of("a", "b", "c")
+    world = World("a", "b", "c", "d", "e", config=simple(first, [Change(LEARNER, "d", "d"), Change(LEARNER, "e", "e")]))
+    leader = world.leader()
+    outcomes: list[Outcome] = []
+    gone = [id for id in "abc" if id != leader.id]
+    changes = ((VOTER, "d", ""), (VOTER, "e", ""), *((REMOVE, id, "") for id in gone))
+    world[gone[0]].node.request(ChangeMembership(changes), outcomes.append)
+    for number in range(10):
+        world["de"[number % 2]].node.request(Command(b"%d" % number), outcomes.append)
+        world.run(0.1)
+    world.run(1.0)
+    assert [outcome.kind for outcome in outcomes] == [OK] * 11
+    for id in ("d", "e", leader.id):
+        raft = world[id].node.raft
+        assert (raft.config.voters, raft.config.joint) == (tuple(sorted(("d", "e", leader.id))), False)
+        assert len(world[id].machine.commands) == 10
+    assert not any(entry.kind == CONFIG for entry in leader.node.raft.log.slice(raft.config_index, raft.log.last_index))

@@ -1,0 +1,155 @@
+"""A server that joins by way of any member."""
+
+from __future__ import annotations
+
+import pytest
+
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
+from raftsim.bughunt.swarm.final_repair import elected
+from raftsim.server.failure_detector import PING_INTERVAL_S, SILENCE_S
+from raftsim.server.node_settings import NodeSettings
+from raftsim.server.requests import INVALID, NO_LEADER, OK, REFUSED, Join, RemovePeer
+from raftsim.sim.world import World
+from tests.sim.scenes import follower
+
+SOON_S = SILENCE_S + 3 * PING_INTERVAL_S
+UUID = "11111111-1111-4111-8111-111111111111"
+
+
+def a_world(*, autopilot: bool = False) -> World:
+    world = World(3, seed=0, raft_protocol=3, node_settings=NodeSettings(autopilot=autopilot))
+    elected(world)
+    world.start_pings()
+    return world
+
+
+def join(world: World, name: str) -> Join:
+    info = world.hosts[name].info
+    return Join(info.id, info.address)
+
+
+def test_a_new_server_joins_as_a_non_voter_by_way_of_follower() -> None:
+    world = a_world()
+    world.add("n4")
+    assert world.ask(follower(world), join(world, "n4")).kind == OK
+    assert members(world) == ["n1", "n2", "n3", "n4"]
+    assert leading(world).config.learners == (world.ids["n4"],)
+    assert world.run_until(lambda: converged(world), SOON_S)
+
+
+def test_the_autopilot_promotes_a_joined_server() -> None:
+    world = a_world(autopilot=True)
+    world.add("n4")
+    assert world.ask("n1", join(world, "n4")).kind == OK
+    assert world.run_until(lambda: world.ids["n4"] in leading(world).config.voters, 30)
+
+
+def test_a_member_that_joins_again_changes_nothing() -> None:
+    world = a_world()
+    index = leading(world).config_index
+    for name in world.names:
+        assert world.ask(follower(world), join(world, name)).kind == OK
+    assert leading(world).config_index == index
+
+
+def test_a_removed_server_can_join_again() -> None:
+    world = a_world()
+    name = follower(world)
+    leaving = world.leave(name)
+    assert world.run_until(lambda: leaving.outcome is not None, SOON_S)
+    world.stop(name)
+    world.run(SOON_S)
+    world.restart(name)
+    assert world.ask(world.leader() or "", join(world, name)).kind == OK
+    assert world.run_until(lambda: name in members(world) and converged(world), SOON_S)
+    assert world.run_until(lambda: set(world.members(name).values()) == {"alive"}, SOON_S)
+
+
+def test_a_server_without_its_data_takes_the_place_at_its_address() -> None:
+    world = a_world()
+    name = follower(world)
+    world.crash(name)
+    address = world.hosts[name].info.address
+    assert world.ask(world.leader() or "", Join(UUID, address)).kind == OK
+    config = leading(world).config
+    assert config.address(UUID) == address
+    assert config.learners == (UUID,)
+    assert world.ids[name] not in config.members()
+
+
+def test_the_last_voter_keeps_its_place() -> None:
+    world = World(1, seed=0, raft_protocol=3)
+    elected(world)
+    outcome = world.ask("n1", Join(UUID, world.hosts["n1"].info.address))
+    assert (outcome.kind, outcome.reason) == (REFUSED, INVALID)
+
+
+def test_a_join_without_a_leader_fails() -> None:
+    world = a_world()
+    world.add("n4")
+    world.partition([["n1"], ["n2"], ["n3"]])
+    world.run(SOON_S)
+    outcome = world.ask("n1", join(world, "n4"))
+    assert (outcome.kind, outcome.reason) == (REFUSED, NO_LEADER)
+    world.heal()
+    elected(world)
+    assert world.ask("n1", join(world, "n4")).kind == OK
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_servers_join_leave_and_move_in_a_bad_network(seed: int) -> None:
+    """All invariants are checked; afterwards all members agree and go on."""
+    world = World(3, seed=seed, raft_protocol=3)
+    elected(world)
+    world.start_pings()
+    world.add("n4")
+    world.submit("n2", join(world, "n4"))
+    world.partition([["n1"]])
+    world.run(1.0)
+    world.heal()
+    world.crash("n3")
+    world.run(0.5)
+    world.readdress("n3")
+    world.submit("n2", join(world, "n3"))
+    world.leave("n1")
+    world.run(2.0)
+    assert world.run_until(lambda: world.leader() is not None and converged(world), 30)
+    world.submit("n4", join(world, "n4"))
+    assert world.run_until(lambda: "n4" in members(world) and converged(world), 30)
+    moved = world.hosts["n3"].info.address
+    assert world.run_until(lambda: leading(world).config.address(world.ids["n3"]) == moved, SOON_S)
+    assert world.ask("n2", put("a", "b")).kind == OK
+
+
+def test_a_removed_server_without_its_data_joins_as_a_new_one() -> None:
+    """It begins with the first configuration, in which it is a voter, but it is no witness of the cluster's past."""
+    world = a_world(autopilot=True)
+    name = follower(world)
+    assert world.ask(world.leader() or "", RemovePeer(id=world.ids[name])).kind == OK
+    world.wipe(name)
+    world.restart(name)
+    world.run(SOON_S)
+    assert name not in members(world)
+    assert world.ask(world.leader() or "", join(world, name)).kind == OK
+    assert world.run_until(lambda: world.ids[name] in leading(world).config.voters and converged(world), 40)
+
+
+def test_only_a_server_that_was_removed_while_it_was_cut_off_seeks_its_cluster() -> None:
+    """A running server that an operator removed stays outside."""
+    world = a_world()
+    world.add("n4")
+    assert world.ask("n1", join(world, "n4")).kind == OK
+    away, gone = (name for name in world.names if name != world.leader() and name != "n4")
+    world.partition([[away]])
+    for name in (away, gone):
+        assert world.ask(world.leader() or "", RemovePeer(id=world.ids[name])).kind == OK
+    world.heal()
+    world.run(SOON_S)
+    assert {name: world.hosts[name].node.view.lacks_leader for name in (away, gone, "n4")} == {
+        away: True,
+        gone: False,
+        "n4": False,
+    }
+    assert world.ask(world.leader() or "", join(world, away)).kind == OK
+    assert world.run_until(lambda: not world.hosts[away].node.view.lacks_leader, SOON_S)

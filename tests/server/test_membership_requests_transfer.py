@@ -1,0 +1,310 @@
+"""Transfer of leadership by an operator: possible targets, outcomes, and requests of clients meanwhile."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from raftsim.raft.config import LEARNER, Change, Config, Server, initial, of, simple
+from raftsim.raft.messages import TimeoutNow, Vote
+from raftsim.raft.roles import FOLLOWER, LEADER
+from raftsim.raft.settings import Settings
+from raftsim.server.requests import (
+    NOT_A_VOTER,
+    NOT_FOUND,
+    NOT_TAKEN,
+    OK,
+    REFUSED,
+    STOPPED,
+    TRANSFERRING,
+    UNKNOWN,
+    ChangeMembership,
+    Command,
+    Outcome,
+    Relay,
+    RelayReply,
+    RemovePeer,
+    TransferLeadership,
+)
+from tests.server.harness import ALL, Station, World, acknowledge, follower_of_b, heartbeat, leader_of_three
+
+THREE = of("a", "b", "c")
+
+
+def handed(target: str) -> Outcome:
+    own, other = ({"id": id, "address": id} for id in ("a", target))
+    return Outcome(OK, {"noop": target == "a", "from": own, "to": other})
+
+
+def taken_by(station: Station, target: str) -> None:
+    """The target requests the vote and gets it."""
+    log = station.node.raft.log
+    station.receive(Vote(station.node.raft.term + 1, target, "a", log.last_index, log.last_term, force=True))
+    station.sync()
+
+
+def silent(station: Station, seconds: float) -> None:
+    """The target does not start an election, and the other follower continues to reply."""
+    end = station.clock.time + seconds
+    while station.clock.time < end:
+        station.wait(0.1)
+        acknowledge(station, by="c")
+
+
+# targets
+
+
+NAMED = [TransferLeadership(id="b"), TransferLeadership(address="b"), TransferLeadership()]
+
+
+@pytest.mark.parametrize("request_", NAMED)
+def test_it_is_ok_when_leadership_was_given_up(request_: TransferLeadership) -> None:
+    station = leader_of_three()
+    acknowledge(station, by="c")
+    station.wait(0.1)
+    acknowledge(station, by="b")  # the latest contact, so the best target
+    station.took(object)
+    outcomes = station.ask(request_)
+    assert [message.dst for message in station.took(TimeoutNow)] == ["b"]
+    assert outcomes == []
+    taken_by(station, "b")
+    assert outcomes == [handed("b")]
+    assert station.node.raft.role == FOLLOWER
+
+
+@pytest.mark.parametrize("request_", [TransferLeadership(id="a"), TransferLeadership(address="a")])
+def test_to_the_leader_itself_is_nothing_to_do(request_: TransferLeadership) -> None:
+    station = leader_of_three()
+    assert station.ask(request_) == [handed("a")]
+    assert (station.took(TimeoutNow), station.node.raft.transfer_target) == ([], None)
+
+
+NOBODY = [
+    (TransferLeadership(id="z"), {"id": "z"}),
+    (TransferLeadership(address="host:9"), {"address": "host:9"}),
+]
+
+
+@pytest.mark.parametrize(("request_", "wanted"), NOBODY)
+def test_a_server_that_is_no_member_is_not_found(request_: TransferLeadership, wanted: dict[str, str]) -> None:
+    assert leader_of_three().ask(request_) == [Outcome(REFUSED, reason=NOT_FOUND, detail=wanted)]
+
+
+def leader_of(config: Config) -> Station:
+    station = Station("a", config)
+    station.wait(station.deadline)
+    for _ in range(3):
+        station.sync()
+    assert station.node.raft.role == LEADER
+    return station
+
+
+def test_a_non_voter_cannot_lead() -> None:
+    station = leader_of(simple(of("a"), [Change(LEARNER, "d", "host:4")]))
+    assert station.ask(TransferLeadership(id="d")) == [Outcome(REFUSED, reason=NOT_A_VOTER, detail="d")]
+    assert station.ask(TransferLeadership(address="host:4")) == [Outcome(REFUSED, reason=NOT_A_VOTER, detail="d")]
+
+
+def test_a_single_server_cannot_transfer_leadership() -> None:
+    station = leader_of(of("a"))
+    assert station.ask(TransferLeadership()) == [Outcome(REFUSED, reason=NOT_A_VOTER, detail="there is no other voter")]
+
+
+def test_the_answer_names_ids_and_addresses() -> None:
+    config = initial([Server("one", "host:1"), Server("a", "host:2")])
+    station = Station("a", config)
+    station.node.raft.lead(0.0)
+    (outcome,) = station.ask(TransferLeadership(address="host:2"))
+    assert outcome.value["from"] == outcome.value["to"] == {"id": "a", "address": "host:2"}
+
+
+# outcomes
+
+
+def test_one_at_a_time() -> None:
+    station = leader_of_three()
+    first = station.ask(TransferLeadership(id="b"))
+    for request in (TransferLeadership(id="b"), TransferLeadership(id="c"), TransferLeadership()):
+        assert station.ask(request) == [Outcome(REFUSED, reason=TRANSFERRING, detail="to b")]
+    taken_by(station, "b")
+    assert first == [handed("b")]
+
+
+def test_not_taken_within_an_election_timeout_it_is_given_up_and_may_be_tried_again() -> None:
+    station = leader_of_three()
+    outcomes = station.ask(TransferLeadership(id="b"))
+    silent(station, 0.9)
+    assert outcomes == []
+    silent(station, 0.4)
+    assert outcomes == [Outcome(UNKNOWN, reason=NOT_TAKEN, detail="b")]  # b may get the TimeoutNow now
+    again = station.ask(TransferLeadership(id="c"))
+    taken_by(station, "c")
+    assert again == [handed("c")]
+    assert len(outcomes) == 1
+
+
+def test_to_a_server_that_does_not_catch_up_it_is_refused() -> None:
+    """It gets no TimeoutNow, so it cannot take over later."""
+    station = leader_of_three()
+    station.ask(Command(b"b lacks this"))
+    outcomes = station.ask(TransferLeadership(id="b"))
+    silent(station, 1.3)
+    assert station.took(TimeoutNow) == []
+    assert outcomes == [Outcome(REFUSED, reason=NOT_TAKEN, detail="b")]
+
+
+@pytest.mark.parametrize(("told", "kind"), [(True, UNKNOWN), (False, REFUSED)])
+def test_a_leader_that_resigns_meanwhile_has_not_handed_over(told: bool, kind: str) -> None:
+    """Without a quorum it resigns in its own term, and there may be no other leader at all."""
+    station = leader_of_three()
+    if not told:
+        station.ask(Command(b"b lacks this"))
+    outcomes = station.ask(TransferLeadership(id="b"))
+    station.wait(2.0)
+    assert station.node.raft.role != LEADER
+    assert outcomes == [Outcome(kind, reason=NOT_TAKEN, detail="b")]
+
+
+@pytest.mark.parametrize("how", ["stopped", "out of time"])
+def test_an_interrupted_transfer_is_unknown(how: str) -> None:
+    """After `refused`, an operator relied on the old leader, although another one had taken over at that moment."""
+    station = leader_of_three(request_timeout_s=0.5)
+    outcomes = station.ask(TransferLeadership(id="b"))
+    if how == "stopped":
+        station.node.stop()
+    else:
+        silent(station, 0.6)
+    assert [outcome.kind for outcome in outcomes] == [UNKNOWN]
+    taken_by(station, "b")
+    assert len(outcomes) == 1
+
+
+def test_asked_of_a_follower_it_is_done_by_the_leader() -> None:
+    station = follower_of_b()
+    outcomes = station.ask(TransferLeadership(id="c"))
+    (relay,) = station.took(Relay)
+    assert (relay.dst, relay.request, outcomes) == ("b", TransferLeadership(id="c"), [])
+    value: dict[str, Any] = {"noop": False, "from": {}, "to": {}}
+    station.receive(RelayReply("b", "a", relay.id, Outcome(OK, value)))
+    assert outcomes == [Outcome(OK, value, forwarded=True)]
+
+
+# Requests of clients during a change of leader: by transfer, or by the death of its process.
+
+# followers
+
+
+def test_commands_wait_and_are_done_by_the_next_leader() -> None:
+    station = leader_of_three()
+    station.ask(TransferLeadership(id="b"))
+    outcomes = station.ask(Command(b"x"), Command(b"y"))
+    assert (outcomes, station.node.raft.log.last_index) == ([], 2)
+    taken_by(station, "b")
+    assert (outcomes, station.took(Relay)) == ([], [])
+    station.receive(heartbeat(station, term=2, leader="b"))
+    station.sync()
+    relays = station.took(Relay)
+    assert [(relay.dst, relay.request) for relay in relays] == [("b", Command(b"x")), ("b", Command(b"y"))]
+    for relay in relays:
+        station.receive(RelayReply("b", "a", relay.id, Outcome(OK, 7)))
+    assert outcomes == [Outcome(OK, 7, forwarded=True)] * 2
+
+
+def test_commands_wait_and_are_done_here_if_the_transfer_fails() -> None:
+    station = leader_of_three()
+    station.ask(TransferLeadership(id="b"))
+    outcomes = station.ask(Command(b"x"))
+    silent(station, 1.3)
+    station.sync()
+    acknowledge(station, by="c")
+    assert [outcome.kind for outcome in outcomes] == [OK]
+    assert station.machine.commands == [b"x"]
+
+
+def test_a_forwarded_command_that_waits_is_returned_to_the_follower() -> None:
+    station = leader_of_three()
+    station.ask(TransferLeadership(id="b"))
+    station.receive(Relay("c", "a", 9, Command(b"x")))
+    assert station.took(RelayReply) == []
+    taken_by(station, "b")
+    station.receive(heartbeat(station, term=2, leader="b"))
+    (reply,) = station.took(RelayReply)
+    assert (reply.dst, reply.id, reply.outcome.reason) == ("c", 9, "not leader")
+
+
+def test_reads_go_on() -> None:
+    station = leader_of_three()
+    station.ask(TransferLeadership(id="b"))
+    outcomes = station.ask(ALL)
+    acknowledge(station, by="c")
+    assert outcomes == [Outcome(OK, ())]
+
+
+def test_a_change_of_members_waits_for_the_end_of_it() -> None:
+    station = leader_of_three(settings=Settings(check_quorum=False))
+    station.ask(TransferLeadership(id="b"))
+    outcomes = station.ask(RemovePeer(id="b"), ChangeMembership(((LEARNER, "d", "host:4"),)))
+    silent(station, 1.3)
+    for _ in range(2):
+        station.sync()
+        acknowledge(station, by="c")
+    assert outcomes == [Outcome(OK), Outcome(OK)]
+    assert station.node.raft.config.members() == ("a", "c", "d")
+
+
+def test_a_stop_answers_every_request() -> None:
+    station = leader_of_three()
+    station.ask(TransferLeadership(id="b"))
+    outcomes = station.ask(Command(b"x"))
+    station.node.stop()
+    assert outcomes == [Outcome(REFUSED, reason=STOPPED)]
+
+
+# servers together
+
+
+def test_in_a_cluster_no_command_is_lost_or_done_twice() -> None:
+    world = World("a", "b", "c")
+    leader = world.leader()
+    outcomes: list[Outcome] = []
+    for number in range(6):
+        for id in "abc":
+            world[id].node.request(Command(b"%d%s" % (number, id.encode())), outcomes.append)
+        if number % 2:
+            asked = world["abc"[number % 3]]
+            asked.node.request(TransferLeadership(), outcomes.append)
+        world.run(0.3)
+    last = world.leader()
+    assert [outcome.kind for outcome in outcomes] == [OK] * 21
+    assert len(last.machine.commands) == len(set(last.machine.commands)) == 18
+    assert (last.node.raft.term, leader.node.raft.term) == (4, 4)
+
+
+# a link that is refused
+
+
+def test_a_refused_link_reaches_the_core() -> None:
+    station = follower_of_b()
+    far = station.deadline
+    station.node.link_refused("c")
+    station.turn()
+    assert (station.node.raft.leader, station.deadline) == ("b", far)
+    station.node.link_refused("b")
+    assert station.turn_wanted
+    station.turn()
+    assert (station.node.raft.leader, station.node.view.status()["leader"]) == (None, None)
+    assert station.deadline <= station.clock.time + station.settings.failover_delay_max_s
+
+
+def test_requests_under_way_to_a_leader_that_is_gone_are_not_refused_for_that() -> None:
+    """The command may have taken effect; the read is sent again."""
+    station = follower_of_b()
+    command, query = station.ask(Command(b"x")), station.ask(ALL)
+    station.node.link_lost("b")
+    station.node.link_refused("b")
+    station.turn()
+    assert ([outcome.kind for outcome in command], query) == ([UNKNOWN], [])
+    station.took(object)
+    station.receive(heartbeat(station, term=2, leader="c"))
+    assert [relay.dst for relay in station.took(Relay)] == ["c"]

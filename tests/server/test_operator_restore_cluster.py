@@ -1,0 +1,254 @@
+"""An operator's restore among crashes and changes of the leader: all or nothing, and the same on every server."""
+
+from __future__ import annotations
+
+import math
+from random import Random
+
+import pytest
+
+from raftsim.bughunt.swarm.client_requests import get, put
+from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
+from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.machine.sessions import UNKNOWN_SESSION, register_command, session_command
+from raftsim.machine.variable_commands import put_command
+from raftsim.raft.config import LEARNER
+from raftsim.server import operator_restore
+from raftsim.server.node_settings import NodeSettings
+from raftsim.server.requests import INVALID, OK, REFUSED, UNKNOWN, Command, Query, ReadState
+from raftsim.sim.simulation import PendingOutcome
+from raftsim.sim.world import World
+from tests.sim.scenes import change
+
+KEYS = 40
+END = 2  # the first byte of the last step
+
+
+@pytest.fixture(autouse=True)
+def _small_parts(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Makes the parts small, so that a restore takes some seconds in a slow network."""
+    monkeypatch.setattr(operator_restore, "PART_BYTES", 60)
+
+
+def archive() -> list[bytes]:
+    """The state of another cluster, whose log is much longer than the one that is restored."""
+    world = World(1)
+    leader = elected(world)
+    for number in range(KEYS):
+        assert world.ask(leader, put(f"k{number}", "restored")).kind == OK
+    for number in range(200):
+        assert world.ask(leader, put("k0", f"{number}")).kind == OK
+    assert world.ask(leader, Command(register_command(0))).kind == OK
+    return state_of(world, leader)
+
+
+def state_of(world: World, name: str) -> list[bytes]:
+    node = world.hosts[name].node
+    assert node is not None
+    return list(node.router._machine.snapshot())
+
+
+def states(world: World) -> set[bytes]:
+    """The states of all members, once they agree."""
+    assert world.run_until(lambda: converged(world), 20)
+    return {b"".join(state_of(world, name)) for name in members(world)}
+
+
+def values(world: World) -> dict[str, str]:
+    """Values by path, as the leader's clients read them."""
+    found = world.ask(elected(world), Query(("list", "default", "")))
+    assert found.kind == OK
+    paths = [each["Path"] for each in found.value["variables"]]
+    return {path: world.ask(elected(world), get(path)).value["variable"]["Items"]["value"] for path in paths}
+
+
+def finish(world: World, restoring: PendingOutcome) -> str:
+    """Wait for the end of a restore. Returns its outcome."""
+    assert world.run_until(lambda: restoring.outcome is not None, 120)
+    assert restoring.outcome is not None
+    return restoring.outcome.kind
+
+
+def part_number(restoring: PendingOutcome) -> int:
+    """The number of the part that the restore has reached."""
+    return int.from_bytes(restoring.request.data[9:13], "big")  # type: ignore[union-attr]
+
+
+def step_kind(restoring: PendingOutcome) -> int:
+    return restoring.request.data[0]  # type: ignore[union-attr]
+
+
+@pytest.mark.parametrize("asked", ["the leader", "a follower"])
+def test_all_servers_have_the_state_that_was_restored(asked: str) -> None:
+    world = World(3, seed=3)
+    leader = elected(world)
+    for path in ("k1", "gone"):
+        assert world.ask(leader, put(path, "before")).kind == OK
+    name = leader if asked == "the leader" else next(other for other in world.names if other != leader)
+    restoring = world.restore(name, archive())
+    world.run(0.05)
+    during = world.submit(leader, put("k2", "during"))  # written to the state that will be replaced
+    assert finish(world, restoring) == OK
+    assert during.outcome is not None
+    assert during.outcome.kind == OK
+    assert len(states(world)) == 1
+    found = values(world)
+    assert found == {"k0": "199"} | {f"k{number}": "restored" for number in range(1, KEYS)}
+    settle(world)
+
+
+def test_a_snapshot_of_any_server_can_be_restored_in_another_cluster() -> None:
+    world = World(3, seed=8)
+    leader = elected(world)
+    assert world.ask(leader, put("k1", "mine")).kind == OK
+    follower = next(name for name in world.names if name != leader)
+    taken = world.ask(follower, ReadState()).value
+    assert len(taken.meta.config.servers) == 3
+    other = World(1, seed=9)
+    assert finish(other, other.restore(elected(other), taken.parts)) == OK
+    assert values(other) == {"k1": "mine"}
+    settle(other)
+
+
+def test_a_restore_does_not_take_over_indexes() -> None:
+    """The archive's indexes are far ahead of this log: later writes would reach the same indexes again."""
+    world = World(3, seed=4)
+    restoring = world.restore(elected(world), archive())
+    assert finish(world, restoring) == OK
+    assert restoring.outcome is not None
+    index = restoring.outcome.value["index"]
+    found = world.ask(elected(world), Query(("list", "default", "")))
+    assert {each["ModifyIndex"] for each in found.value["variables"]} == {found.value["index"]} == {index}
+    assert world.ask(elected(world), put("k1", "later")).value["index"] > index
+
+
+def test_blocking_queries_wake() -> None:
+    world = World(3, seed=5)
+    leader = elected(world)
+    before = world.ask(leader, put("k1", "before")).value["index"]
+    waiting = [world.submit(leader, Query(("get", "default", path), after=before, wait_s=60)) for path in ("k1", "no")]
+    world.run(1)
+    assert [each.outcome for each in waiting] == [None, None]
+    restoring = world.restore(leader, archive())
+    assert finish(world, restoring) == OK
+    assert restoring.outcome is not None
+    assert [each.outcome and each.outcome.value["index"] for each in waiting] == [restoring.outcome.value["index"]] * 2
+
+
+def test_sessions_end() -> None:
+    """No server could tell whether the restored state has already applied a command that is sent again."""
+    world = World(3, seed=6)
+    leader = elected(world)
+    session = world.ask(leader, Command(register_command(0))).value["value"]
+    write = Command(session_command(session, 1, put_command("default", "mine", {"value": "x"}, None, 0)))
+    assert world.ask(leader, write).value["outcome"] == "ok"
+    assert finish(world, world.restore(leader, archive())) == OK
+    assert world.ask(leader, write).value == {"outcome": "refused", "reason": UNKNOWN_SESSION}
+    assert "mine" not in values(world)
+
+
+def test_an_invalid_state_changes_nothing_and_stops_no_server() -> None:
+    world = World(3, seed=7)
+    leader = elected(world)
+    assert world.ask(leader, put("k1", "before")).kind == OK
+    for bad in ([b"junk" * 50], [], archive()[:-1], [*archive(), b"more"]):
+        restoring = world.restore(leader, bad)
+        assert finish(world, restoring) == REFUSED
+        assert restoring.outcome is not None
+        assert restoring.outcome.reason == INVALID
+        assert restoring.outcome.detail.startswith("not a state of this machine: ")
+    assert len(world.alive) == 3
+    assert values(world) == {"k1": "before"}
+
+
+def test_a_new_server_gets_the_restored_state_by_snapshot() -> None:
+    world = World(3, seed=8, node_settings=NodeSettings(snapshot_threshold_entries=10, trailing_entries=5))
+    restoring = world.restore(elected(world), archive())
+    assert finish(world, restoring) == OK
+    world.run(1)
+    assert restoring.outcome is not None
+    assert leading(world).log.base_index == restoring.outcome.value["index"]  # the parts are gone
+    world.add("n4")
+    assert change(world, n4=LEARNER).kind == OK
+    assert len(states(world)) == 1
+
+
+@pytest.mark.parametrize("crash", [0, 3, 20])
+def test_a_new_leader_continues_a_restore(crash: int) -> None:
+    world = World(3, seed=9)
+    leader = elected(world)
+    name = next(other for other in world.names if other != leader)
+    restoring = world.restore(name, archive())
+    assert world.run_until(lambda: part_number(restoring) >= crash, 20)
+    world.crash(leader)
+    assert finish(world, restoring) == OK
+    world.restart(leader)
+    assert len(states(world)) == 1
+    assert len(values(world)) == KEYS
+
+
+def test_a_crash_of_the_requested_server_cancels_the_restore() -> None:
+    world = World(3, seed=10)
+    leader = elected(world)
+    assert world.ask(leader, put("k1", "before")).kind == OK
+    name = next(other for other in world.names if other != leader)
+    restoring = world.restore(name, archive())
+    assert world.run_until(lambda: part_number(restoring) >= 10, 20)
+    world.crash(name)
+    assert finish(world, restoring) == REFUSED
+    world.restart(name)
+    assert values(world) == {"k1": "before"}
+    assert finish(world, world.restore(name, archive())) == OK  # parts of the old restore do not disturb a new one
+    assert len(values(world)) == KEYS
+    settle(world)
+
+
+@pytest.mark.parametrize("lost", ["the word", "the answer"])
+def test_a_crash_at_the_last_step_leaves_the_outcome_unknown(lost: str) -> None:
+    world = World(3, seed=11)
+    leader = elected(world)
+    assert world.ask(leader, put("k1", "before")).kind == OK
+    name = next(other for other in world.names if other != leader)
+    restoring = world.restore(name, archive())
+    assert world.run_until(lambda: step_kind(restoring) == END, 20)
+    world.cut(*((name, leader) if lost == "the word" else (leader, name)))
+    world.run(0.1)
+    world.crash(name)
+    assert finish(world, restoring) == UNKNOWN
+    settle(world)
+    assert len(states(world)) == 1
+    assert (values(world)["k1"] == "before") is (lost == "the word")
+
+
+@pytest.mark.slow
+def test_storms() -> None:
+    """Under random faults a restore takes effect completely or not at all, and its outcome is true."""
+    assert {storm(seed) for seed in range(25)} >= {OK, REFUSED}
+
+
+def storm(seed: int) -> str:
+    rng = Random(f"{seed}/storm")
+    settings = NodeSettings(snapshot_threshold_entries=7, trailing_entries=2, leader_wait_s=1.5)
+    world = World(3, seed=seed, node_settings=settings)
+    assert world.ask(elected(world), put("mark", "before")).kind == OK
+    state = archive()
+    restoring = world.restore(rng.choice(world.names), state)
+    aim = rng.choice([rng.randrange(len(state[-1]) // operator_restore.PART_BYTES), math.inf])  # or the last step
+    world.run_until(lambda: part_number(restoring) >= aim or step_kind(restoring) == END, 30)
+    while restoring.outcome is None:
+        world.run(rng.choice([0.0005, 0.002, 0.3]))
+        name = rng.choice(world.names)
+        if name not in world.alive:
+            world.restart(name)
+        elif rng.random() < 0.4:
+            world.crash(name)
+        elif rng.random() < 0.5:
+            world.isolate(name)
+        else:
+            world.heal()
+    settle(world)
+    assert len(states(world)) == 1
+    happened = len(values(world)) >= KEYS
+    assert happened is not (values(world).get("mark") == "before"), "half of it happened"
+    assert restoring.outcome.kind == UNKNOWN or (restoring.outcome.kind == OK) is happened
+    return restoring.outcome.kind

@@ -1,0 +1,109 @@
+"""Servers of two versions in one cluster: new commands wait for the last upgrade; then a downgrade is impossible."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from raftsim.bughunt.swarm.client_requests import put
+from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.machine.acl_commands import delete_policies_command, if_unchanged_command
+from raftsim.machine.variable_commands import LOCKS_SINCE, acquire_command, release_command
+from raftsim.server.node_settings import NodeSettings
+from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL
+from raftsim.server.requests import INVALID, OK, REFUSED, TOO_OLD, Command, Outcome, RenewLock
+from raftsim.sim.world import World
+
+ACQUIRE = Command(acquire_command("default", "job", None, 0, "one", 10**10, 10**10))
+RELEASE = Command(release_command("default", "job", 0, "one"))
+
+
+def restart(world: World, name: str, speaks: int) -> None:
+    if name in world.alive:
+        world.stop(name)
+    world.set_peer_protocol(name, speaks)
+    world.restart(name)
+    elected(world)
+    world.run(1.0)
+
+
+def behind(outcome: Outcome, needed: int = LOCKS_SINCE) -> Iterable[str]:
+    assert (outcome.kind, outcome.reason) == (REFUSED, TOO_OLD)
+    assert outcome.detail["needed"] == needed
+    names: Iterable[str] = outcome.detail["servers"]
+    return names
+
+
+def test_a_lock_is_refused_by_every_server_until_all_are_upgraded() -> None:
+    world = World(3, seed=1, peer_protocol=OLDEST_PROTOCOL)
+    elected(world)
+    for name in world.names:
+        for asked in world.names:
+            assert behind(world.ask(asked, ACQUIRE))
+            assert behind(world.ask(asked, RenewLock("default", "job", "one")))
+        assert world.ask(name, put("app", name)).kind == OK  # commands that all versions know still work
+        restart(world, name, PEER_PROTOCOL)
+    assert world.ask("n1", ACQUIRE).value["result"] == "ok"
+    settle(world)
+
+
+def test_an_unknown_server_counts_as_old() -> None:
+    world = World(3, seed=2, down=["n3"], peer_protocol=PEER_PROTOCOL)
+    assert behind(world.ask(elected(world), ACQUIRE)) == [world.ids["n3"]]
+    world.restart("n3")
+    world.run(1.0)
+    assert world.ask(elected(world), ACQUIRE).value["result"] == "ok"
+    # A client with a lock can release it, even if a server is away.
+    world.crash("n3")
+    restart(world, elected(world), PEER_PROTOCOL)
+    assert world.ask(elected(world), RELEASE).value["result"] == "ok"
+
+
+def test_a_lock_does_not_let_newer_commands_through() -> None:
+    world = World(3, seed=6, peer_protocol=LOCKS_SINCE)
+    restart(world, "n2", PEER_PROTOCOL)
+    change = Command(if_unchanged_command(1, delete_policies_command(["p"])))
+    for _ in range(2):
+        for name in world.names:
+            assert "n2.global" not in behind(world.ask(name, change), PEER_PROTOCOL)
+        assert world.ask("n1", ACQUIRE).value["result"] == "ok"
+    restart(world, "n1", PEER_PROTOCOL)
+    restart(world, "n3", PEER_PROTOCOL)
+    assert world.ask("n1", change).kind == OK
+
+
+def test_an_old_server_stops_at_an_entry_it_does_not_know() -> None:
+    world = World(3, seed=3)
+    leader = elected(world)
+    assert world.ask(leader, ACQUIRE).kind == OK
+    follower = next(name for name in world.names if name != leader)
+    restart(world, follower, OLDEST_PROTOCOL)
+    why = "the entry at index 3 is of peer protocol 7, and this server speaks 6: upgrade it"
+    assert world.hosts[follower].halted == why
+    restart(world, follower, PEER_PROTOCOL)
+    settle(world)
+
+
+def test_an_old_server_stops_at_a_snapshot_it_does_not_know() -> None:
+    world = World(3, seed=4, node_settings=NodeSettings(snapshot_threshold_entries=5, trailing_entries=0))
+    leader = elected(world)
+    assert world.ask(leader, ACQUIRE).kind == OK
+    for number in range(10):
+        assert world.ask(leader, put("app", str(number))).kind == OK
+    world.run(1.0)
+    follower = next(name for name in world.names if name != leader)
+    restart(world, follower, OLDEST_PROTOCOL)
+    assert world.hosts[follower].halted.startswith("the state in the snapshot is of peer protocol 7")
+
+
+def test_a_restore_is_refused_during_an_upgrade() -> None:
+    world = World(3, seed=5)
+    restart(world, "n2", OLDEST_PROTOCOL)
+    handle = world.restore(elected(world), [b"whatever it is"])
+    assert world.run_until(lambda: handle.outcome is not None, 5.0)
+    assert handle.outcome is not None
+    assert list(behind(handle.outcome)) == ["n2.global"]
+    restart(world, "n2", PEER_PROTOCOL)
+    handle = world.restore(elected(world), [b"whatever it is"])
+    assert world.run_until(lambda: handle.outcome is not None, 5.0)
+    assert handle.outcome is not None
+    assert handle.outcome.reason == INVALID
