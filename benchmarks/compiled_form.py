@@ -12,7 +12,7 @@ import sys
 from types import TracebackType
 from typing import TYPE_CHECKING, Self
 
-from raftsim.cli.runs.compiled_form import builds_folder
+from raftsim.cli.compiled_form import builds_folder
 from raftsim.compiled.import_hook import existing_build, use_compiled
 
 if TYPE_CHECKING:

@@ -42,7 +42,7 @@ _NO_LEADER = (
     " See: raftsim guide lost-quorum"
 )
 _ONE_ERROR = re.compile(r"1 error occurred:\n\t\* ")  # the list of a single error: its reason belongs on the first line
-_HINTS = {
+_HINTS = {  # by the error text of Nomad or of Go's HTTP server
     "No cluster leader": _NO_LEADER,
     "Client sent an HTTP request to an HTTPS server.": (
         "the server has TLS: its address begins with https. See: raftsim guide turn-on-tls"
@@ -121,7 +121,8 @@ class Client:
     def at(self, address: str) -> Client:
         """A client of another server of the same cluster, with the same headers. Raises Failure for a bad address."""
         other = Client(address, tls=self.tls)
-        other.headers, other.common = self.headers, self.common
+        other.headers = self.headers
+        other.common = self.common
         return other
 
     def ask(self, path: str, document: object = None, **query: str) -> Answer:

@@ -13,9 +13,10 @@ from raftsim.base.errors import Failure
 
 if TYPE_CHECKING:
     from raftsim.api_client.http_proxy import HttpProxy
-
-if TYPE_CHECKING:
-    from raftsim.api_client.http_proxy import HttpProxy
+_NAME_MISMATCH_CODES: Final = (62, 64)  # OpenSSL's X509_V_ERR_HOSTNAME_MISMATCH and X509_V_ERR_IP_ADDRESS_MISMATCH
+_NAME_HINT: Final = "-tls-server-name or NOMAD_TLS_SERVER_NAME tell the name to expect, such as server.global.nomad."
+_CA_HINT: Final = "-ca-cert or NOMAD_CACERT name the CA to trust."
+_CERTIFICATE_HINT: Final = "-client-cert and -client-key, or NOMAD_CLIENT_CERT and NOMAD_CLIENT_KEY, name it."
 
 
 class TlsOptions(NamedTuple):
@@ -27,12 +28,6 @@ class TlsOptions(NamedTuple):
     client_key: str = ""
     tls_server_name: str = ""
     tls_skip_verify: bool = False
-
-
-_OTHER_NAME: Final = "Hostname mismatch", "IP address mismatch"
-_NAME_HINT: Final = "-tls-server-name or NOMAD_TLS_SERVER_NAME tell the name to expect, such as server.global.nomad."
-_CA_HINT: Final = "-ca-cert or NOMAD_CACERT name the CA to trust."
-_CERTIFICATE_HINT: Final = "-client-cert and -client-key, or NOMAD_CLIENT_CERT and NOMAD_CLIENT_KEY, name it."
 
 
 class Connector:
@@ -122,5 +117,5 @@ class TlsConnector(TcpConnector):
         if reason == NO_TLS:
             return reason, "without TLS, the address begins with http."
         if isinstance(error, ssl.SSLCertVerificationError):
-            return reason, _NAME_HINT if any(words in reason for words in _OTHER_NAME) else _CA_HINT
+            return reason, _NAME_HINT if error.verify_code in _NAME_MISMATCH_CODES else _CA_HINT
         return reason, _CERTIFICATE_HINT if "certificate" in reason else ""

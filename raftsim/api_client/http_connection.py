@@ -1,4 +1,4 @@
-"""HTTP/1.1 over a socket. The commands do not use `http.client`, because its import takes longer than their work."""
+"""HTTP/1.1 over a socket. `http.client` isn't used because importing it takes longer than most commands run."""
 
 from __future__ import annotations
 

@@ -81,7 +81,8 @@ COMMANDS = {
 def _lazy(name: str, first: bool, summary: str) -> Lazy:
     """The command in commands/NAME.py. Its function has the same name, with `_` if that is a built-in of Python."""
     module = name.replace("-", "_")
-    return Lazy(f"raftsim.cli.commands.{module}:{module}{'_' * hasattr(builtins, module)}", summary, first)
+    function = f"{module}_" if hasattr(builtins, module) else module
+    return Lazy(f"raftsim.cli.commands.{module}:{function}", summary, first)
 
 
 raftsim = GoGroup(

@@ -55,7 +55,7 @@ def _run(args: list[str]) -> int:
     if args[:1] and args[0] in _VERSION_FLAGS:
         args = ["version", *args[1:]]
     if args == ["version"]:  # without click, which takes longer to load than Python
-        from raftsim.cli.runs.compiled_form import print_version
+        from raftsim.cli.compiled_form import print_version
 
         print_version()
         return 0

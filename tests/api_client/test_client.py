@@ -12,9 +12,8 @@ from types import SimpleNamespace
 import pytest
 
 from raftsim.api_client import client as api_client
-from raftsim.api_client import http_connection
+from raftsim.api_client import http_connection, log_stream
 from raftsim.api_client.client import ApiError, Client
-from raftsim.cli.commands import monitor
 from raftsim.cli.main import main
 from raftsim.ops.why import collect_status
 from tests.api_client.test_http_connection import OK
@@ -141,7 +140,7 @@ def test_a_command_gives_up_although_single_bytes_come(
 def test_a_monitored_log_without_a_whole_line_ends(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(monitor, "FRAME_TIMEOUT_S", 0.2)
+    monkeypatch.setattr(log_stream, "FRAME_TIMEOUT_S", 0.2)
     with dripping(LONG, b" ") as address:
         assert main(["monitor", f"-address={address}"]) == 1
     error = "Error monitoring the log: the server sent no whole line of its log within 0.2 s\n"

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.cli.runs.compiled_form import builds_folder
+from raftsim.cli.compiled_form import builds_folder
 from raftsim.compiled.import_hook import use_compiled
 
 # The beginnings of the names of tests, by the reason

@@ -15,7 +15,7 @@ from raftsim.compiled import import_hook, modules
 
 DAMAGED = f"""
 import sys
-from raftsim.cli.runs.compiled_form import use_compiled_form
+from raftsim.cli.compiled_form import use_compiled_form
 from raftsim.compiled.import_hook import is_used
 use_compiled_form()
 import {modules.PACKAGE}.raft.raft

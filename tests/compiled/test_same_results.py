@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from benchmarks.compiled_form import CompiledForm
-from raftsim.cli.runs.compiled_form import builds_folder
+from raftsim.cli.compiled_form import builds_folder
 from tests.cli.terminal import environment
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
 SEEDS = range(200)
 FREED = """
 import gc, weakref
-from raftsim.cli.runs.compiled_form import use_compiled_form
+from raftsim.cli.compiled_form import use_compiled_form
 assert not use_compiled_form()
 from raftsim.machine.standard import standard_machine
 from raftsim.server.requests import ReadState

@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 from textwrap import fill
 
-from raftsim.cli.printing import run_output
+from raftsim.scenario import titles
 from raftsim.scenario.language.load import load
 from raftsim.scenario.language.simulated_only import only_simulated
 from tests.docs.pages import DOCS
@@ -54,9 +54,7 @@ HINT = re.compile(r"^# (Prevent it|See the outage): (raftsim run (\S+) (.*))$", 
 
 def entry(name: str) -> str:
     scenario = load(str(FOLDER / f"{name}.yaml"))
-    line = (
-        f"- [{name}](../../scenarios/{name}.yaml){'*' * bool(only_simulated(scenario))}: {run_output.title(scenario)}"
-    )
+    line = f"- [{name}](../../scenarios/{name}.yaml){'*' * bool(only_simulated(scenario))}: {titles.title(scenario)}"
     if bugs := ", ".join(f"`{mutant}`" for story, mutant, _ in TRAPS if story == name):
         line += f" ({bugs})"
     if name.startswith("outages/"):

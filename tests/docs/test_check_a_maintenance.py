@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from raftsim.cli.runs.inline_steps import STEPS
 from raftsim.products.facts import PRODUCTS
+from raftsim.scenario.language.operator_words import STEPS
 from tests.docs.pages import DOCS
 from tests.docs.tables import tables
 

@@ -6,7 +6,6 @@ from dataclasses import fields
 
 import pytest
 
-from raftsim.cli.printing.run_output import EXIT_CODES, WORDS, WORST_FIRST
 from raftsim.scenario.language import (
     bound_names,
     load,
@@ -32,6 +31,7 @@ from raftsim.scenario.model import selectors
 from raftsim.scenario.model.partition_shapes import SHAPES
 from raftsim.scenario.model.scenario_model import Cluster
 from raftsim.scenario.steps.run_report import Report
+from raftsim.scenario.verdicts import EXIT_CODES, WORDS, WORST_FIRST
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.file_faults import MUTATING
 from raftsim.server.faults.link_model import NetworkModel

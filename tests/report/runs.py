@@ -7,13 +7,13 @@ from functools import cache
 from pathlib import Path
 from typing import Any, TypeVar
 
+from raftsim.bughunt.play_scenario import play
 from raftsim.check import Map, Operation, linearizable
-from raftsim.cli.runs.play_scenarios import play
-from raftsim.cli.runs.scenario_arguments import RunOptions
 from raftsim.report.client_results import clients
 from raftsim.report.report_model import Clients, Run, Trace
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.run_options import RunOptions
 
 SCENARIOS = Path(__file__).parents[2] / "scenarios"
 Plain = TypeVar("Plain")

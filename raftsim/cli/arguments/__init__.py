@@ -1,1 +1,1 @@
-"""Reads command lines: options in Go's style, help texts, shell completion, and files given as arguments."""
+"""Parses command lines: Go-style options, options that several commands share, and shell completion."""

@@ -7,7 +7,6 @@ import os
 from collections.abc import Callable
 from typing import Any
 
-from raftsim.api_client import server_address
 from raftsim.api_client.client import Client, reported
 from raftsim.api_client.connectors import TlsOptions
 from raftsim.api_client.server_address import DEFAULT_ADDRESS
@@ -86,17 +85,17 @@ def with_client(
             *, address: str, region: str, token: str, namespace: str = "", allow_real_nomad: bool = False, **rest: Any
         ) -> Any:
             tls = TlsOptions(**{name: _without_line_end(rest.pop(name)) for name in TlsOptions._fields})
-            address = _without_line_end(address or os.environ.get("NOMAD_ADDR", "")) or server_address.DEFAULT_ADDRESS
+            address = _without_line_end(address or os.environ.get("NOMAD_ADDR", "")) or DEFAULT_ADDRESS
             clients = [
                 Client(
-                    one.strip() if several else one,
+                    server.strip() if several else server,
                     region=_without_line_end(region),
                     namespace=_without_line_end(namespace),
                     token=_without_line_end(token),
                     allow_real_nomad=allow_real_nomad,
                     tls=tls,
                 )
-                for one in (address.split(",") if several else [address])
+                for server in (address.split(",") if several else [address])
             ]
             with reported(problem):
                 return function(clients if several else clients[0], **rest)

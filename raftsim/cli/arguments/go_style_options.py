@@ -11,12 +11,13 @@ A command returns its exit code, or None for 0. It reports a failure with `Failu
 from __future__ import annotations
 
 import importlib
-import inspect
 import os
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple, NoReturn, TypeVar
 
 import click
+
+from raftsim.cli.printing.help_text import commands, examples, join, option_lines, prose, summary
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -207,7 +208,8 @@ class GoCommand(_Go):
         if least == 0:
             ctx.fail(f"This command takes at most {_NUMBERS[len(arguments)]} arguments: {names}")
         at_least = "" if most == least else "at least "
-        ctx.fail(f"This command takes {at_least}{_NUMBERS[least]} argument{'s' * (least > 1)}: {names}")
+        noun = "arguments" if least > 1 else "argument"
+        ctx.fail(f"This command takes {at_least}{_NUMBERS[least]} {noun}: {names}")
 
     def _usage(self, ctx: click.Context) -> str:
         arguments = [entry.make_metavar(ctx) for entry in self.params if isinstance(entry, click.Argument)]
@@ -239,7 +241,9 @@ class GoGroup(_Go, click.Group):
         super().__init__(*args, **attributes)
         self.sections = sections or {}
         self._later = lazy or {}
-        self.lazy = {**self._later, **{name: it for section in self.sections.values() for name, it in section.items()}}
+        self.lazy = dict(self._later)
+        for section in self.sections.values():
+            self.lazy.update(section)
 
     def command(  # type: ignore[override]
         self, name: str, *examples: tuple[str, str], **attributes: Any
@@ -318,60 +322,3 @@ def closest(word: str, words: Sequence[str]) -> str:
     from difflib import get_close_matches
 
     return next(iter(get_close_matches(word, words, n=1)), "")
-
-
-# The layout of every help text: usage, prose, subcommands, General Options, own options, examples.
-#
-# The text is 80 columns wide wherever it is read, so that it is the same in a terminal, in a pipe and in the docs.
-
-_WIDTH = 80
-
-
-def join(sections: Iterable[str]) -> str:
-    """The sections that are not empty, with blank lines between them."""
-    return "\n\n".join(section for section in sections if section)
-
-
-def prose(text: str) -> str:
-    """Paragraphs of a docstring filled to the width; one that is indented keeps its lines."""
-    from textwrap import indent
-
-    paragraphs = inspect.cleandoc(text).split("\n\n")
-    return join(indent(part, "  ") if part.startswith(" ") else _fill(part, 2) for part in paragraphs)
-
-
-def summary(text: str) -> str:
-    """The first sentence as one line, for the list of a group's commands."""
-    return " ".join(text.partition("\n\n")[0].split()).partition(". ")[0].removesuffix(".")
-
-
-def commands(headings: Mapping[str, Mapping[str, str]]) -> str:
-    """Under each heading its commands, if it has any, with their summaries in one column."""
-    width = max((len(name) for lines in headings.values() for name in lines), default=0) + 4
-    return join(
-        "\n".join([heading, *(_fill(text, 4 + width, f"    {name:{width}}") for name, text in lines.items())])
-        for heading, lines in headings.items()
-        if lines
-    )
-
-
-def option_lines(title: str, entries: Sequence[tuple[str, str]]) -> str:
-    """The forms of each option, such as `-peer-id=<id>`, above its help."""
-    if not entries:
-        return ""
-    return join([f"{title}:", *(f"  {forms}\n{_fill(text, 4)}" for forms, text in entries)])
-
-
-def examples(entries: Sequence[tuple[str, str]]) -> str:
-    """Each example as a sentence and its command line."""
-    if not entries:
-        return ""
-    return join(["Examples:", *(f"  {text}:\n\n      $ {line}" for text, line in entries)])
-
-
-def _fill(text: str, margin: int, first: str = "") -> str:
-    from textwrap import fill
-
-    pad = " " * margin
-    words = " ".join(text.split())
-    return fill(words, _WIDTH, initial_indent=first or pad, subsequent_indent=pad, break_on_hyphens=False)

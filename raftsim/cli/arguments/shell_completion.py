@@ -1,6 +1,7 @@
-"""Completes command lines for `complete -C` of bash: COMP_LINE in, one candidate a line out.
+"""Completes command lines for bash's `complete -C`: reads COMP_LINE and prints one candidate per line.
 
-Options are offered with one dash. Those that take a value come without `=`, because bash begins a new word after it.
+Options are offered with one dash. Options that take a value omit the `=`, because bash starts a new word after it.
+The functions that offer argument values, such as scenario names, never use the network or raise an error.
 """
 
 from __future__ import annotations
@@ -13,10 +14,14 @@ import click
 
 from raftsim.cli.arguments.go_style_options import GoGroup, GoOption
 
+ALL: Final = "all"
+SWARM: Final = "swarm"
+
 
 def typed(environ: Mapping[str, str]) -> str:
     """The line up to the cursor."""
-    line, point = environ["COMP_LINE"], environ.get("COMP_POINT", "")
+    line = environ["COMP_LINE"]
+    point = environ.get("COMP_POINT", "")
     return line[: int(point)] if point.isdigit() else line
 
 
@@ -29,14 +34,16 @@ def candidates(root: GoGroup, line: str) -> list[str]:
         waiting: GoOption | None = None  # the option whose value comes next
         for word in words[1:-1]:
             if waiting:
-                ctx.params[str(waiting.name)], waiting = word, None
+                ctx.params[str(waiting.name)] = word
+                waiting = None
             elif word.startswith("-") and word != "-":
                 waiting = _takes_next(command, ctx, word)
             elif isinstance(command, GoGroup):
                 below = command.get_command(ctx, word)
                 if below is None:
                     return []
-                command, ctx = below, click.Context(below, ctx, word)
+                command = below
+                ctx = click.Context(below, ctx, word)
             else:
                 arguments.append(word)
         return _of(command, ctx, waiting, arguments, words[-1])
@@ -92,12 +99,6 @@ def _words(line: str) -> list[str]:
             continue
         return words if words and not line.endswith((" ", "\t")) else [*words, ""]
     return line.split(" ")
-
-
-# Values that a shell offers for arguments. No function here uses the network or raises an error.
-
-ALL: Final = "all"
-SWARM: Final = "swarm"
 
 
 def scenarios(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:

@@ -1,4 +1,4 @@
-"""`raftsim acl policy` and `raftsim acl role`: policies, and roles, which are lists of them."""
+"""`raftsim acl policy`: manages policies, which are named rules that tokens refer to."""
 
 from __future__ import annotations
 
@@ -7,18 +7,19 @@ from typing import Any
 
 import click
 
-from raftsim.api_client.client import ApiError, Client, record, records, reported
+from raftsim.api_client.client import ApiError, Client, record, records
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.file_arguments import read_text
 from raftsim.cli.arguments.go_style_options import GoGroup, option
-from raftsim.cli.printing.tables import Form, document_options, escaped, fields, format_kv, show_answer, show_list
+from raftsim.cli.arguments.output_options import document_options
+from raftsim.cli.printing.output_format import Form, show_answer, show_list
+from raftsim.cli.printing.tables import escaped, fields, format_kv
 from raftsim.http.go_values import quote
 from raftsim.machine.acl_policy import MAX_RULES_BYTES
 
-# `raftsim acl policy`: named rules, which tokens refer to.
-
 _POLICY = "/v1/acl/policy/"
+_INVALID_RULES = "failed to parse rules: "  # fixed by Nomad's API
 
 policy = GoGroup(
     "policy",
@@ -60,7 +61,7 @@ def apply(
     try:
         client.write("PUT", _POLICY + name, document)
     except ApiError as error:
-        _, wrong_rules, reason = error.body.partition("failed to parse rules: ")
+        _, wrong_rules, reason = error.body.partition(_INVALID_RULES)
         if not wrong_rules:
             raise
         source = "standard input" if path == "-" else path
@@ -110,120 +111,3 @@ def delete(client: Client, *, name: str) -> None:
     """Remove a policy. Tokens that have it lose its rights."""
     client.write("DELETE", _POLICY + name)
     print(f"Successfully deleted {name} policy!")
-
-
-# `raftsim acl role`: named lists of policies, which tokens refer to.
-
-_ROLE = "/v1/acl/role"
-_ID = "<role id>"
-
-role = GoGroup(
-    "role",
-    help="Make, list, look at, change and remove roles.",
-    examples=[
-        ("Make a role with two policies", "raftsim acl role create -name=viewer -policy=readers -policy=metrics"),
-        ("Make a token with it", "raftsim acl token create -role-name=viewer"),
-    ],
-)
-
-
-@role.command("create", ("Make a role", "raftsim acl role create -name=viewer -policy=readers"))
-@option("name", value="<name>", default="", help="The name of the role.")
-@option("description", value="<text>", default="", help="A description for people.")
-@option("policy", dest="policies", value="<name>", multiple=True, help="A policy of the role. May be repeated.")
-@document_options("Output the role as JSON.")
-@with_client("Error creating ACL role", writes=True)
-def create(client: Client, *, name: str, description: str, policies: tuple[str, ...], form: Form | None) -> None:
-    """Make a role. It needs a name and at least one policy."""
-    _check_complete(name, policies)
-    _show(record(client.write("PUT", _ROLE, _document(name, description, policies))), form)
-
-
-@role.command("list", ("See which roles there are", "raftsim acl role list"))
-@document_options("Output the roles as JSON.")
-@with_client("Error listing ACL roles")
-def list_roles(client: Client, *, form: Form | None) -> None:
-    """List the roles that may be seen: all of them, or those of a client token."""
-    roles = records(client.read("/v1/acl/roles"))
-    titles = ("ID", "Name", "Description", "Policies")
-    show_list(roles, form, "No ACL roles found", titles, lambda role: [*map(role.get, titles[:3]), _policies(role)])
-
-
-@role.command("info", ("Look at a role", "raftsim acl role info -by-name viewer"))
-@click.argument("id", metavar=_ID)
-@option("by-name", help="The argument is the name of the role.")
-@document_options("Output the role as JSON.")
-@with_client("Error reading ACL role")
-def role_info(client: Client, *, id: str, by_name: bool, form: Form | None) -> None:
-    """Display a role."""
-    _show(record(client.read(f"{_ROLE}/name/{id}" if by_name else f"{_ROLE}/{id}")), form)
-
-
-@role.command("update", ("Rename a role", "raftsim acl role update -name=ops 5c1f2f0e-35d8-4ef5-8a0b-6a2c3a1d7e11"))
-@click.argument("id", metavar=_ID)
-@option("name", value="<name>", default="", help="The name of the role.")
-@option("description", value="<text>", default="", help="A description for people.")
-@option("policy", dest="policies", value="<name>", multiple=True, help="A further policy. May be repeated.")
-@option("no-merge", help="Replace the whole role, its policies too.")
-@document_options("Output the role as JSON.")
-@with_client("Error updating ACL role", writes=True)
-def update(
-    client: Client,
-    *,
-    id: str,
-    name: str,
-    description: str,
-    policies: tuple[str, ...],
-    no_merge: bool,
-    form: Form | None,
-) -> None:
-    """Change a role, and so the rights of all tokens that have it.
-
-    Settings without an option keep their values, and the given policies are added to those of the role.
-    """
-    with reported("Error when retrieving ACL role"):
-        old = record(client.read(f"{_ROLE}/{id}"))
-    if no_merge:
-        _check_complete(name, policies)
-        changed = _document(name, description, policies)
-    elif name or description or policies:
-        all_policies = (*_names(old), *policies)
-        changed = _document(name or old.get("Name", ""), description or old.get("Description", ""), all_policies)
-    else:
-        raise Failure("Please provide at least one flag to update the ACL role")
-    _show(record(client.write("PUT", f"{_ROLE}/{id}", {"ID": id, **changed})), form)
-
-
-@role.command("delete", ("Remove a role", "raftsim acl role delete 5c1f2f0e-35d8-4ef5-8a0b-6a2c3a1d7e11"))
-@click.argument("id", metavar=_ID)
-@with_client("Error deleting ACL role", writes=True)
-def delete_role(client: Client, *, id: str) -> None:
-    """Remove a role. Tokens that have it lose its rights."""
-    client.write("DELETE", f"{_ROLE}/{id}")
-    print(f"ACL role {id} successfully deleted")
-
-
-def _check_complete(name: str, policies: tuple[str, ...]) -> None:
-    if not name:
-        raise Failure("ACL role name must be specified using the -name flag")
-    if not policies:
-        raise Failure("At least one policy name must be specified using the -policy flag")
-
-
-def _document(name: str, description: str, policies: tuple[str, ...]) -> dict[str, Any]:
-    links = [{"Name": policy} for policy in dict.fromkeys(policies)]
-    return {"Name": name, "Description": description, "Policies": links}
-
-
-def _show(role: dict[str, Any], form: Form | None) -> None:
-    rows = [*fields(role, "ID", "Name", "Description"), ("Policies", _policies(role))]
-    show_answer(role, form, format_kv([*rows, *fields(role, "Create Index", "Modify Index")]))
-
-
-def _names(role: dict[str, Any]) -> list[str]:
-    with reported("Error reading ACL role"):
-        return [str(link.get("Name", "")) for link in records(role.get("Policies"))]
-
-
-def _policies(role: dict[str, Any]) -> str:
-    return ",".join(sorted(_names(role)))

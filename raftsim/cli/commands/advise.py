@@ -2,32 +2,29 @@
 
 from __future__ import annotations
 
-import time
 from typing import Any, Final
 
 from raftsim.agent.config_values import format_duration
-from raftsim.api_client.client import ApiError, Client, record, reported
+from raftsim.api_client.client import Client
 from raftsim.base.errors import BAD_INPUT, failing
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
-from raftsim.cli.printing.tables import Progress, columnize, show_json
+from raftsim.cli.printing.progress import Progress
+from raftsim.cli.printing.tables import columnize, show_json
 from raftsim.measure.advice_inputs import (
-    ENOUGH,
     Measured,
     NoAdvice,
     Wanted,
-    measured,
     parse_latency,
     parse_pause,
     parse_span,
 )
+from raftsim.measure.cluster_latencies import measure_cluster
 from raftsim.measure.timeout_advice import Advice, Row
 from raftsim.measure.timeout_advice import advise as simulate
 
 PAUSE: Final = "100ms"
-PATIENCE_S: Final = 15.0
-LOOK_AGAIN_S: Final = 0.2
 
 
 @command(
@@ -65,7 +62,10 @@ def advise(client: Client, *, trials: int, seed: int, j: int, as_json: bool, lat
     The exit code is 2 for impossible options, 1 when the cluster cannot be measured.
     """
     with failing(NoAdvice, "No advice", code=BAD_INPUT):
-        source = None if latency else _measure(client)
+        source = None
+        if not latency:
+            with Progress() as progress:
+                source = measure_cluster(client, progress.show)
         wanted = _wanted(source, latency, **options)
         with Progress() as progress, processes(j) as executor:
 
@@ -80,36 +80,16 @@ def advise(client: Client, *, trials: int, seed: int, j: int, as_json: bool, lat
     return 0
 
 
-def _measure(client: Client) -> Measured:
-    """The latencies that the leader has measured. Waits until it has enough samples. Raises Failure."""
-    end = time.monotonic() + PATIENCE_S
-    with Progress() as progress, reported("Error measuring the cluster"):
-        while True:
-            try:
-                leader = measured(record(client.read("/v1/raftsim/status", leader="true")))
-            except (KeyError, TypeError) as error:
-                raise ApiError(f"the answer is not the status of a raftsim server: {error!r}") from error
-            if leader.voters == 1:
-                raise ApiError(f"{leader.server} is the only server with a vote: it needs no election timeouts")
-            if leader.latency is not None:
-                return leader
-            if time.monotonic() > end:
-                raise ApiError(
-                    f"the leader, {leader.server}, has measured {leader.samples} round trips;"
-                    f" {ENOUGH} to one follower are needed"
-                )
-            progress.show(f"{leader.server} has measured {leader.samples} of {ENOUGH} round trips")
-            time.sleep(LOOK_AGAIN_S)
-
-
 def _wanted(
     source: Measured | None, latency: str, *, write: str, servers: int | None, failed: int, pause: str
 ) -> Wanted:
     way = source.latency if source is not None and source.latency is not None else parse_latency(latency)
     least = (0.0, 0.0) if source is None else source.write_s
     pause_s = parse_pause(pause or PAUSE)
+    if servers is None:
+        servers = 3 if source is None else source.voters
     return Wanted(
-        servers=servers if servers is not None else source.voters if source is not None else 3,
+        servers=servers,
         failed=failed,
         latency=way,
         write_s=parse_span("write", write) if write else least,
@@ -118,7 +98,8 @@ def _wanted(
 
 
 def _lines(advice: Advice, source: Measured | None) -> list[str]:
-    wanted, best = advice.wanted, advice.best
+    wanted = advice.wanted
+    best = advice.best
     way = wanted.latency
     messages = f"one way {_range(way.fast_s, way.slow_s)}, on average {_ms(way.mean_s)}"
     lines = [f"{wanted.servers} servers, {wanted.failed} failed; {messages}; a write {_range(*wanted.write_s)}"]

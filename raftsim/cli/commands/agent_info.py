@@ -5,7 +5,8 @@ from __future__ import annotations
 from raftsim.api_client.client import Client, record
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command
-from raftsim.cli.printing.tables import Form, document_options, show_answer
+from raftsim.cli.arguments.output_options import document_options
+from raftsim.cli.printing.output_format import Form, show_answer
 
 
 @command(

@@ -7,7 +7,7 @@ import click
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import command
-from raftsim.cli.runs.scenario_arguments import bad_input, load_one
+from raftsim.scenario.load_by_name import bad_input, load_one
 
 
 @command("check", ("See whether a file is a scenario", "raftsim check my.yaml"), usage_code=BAD_INPUT)
@@ -30,7 +30,8 @@ def check(*, file: tuple[str, ...]) -> None:
         keys = only_simulated(scenario)
         where = f"virtual time only, because of {', '.join(keys)}" if keys else "virtual time and -live"
         count = len(scenario.steps)
-        what = f"{count} step{'s' * (count != 1)}" if scenario.program is None else "a program"
+        noun = "step" if count == 1 else "steps"
+        what = f"{count} {noun}" if scenario.program is None else "a program"
         print(f"{scenario.file}: ok, {what}, {where}", flush=True)
     if problems:
         raise bad_input(problems, "'raftsim guide scenario-language' has every word")

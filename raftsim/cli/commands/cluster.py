@@ -2,22 +2,21 @@
 
 from __future__ import annotations
 
-import shlex
 import shutil
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import click
 
 from raftsim.agent.process import DEAD
-from raftsim.base import system
 from raftsim.base.errors import Failure, failing
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import GoGroup, option
+from raftsim.cli.arguments.scenario_arguments import own_machine
+from raftsim.cli.printing.cluster_output import export_line
 from raftsim.cli.printing.tables import columnize, show_json
-from raftsim.cli.runs.scenario_arguments import own_machine
 from raftsim.local_cluster.cluster import LocalCluster, entry_point, owner_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.state_folder import (
@@ -82,7 +81,9 @@ def start(*, name: str | None, **wishes: Any) -> None:
     wishes = {key: wish for key, wish in wishes.items() if wish is not None}
     if "machine" in wishes:
         wishes["config"] = own_machine(wishes.pop("machine"))
-    name = name or (None if wishes else _drill() or only_cluster()) or DEFAULT_NAME
+    if not name and not wishes:
+        name = _drill() or only_cluster()
+    name = name or DEFAULT_NAME
     local, is_new = _open_or_create(cluster_dir(name), wishes)
     try:
         if local.owner():  # which restarts its servers itself
@@ -116,7 +117,9 @@ def status(*, name: str | None, as_json: bool) -> None:
         return
     rows = [["Name", "Pid", "Process", "HTTP", "RPC", "Role", "Term", "Commit", "Applied"]]
     keys = ("name", "pid", "process", "http_address", "rpc_address", "role", "term", "commit_index", "applied_index")
-    rows += [["" if (value := status.plain()[key]) is None else str(value) for key in keys] for status in statuses]
+    for server in statuses:
+        values = server.plain()
+        rows.append(["" if values[key] is None else str(values[key]) for key in keys])
     print(columnize(rows, empty="-"))
 
 
@@ -229,13 +232,6 @@ def isolate(*, name: str | None, node: str) -> None:
 def heal(*, name: str | None) -> None:
     """Repair all links between the running servers."""
     print(f"Healed the links of {', '.join(_open(name).heal())}")
-
-
-def export_line(environment: Mapping[str, str]) -> str:
-    """The line that sets these variables in a shell, on Windows in PowerShell."""
-    if system.IS_WINDOWS:
-        return "; ".join(f"$env:{name}='" + value.replace("'", "''") + "'" for name, value in environment.items())
-    return " ".join(["export", *(f"{name}={shlex.quote(value)}" for name, value in environment.items())])
 
 
 def _drill() -> str | None:

@@ -2,24 +2,16 @@
 
 from __future__ import annotations
 
-import json
-import os
 import shutil
-import subprocess
 import time
 from contextlib import suppress
-from pathlib import Path
-from tempfile import TemporaryDirectory
-from typing import Final
 
 from raftsim.base.errors import Failure
+from raftsim.bughunt.compare_builds import check_same_digests
 from raftsim.cli.arguments.go_style_options import command, option
-from raftsim.cli.printing.tables import Progress
-from raftsim.cli.runs.compiled_form import builds_folder
-from raftsim.local_cluster.server_starters import RUN_MODULE
+from raftsim.cli.compiled_form import builds_folder
+from raftsim.cli.printing.progress import Progress
 from raftsim.local_cluster.state_folder import unwritable
-
-COMPARED: Final = ("leader-crash", "power-cut", "delayed-append", "snapshot-interrupted")  # scenarios
 
 
 @command(
@@ -57,25 +49,10 @@ def compile_(*, remove: bool) -> int:
         with Progress() as progress:
             folder = build(builds, progress.show)
             progress.show("comparing results")
-            _check(folder)
+            check_same_digests(folder)
     except CannotBuild as problem:
         raise Failure(str(problem)) from None
     except OSError as error:
         raise Failure(unwritable(builds, error)) from None
     print(f"Compiled in {time.monotonic() - began:.0f} s: {folder}")
     return 0
-
-
-def _check(folder: Path) -> None:
-    """Play some scenarios in both forms. Deletes the compiled one and raises Failure if the digests differ."""
-    command = [*RUN_MODULE, "raftsim", "run", *COMPARED, "-seed=1", "-json"]
-    with TemporaryDirectory(prefix="raftsim-") as empty:
-        runs = [
-            subprocess.run(command, env={**os.environ, **home}, capture_output=True, text=True, check=False)
-            for home in ({}, {"RAFTSIM_HOME": empty})
-        ]
-    compiled, pure = ([json.loads(line)["digest"] for line in done.stdout.splitlines()] for done in runs)
-    if compiled != pure:
-        shutil.rmtree(folder)
-        error = runs[0].stderr.strip().splitlines()[-1:] or ["its digests differ"]
-        raise Failure(f"the compiled form does not work as the sources do, and was deleted: {error[0]}")

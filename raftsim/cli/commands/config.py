@@ -40,7 +40,8 @@ def validate(*, paths: tuple[str, ...]) -> int:
     """
     if not paths:
         raise Failure("Must specify at least one config file or directory")
-    layers, problems = [], []
+    layers = []
+    problems = []
     for path in paths:
         try:
             read = read_layers(Path(path))
@@ -95,12 +96,14 @@ def show(*, config: tuple[str, ...], dev: bool, origin: bool, as_json: bool, **v
 
 
 def _as_json(said: dict[str, SourcedValue], *, origin: bool) -> str:
-    shown = {key: {"value": one.written, "origin": one.place} if origin else one.written for key, one in said.items()}
+    shown: dict[str, Any] = {}
+    for key, value in said.items():
+        shown[key] = {"value": value.written, "origin": value.place} if origin else value.written
     return json.dumps(shown, indent=2, default=str)
 
 
 def _as_text(said: dict[str, SourcedValue], *, origin: bool) -> str:
-    settings = {key: f"{key} = {json.dumps(one.written, default=str)}" for key, one in said.items()}
+    settings = {key: f"{key} = {json.dumps(value.written, default=str)}" for key, value in said.items()}
     if not origin:
         return "\n".join(settings.values())
     width = max(len(line) for line in settings.values() if len(line) <= _WIDEST)

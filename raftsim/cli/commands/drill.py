@@ -14,16 +14,20 @@ import click
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import command, number_option, option
-from raftsim.cli.commands.run import unwind_on_signals
-from raftsim.cli.printing import run_output
+from raftsim.cli.arguments.scenario_arguments import on_option, seconds_of
 from raftsim.cli.printing.tables import show_json
-from raftsim.cli.runs.scenario_arguments import MAX_SEED, load_all, on_option, seconds_of
+from raftsim.cli.signals import unwind_on_signals
+from raftsim.scenario import titles
+from raftsim.scenario.load_by_name import load_all
+from raftsim.scenario.run_options import MAX_SEED
 
 if TYPE_CHECKING:
     from raftsim.ops.drill.session import Course, Drill
     from raftsim.scenario.model.scenario_model import Scenario
 
-MENDED, NOT_MENDED, UNREACHABLE = 0, 1, 4
+MENDED: Final = 0
+NOT_MENDED: Final = 1
+UNREACHABLE: Final = 4
 MAX_LIMIT_S: Final = 24 * 3600.0
 
 
@@ -65,7 +69,9 @@ def drill(
     seed = randbelow(1 << 32) if seed is None else seed
     chosen = on_product(_chosen(scenario or drills.DRILLS[seed % len(drills.DRILLS)], on), on)
     if scenario is None:
-        again = f"raftsim drill {chosen.name} -seed={seed}" + f" -on={shlex.quote(on)}" * bool(on)
+        again = f"raftsim drill {chosen.name} -seed={seed}"
+        if on:
+            again += f" -on={shlex.quote(on)}"
         print(f"==> The drill is {chosen.name}. Again: {again}", file=sys.stderr)
     unwind_on_signals()
     try:
@@ -101,7 +107,7 @@ def _unsuited(reason: str, on: str) -> Failure:
 
 
 def _introduce(running: Drill, limit: str) -> None:
-    from raftsim.cli.commands.cluster import export_line
+    from raftsim.cli.printing.cluster_output import export_line
     from raftsim.local_cluster.state_folder import cluster_names
     from raftsim.ops.drill.session import first_address
     from raftsim.scenario.live.on_product import product_of
@@ -122,7 +128,7 @@ def _introduce(running: Drill, limit: str) -> None:
 
 
 def _tell(running: Drill, scenario: Scenario, course: Course, seed: int, *, as_json: bool) -> int:
-    from raftsim.cli.commands.guide import guide_to
+    from raftsim.base.manual import guide_to
     from raftsim.local_cluster.merged_events import moments
     from raftsim.ops.drill.cluster_history import debrief, summary_lines
     from raftsim.ops.drill.session import MARK
@@ -133,12 +139,12 @@ def _tell(running: Drill, scenario: Scenario, course: Course, seed: int, *, as_j
         moments(cluster.directory, cluster.plan),
         time.time(),
         MARK,
-        unseen=scenario.cluster.product.title * bool(scenario.on),
+        unseen=scenario.cluster.product.title if scenario.on else "",
     )
     if as_json:
         show_json({"schema": "raftsim.drill/1", "scenario": scenario.name, "seed": seed, **result.plain()})
     else:
-        print(f"{scenario.name}  {run_output.title(scenario)}\n")
+        print(f"{scenario.name}  {titles.title(scenario)}\n")
         print("\n".join(summary_lines(result)))
         if topic := guide_to(scenario.name):
             print(f"\nRead more: raftsim guide {topic}")

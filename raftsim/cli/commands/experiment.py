@@ -10,7 +10,8 @@ import click
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
-from raftsim.cli.printing.tables import Progress, columnize, show_json
+from raftsim.cli.printing.progress import Progress
+from raftsim.cli.printing.tables import columnize, show_json
 from raftsim.measure.published.charts import svg, text
 from raftsim.measure.published.experiment_result import Figure, Report
 from raftsim.measure.published.run_experiment import run
@@ -85,7 +86,12 @@ def _row(figure: Figure) -> tuple[str, ...]:
         off = f"{figure.simulated / figure.expected - 1:+.1%}"
     else:
         off = f"{figure.simulated - figure.expected:+.3f}"
-    within = "-" if figure.within is None else "yes" if figure.holds else "NO"
+    if figure.within is None:
+        within = "-"
+    elif figure.holds:
+        within = "yes"
+    else:
+        within = "NO"
     return (figure.series, figure.name, *numbers, off, within)
 
 

@@ -1,4 +1,4 @@
-"""`raftsim fidelity`: compares scenarios in virtual time with the same ones on real processes."""
+"""`raftsim fidelity`: compares scenarios in virtual time with the same results on real processes."""
 
 from __future__ import annotations
 
@@ -12,9 +12,11 @@ import click
 from raftsim.base.errors import BAD_INPUT, failing
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import command, number_option, option
-from raftsim.cli.commands.run import unwind_on_signals
-from raftsim.cli.printing.tables import Progress, columnize, show_json
-from raftsim.cli.runs.scenario_arguments import load_all, program_of
+from raftsim.cli.arguments.scenario_arguments import program_of
+from raftsim.cli.printing.progress import Progress
+from raftsim.cli.printing.tables import columnize, show_json
+from raftsim.cli.signals import unwind_on_signals
+from raftsim.scenario.load_by_name import load_all
 
 if TYPE_CHECKING:
     from raftsim.measure.fidelity import Comparison
@@ -59,17 +61,18 @@ def fidelity(
 
     if on:
         return _side_by_side(file, on, range(seed, seed + (runs or 3)), slack, as_json=as_json)
-    comparisons, runs = [], runs or 30
+    comparisons = []
+    runs = runs or 30
     with Progress() as progress:
         for scenario in load_all(file, live=True):
             with failing(NotCompared, code=INCONCLUSIVE):
                 comparisons.append(compare(scenario, range(seed, seed + runs), slack, progress.show))
     if as_json:
-        show_json([_plain(one) for one in comparisons])
+        show_json([_plain(comparison) for comparison in comparisons])
     else:
         headings = [heading for title in FIGURES.values() for heading in (title, "live", "ratio")]
         print(columnize([("Scenario", "Runs", *headings), *map(_row, comparisons)]))
-    return int(any(one.ratio("outage_s") > ALIKE for one in comparisons))
+    return int(any(comparison.ratio("outage_s") > ALIKE for comparison in comparisons))
 
 
 def _row(comparison: Comparison) -> tuple[str, ...]:
@@ -92,27 +95,35 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
     from raftsim.measure.product_fidelity import courses
     from raftsim.scenario.live.on_product import impossible, on_product, refusal
 
-    programs = [program_of(one) for one in on]
+    programs = [program_of(product) for product in on]
     played = [on_product(scenario, program) for scenario in load_all(files, live=True) for program in programs]
-    rows, plain, notes, ratios = [], [], [], []
+    rows = []
+    plain = []
+    notes = []
+    ratios = []
     has_failed = False
     unwind_on_signals()
     with Progress() as progress:
         for scenario in played:
-            name, product, keys = scenario.name, scenario.cluster.product.name, impossible(scenario)
+            name = scenario.name
+            product = scenario.cluster.product.name
+            keys = impossible(scenario)
             worlds: dict[str, list[Course]] = {"simulated": [], "real": []}
             for number, seed in enumerate(() if keys else seeds, 1):
                 progress.show(f"{name} on {product}: run {number} of {len(seeds)}")
                 for world, course in zip(worlds, courses(scenario, seed, slack), strict=True):
                     worlds[world].append(course)
-                    notes += [f"{name}, {world} {product}, seed {seed}: {course.reason}"] * bool(course.reason)
-            notes += [f"{name}: {refusal(scenario)}"] * bool(keys)
-            runs = {world: [*map(asdict, ones)] for world, ones in worlds.items()}
+                    if course.reason:
+                        has_failed = True
+                        notes.append(f"{name}, {world} {product}, seed {seed}: {course.reason}")
+            if keys:
+                notes.append(f"{name}: {refusal(scenario)}")
+            runs = {world: [*map(asdict, results)] for world, results in worlds.items()}
             plain.append({"name": name, "on": product, "impossible": keys, **runs})
-            rows += [(name, product, world, *_cells(ones)) for world, ones in worlds.items() if ones]
-            has_failed |= any(course.reason for ones in worlds.values() for course in ones)
-            pauses = [_pause_s(ones) for ones in worlds.values()]
-            ratios += [max(pauses) / min(pauses)] if all(pauses) else []
+            rows += [(name, product, world, *_cells(results)) for world, results in worlds.items() if results]
+            pauses = [_pause_s(results) for results in worlds.values()]
+            if all(pauses):
+                ratios.append(max(pauses) / min(pauses))
     if as_json:
         show_json(plain)
     else:
@@ -128,8 +139,15 @@ def _pause_s(courses: Sequence[Course]) -> float:
 
 
 def _cells(courses: Sequence[Course]) -> tuple[str, ...]:
-    passed, pause_s = [course for course in courses if not course.reason], _pause_s(courses)
-    kept = "nothing" if len(passed) == len(courses) else f"nothing in {len(passed)}" if passed else "unknown"
-    lost = "writes" if any(course.lost for course in courses) else kept  # a run that failed has read nothing back
+    passed = [course for course in courses if not course.reason]
+    pause_s = _pause_s(courses)
+    if any(course.lost for course in courses):
+        lost = "writes"
+    elif len(passed) == len(courses):
+        lost = "nothing"
+    elif passed:  # a failed run never read its writes back
+        lost = f"nothing in {len(passed)}"
+    else:
+        lost = "unknown"
     leaders = " ".join((passed or courses)[0].leaders)
     return f"{len(passed)} of {len(courses)}", leaders, f"{pause_s:.1f} s" if passed else "unknown", lost

@@ -13,8 +13,10 @@ import click
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import command, number_option, option
-from raftsim.cli.printing.tables import Progress
-from raftsim.cli.runs.scenario_arguments import MAX_SEED, check_mutant, load_all, mutant_option, text_from_here
+from raftsim.cli.arguments.scenario_arguments import check_mutant, mutant_option
+from raftsim.cli.printing.progress import Progress
+from raftsim.scenario.load_by_name import load_all
+from raftsim.scenario.run_options import MAX_SEED
 
 if TYPE_CHECKING:
     from raftsim.bughunt.shrink.inevitable import Moment, Search
@@ -51,6 +53,7 @@ def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
     from raftsim.bughunt.shrink.inevitable import Search
     from raftsim.bughunt.shrink.shrinker import DoesNotFail
     from raftsim.scenario.language.load import PROGRAM
+    from raftsim.scenario.language.overrides import text_from_here
 
     check_mutant(mutant)
     (loaded,) = load_all([scenario], live=False)
@@ -63,7 +66,8 @@ def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
     if as_json:
         print(json.dumps(_plain(search, moments)))
     else:
-        print(f"{loaded.name} (seed {seed}{f', mutant {mutant}' * bool(mutant)}): {search.failed.reason}")
+        with_mutant = f", mutant {mutant}" if mutant else ""
+        print(f"{loaded.name} (seed {seed}{with_mutant}): {search.failed.reason}")
         print("\n".join(_told(loaded, seed, mutant, *moments) if moments else [_NEVER]))
         print(f"Found by {search.runs} runs, which is no proof: an improbable way to pass may have been missed.")
     return FOUND
@@ -94,7 +98,8 @@ def _told(scenario: Scenario, seed: int, mutant: str, last: Moment, without: Mom
     with TemporaryDirectory(prefix="raftsim-inevitable-") as directory:
         trace = str(Path(directory) / "run.jsonl")
         play_traced(scenario, seed, lambda _: None, trace, player(mutant), mutant)
-        names, records = Names.of(trace), pick(trace, range(last.events, without.events + 1))
+        names = Names.of(trace)
+        records = pick(trace, range(last.events, without.events + 1))
     before, *since = (event_line(record, names) for record in records.values())
     way = "without further steps" if last.way == NOTHING_MORE else "with the same steps and other random numbers"
     yield before

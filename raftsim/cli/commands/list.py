@@ -3,20 +3,13 @@
 from __future__ import annotations
 
 import json
-from hashlib import file_digest
 from itertools import chain
-from pathlib import Path
-from typing import Any, Final
 
 from raftsim.base.data_files import shipped
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments.go_style_options import command, option
-from raftsim.cli.printing import run_output
 from raftsim.cli.printing.tables import columnize, show_json
-from raftsim.cli.runs.scenario_arguments import load_one
-
-# Has the results of `described` for the bundled scenarios, by `checksum`. To read them all takes more than a second.
-TITLES: Final = "titles.json"
+from raftsim.scenario.titles import TITLES, checksum, described
 
 
 @command(
@@ -51,28 +44,7 @@ def list_(*, as_json: bool) -> None:
     for heading, rows in sections:
         if rows:
             print(f"{heading}:")
-            lines = columnize([(str(row["name"]), "live" * bool(row["live"]), str(row["title"])) for row in rows])
+            lines = columnize([(str(row["name"]), "live" if row["live"] else "", str(row["title"])) for row in rows])
             print("\n".join(f"  {line}".rstrip() for line in lines.split("\n")))
             print()
     print("'live': runs on real processes too, with 'raftsim run NAME -live'. 'raftsim show NAME' draws one.")
-
-
-def checksum(path: Path) -> str:
-    """Identifies the content of a file; "" if it cannot be read."""
-    try:
-        with path.open("rb") as file:
-            return file_digest(file, "sha256").hexdigest()[:16]
-    except OSError:
-        return ""
-
-
-def described(name: str) -> dict[str, Any]:
-    """Read a scenario. Returns its title, its section of the paper, and whether it runs on real servers."""
-    from raftsim.scenario.language.problems import BadScenario
-    from raftsim.scenario.language.simulated_only import only_simulated
-
-    try:
-        scenario = load_one(name)
-    except BadScenario as bad:
-        return {"title": f"(bad: {bad.lines()[0]})", "paper": "", "live": False}
-    return {"title": run_output.title(scenario), "paper": scenario.paper, "live": not only_simulated(scenario)}

@@ -9,19 +9,22 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from raftsim.base.errors import BAD_INPUT
-from raftsim.cli.arguments import go_style_options as layout
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
-from raftsim.cli.commands.sweep import MAX_STORM_S, seeds_of
-from raftsim.cli.printing.tables import Progress, columnize, show_json
-from raftsim.cli.runs.compiled_form import use_compiled_form
-from raftsim.cli.runs.scenario_arguments import check_mutant, seconds_of
+from raftsim.cli.arguments.scenario_arguments import check_mutant, seconds_of
+from raftsim.cli.arguments.sweep_arguments import MAX_STORM_S, seeds_of
+from raftsim.cli.compiled_form import use_compiled_form
+from raftsim.cli.printing import help_text
+from raftsim.cli.printing.progress import Progress
+from raftsim.cli.printing.tables import columnize, show_json
 
 if TYPE_CHECKING:
     from raftsim.bughunt.mutants.mutant import Mutant
     from raftsim.bughunt.sweep.mutant_hunt import Hunt
 
-FOUND, MISSED, INTERRUPTED = 0, 1, 130
+FOUND: Final = 0
+MISSED: Final = 1
+INTERRUPTED: Final = 130
 CORRECT: Final = ""  # stands for the program without a mutant
 GOOD: Final = "Good"  # the column that tells whether the result is as expected
 Row = dict[str, Any]
@@ -91,7 +94,8 @@ def mutants(
         print("\n".join(_markdown(rows)))
     else:
         print("\n".join([*map(_story, chosen if id else ()), *_table(rows)]))
-    if len(rows) < len(chosen) + (search and correct > 0):
+    control_rows = 1 if search and correct > 0 else 0
+    if len(rows) < len(chosen) + control_rows:
         return INTERRUPTED
     return FOUND if all(row.get(GOOD, True) for row in rows) else MISSED
 
@@ -216,4 +220,4 @@ def _cell(value: object) -> str:
 
 def _story(mutant: Mutant) -> str:
     title = f"{mutant.id} ({mutant.number}): {mutant.title}"
-    return f"{title}\n\n{layout.prose(mutant.story)}\n\n  Source: {mutant.source}\n"
+    return f"{title}\n\n{help_text.prose(mutant.story)}\n\n  Source: {mutant.source}\n"

@@ -10,7 +10,9 @@ from raftsim.api_client.client import ApiError, Client, record, records, reporte
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, option
-from raftsim.cli.printing.tables import Form, document_options, fields, format_kv, show_json, show_list
+from raftsim.cli.arguments.output_options import document_options
+from raftsim.cli.printing.output_format import Form, show_list
+from raftsim.cli.printing.tables import fields, format_kv, show_json
 
 _PATH = "/v1/namespace"
 _NAME = "<namespace>"

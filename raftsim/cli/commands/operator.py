@@ -15,7 +15,7 @@ operator = GoGroup(
             "Show and configure the autopilot, which promotes stable servers and removes dead ones",
         ),
         "gossip": Lazy("raftsim.cli.commands.operator_keyring:gossip", "Make a key for the servers of a cluster"),
-        "metrics": Lazy("raftsim.cli.commands.operator_api:metrics", "Print the metrics of one server"),
+        "metrics": Lazy("raftsim.cli.commands.operator_metrics:metrics", "Print the metrics of one server"),
         "raft": Lazy("raftsim.cli.commands.operator_raft:raft", "Look at the Raft configuration and repair it"),
         "root": Lazy("raftsim.cli.commands.operator_keyring:root", "Show and rotate the root key"),
         "scheduler": Lazy(

@@ -1,29 +1,24 @@
-"""`raftsim operator api` sends any request, and `raftsim operator metrics` that for the metrics."""
+"""`raftsim operator api`: sends any request, with the same address and token as the other commands."""
 
 from __future__ import annotations
 
 import os
 import re
-import shlex
 import stat
 import sys
-from collections.abc import Iterator, Mapping, Sequence
-from pathlib import Path
+from collections.abc import Mapping, Sequence
 from typing import Final
 from urllib.parse import parse_qsl, quote, urlencode, urlsplit
 
 import click
 
 from raftsim.api_client.client import TOKEN, Client, is_header_value
-from raftsim.api_client.connectors import TlsOptions
 from raftsim.api_client.http_connection import HttpResponse
-from raftsim.api_client.server_address import UNIX, split_login
+from raftsim.api_client.server_address import split_login
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command, option
-from raftsim.cli.printing.tables import Form, document_options
-
-# `raftsim operator api`: sends any request, with the address and the token of the other commands.
+from raftsim.cli.printing.curl_command import curl_command
 
 MAX_BODY_BYTES: Final = 64 << 20
 _READS: Final = {"GET", "HEAD", "OPTIONS"}
@@ -126,94 +121,3 @@ def _show_heads(method: str, target: str, headers: Mapping[str, str], answer: Ht
     lines += ["", f"< HTTP/1.1 {answer.status} {answer.reason}"]
     lines += [f"< {name}: {value}" for name, value in answer.headers]
     print("\n".join([*lines, ""]), file=sys.stderr)
-
-
-# Prints a request as a command line of curl.
-#
-# Secrets of the environment are referred to by their variables. A token or a login that was typed is printed again, as
-# Nomad does, because the line would not work without it.
-
-_LOGIN_OF_ADDRESS: Final = r"""$(printf %s "$NOMAD_ADDR" | sed 's|.*//\(.*\)@.*|\1|')"""
-
-
-def curl_command(client: Client, method: str, target: str, headers: Mapping[str, str], *, with_body: bool) -> str:
-    """The command for a request with this path and query. `with_body`: curl sends its standard input."""
-    parts = ["curl", "--head" if method == "HEAD" else f"-X {shlex.quote(method)}"]
-    if TOKEN not in headers and TOKEN in client.headers:
-        parts.append(f"-H {_token(client.headers[TOKEN])}")
-    if not client.login and os.environ.get("NOMAD_HTTP_AUTH"):
-        parts.append('-u "$NOMAD_HTTP_AUTH"')
-    parts += [f"-H {shlex.quote(f'{name}: {value}')}" for name, value in headers.items()]
-    if with_body:
-        parts.append("--data-binary @-")
-    base = client.address.rstrip("/")
-    if base.startswith(UNIX):
-        parts.append(f"--unix-socket {shlex.quote(base.removeprefix(UNIX))}")
-        base = "http://127.0.0.1"
-    elif base.startswith("https:"):
-        parts += _tls(client.tls)
-        if client.tls.tls_server_name:
-            base, redirection = _named(base, client.tls.tls_server_name)
-            parts.append(redirection)
-    return " \\\n  ".join([*parts, _url(base + target, client.login)])
-
-
-def _token(secret: str) -> str:
-    value = os.environ.get("NOMAD_TOKEN", "")
-    if value == secret:
-        return f'"{TOKEN}: ${{NOMAD_TOKEN}}"'
-    if value.strip("\r\n") == secret:  # curl would send the line end of the variable
-        return f'"{TOKEN}: $(printf %s "$NOMAD_TOKEN" | tr -d \'\\r\\n\')"'
-    return shlex.quote(f"{TOKEN}: {secret}")
-
-
-def _url(url: str, login: str) -> str:
-    scheme, _, rest = url.partition("://")
-    if login and f"//{login}@" in os.environ.get("NOMAD_ADDR", ""):
-        return f'"{scheme}://{_LOGIN_OF_ADDRESS}@"{shlex.quote(rest)}'
-    return shlex.quote(f"{scheme}://{login}@{rest}" if login else url)
-
-
-def _tls(tls: TlsOptions) -> Iterator[str]:
-    files = {"cacert": tls.ca_cert, "capath": tls.ca_path, "cert": tls.client_cert, "key": tls.client_key}
-    if tls.ca_cert:
-        files["capath"] = ""
-    elif tls.ca_path and len(inside := list(Path(tls.ca_path).iterdir())) == 1:
-        files |= {"cacert": str(inside[0]), "capath": ""}  # curl finds the files of a directory only by their hashes
-    yield from (f"--{name} {shlex.quote(path)}" for name, path in files.items() if path)
-    if tls.tls_skip_verify:
-        yield "--insecure"
-
-
-def _named(base: str, name: str) -> tuple[str, str]:
-    """The URL with the name that the certificate must have, and the option that connects to the real host."""
-    parts = urlsplit(base)
-    host, port = parts.netloc.removesuffix(f":{parts.port}"), parts.port or 443
-    return f"https://{name}:{port}{parts.path}", f"--connect-to {shlex.quote(f'{name}:{port}:{host}:{port}')}"
-
-
-# `raftsim operator metrics`: prints the metrics of one server.
-
-_METRICS = "/v1/metrics"
-
-
-@command(
-    "metrics",
-    ("See the metrics of a server", "raftsim operator metrics -pretty"),
-    ("See them as Prometheus does", "raftsim operator metrics -format=prometheus"),
-)
-@option("pretty", help="Indent the response.")
-@option(
-    "format",
-    value="prometheus",
-    type=click.Choice(["prometheus"]),
-    help="Output the text format of Prometheus. The server needs telemetry.prometheus_metrics or -dev.",
-)
-@document_options("Output the metrics as JSON, indented by four spaces.")
-@with_client("Error getting metrics")
-def metrics(client: Client, *, pretty: bool, format: str | None, form: Form | None) -> None:
-    """Print the metrics of one server, as it sends them."""
-    if form:
-        form.show(client.read(_METRICS))
-    else:
-        print(client.text(_METRICS, format=format or "", pretty="true" if pretty else "").rstrip("\n"))

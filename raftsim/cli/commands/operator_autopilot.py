@@ -7,7 +7,9 @@ from typing import Any
 from raftsim.api_client.client import ApiError, Client, record, records, reported
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, number_option, option
-from raftsim.cli.printing.tables import Form, document_options, format_list, go_text, show_answer
+from raftsim.cli.arguments.output_options import document_options
+from raftsim.cli.printing.output_format import Form, show_answer
+from raftsim.cli.printing.tables import format_list, go_text
 
 _CONFIGURATION = "/v1/operator/autopilot/configuration"
 _HEALTH = "/v1/operator/autopilot/health"

@@ -6,20 +6,30 @@ import json
 from collections.abc import Callable
 from http import HTTPStatus
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any
 
 from raftsim.api_client.client import ApiError, Client, record, records, reported
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import F, GoGroup, Lazy, option
-from raftsim.cli.printing.tables import Form, columnize, document_options, show_answer
+from raftsim.cli.arguments.output_options import document_options
+from raftsim.cli.printing.output_format import Form, show_answer
+from raftsim.cli.printing.tables import columnize
 from raftsim.http.go_values import quote
 
 if TYPE_CHECKING:
-    from raftsim.server.storage.inspection import Inspection
+    from raftsim.ops.data_directory import Member
 
 _PEER = "/v1/operator/raft/peer"
 _CONFIGURATION = "/v1/operator/raft/configuration"
+_MEMBERS = "/v1/raftsim/members"
+_COMPACTION = "/v1/raftsim/compaction"
+_KEYS = {  # by option
+    "threshold_entries": "snapshot_threshold_entries",
+    "threshold_bytes": "snapshot_threshold_bytes",
+    "trailing_entries": "trailing_entries",
+    "trailing_bytes": "trailing_bytes",
+}
 
 raft = GoGroup(
     "raft",
@@ -133,12 +143,6 @@ def _row(server: dict[str, Any]) -> tuple[str, ...]:
     )
 
 
-# `raftsim operator raft add-peer|promote-peer|demote-peer|replace-peers`: changes members and votes.
-
-
-_MEMBERS = "/v1/raftsim/members"
-
-
 @raft.command(
     "add-peer",
     ("Add a server that waits to be added", "raftsim operator raft add-peer -peer-address=127.0.0.1:4677"),
@@ -167,7 +171,7 @@ def promote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
     The leader refuses this until the server has caught up, and reports how far it is behind: with a slow voter the
     cluster might be unable to commit anything.
     """
-    _change_one(client, "voter", "promot", peer_id, peer_address)
+    _change_one(client, "voter", peer_id, peer_address, problem="Error promoting peer", done="Promoted")
 
 
 @raft.command("demote-peer", ("Take a server's vote away", "raftsim operator raft demote-peer -peer-id=127.0.0.1:4677"))
@@ -175,7 +179,7 @@ def promote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
 @with_client(writes=True)
 def demote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
     """Turn a voter into a non-voter. It stays a member and receives all entries."""
-    _change_one(client, "non-voter", "demot", peer_id, peer_address)
+    _change_one(client, "non-voter", peer_id, peer_address, problem="Error demoting peer", done="Demoted")
 
 
 @raft.command(
@@ -201,11 +205,11 @@ def replace_peers(client: Client, *, old: tuple[str, ...], new: tuple[str, ...])
     print(f"Removed: {', '.join(old) or 'nobody'}. Voters now: {', '.join(new) or 'nobody new'}")
 
 
-def _change_one(client: Client, op: str, doing: str, id: str, address: str) -> None:
-    key, value = _one_peer(id, address, f"Error {doing}ing peer", "the peer")
-    with reported(f"Error {doing}ing peer"):
+def _change_one(client: Client, op: str, id: str, address: str, *, problem: str, done: str) -> None:
+    key, value = _one_peer(id, address, problem, "the peer")
+    with reported(problem):
         client.write("PUT", _MEMBERS, {"changes": [_wish(op, id, address)]})
-    print(f"{doing.capitalize()}ed peer with {key} {quote(value)}")
+    print(f"{done} peer with {key} {quote(value)}")
 
 
 def _wish(op: str, id: str = "", address: str = "") -> dict[str, str]:
@@ -219,9 +223,6 @@ def _id_of(servers: list[dict[str, Any]], name: str) -> str:
     if len(matches) != 1:
         raise Failure(f"Error replacing peers: no member, or more than one, is called {quote(name)}")
     return str(matches[0].get("id", ""))
-
-
-# `raftsim operator raft transfer-leadership`: makes another voter the leader.
 
 
 @raft.command(
@@ -242,17 +243,6 @@ def transfer_leadership(client: Client, *, peer_id: str, peer_address: str, form
     key, value = _one_peer(peer_id, peer_address, "Error transferring leadership to peer", "the destination peer")
     reply = client.write("PUT", "/v1/operator/raft/transfer-leadership", **{key: value})
     show_answer(reply, form, f"Transferred leadership to peer with {key} {quote(value)}")
-
-
-# `raftsim operator raft compaction`: shows and changes the times at which a server takes snapshots.
-
-_COMPACTION = "/v1/raftsim/compaction"
-_KEYS = {  # by option
-    "threshold_entries": "snapshot_threshold_entries",
-    "threshold_bytes": "snapshot_threshold_bytes",
-    "trailing_entries": "trailing_entries",
-    "trailing_bytes": "trailing_bytes",
-}
 
 
 @raft.command(
@@ -286,15 +276,6 @@ def _number(name: str, word: str) -> int:
     return int(word)
 
 
-# `raftsim operator raft peers-json`: the members as the file that recovers a cluster without a quorum.
-
-
-class _Member(NamedTuple):
-    id: str
-    address: str
-    voter: bool
-
-
 @raft.command(
     "peers-json",
     ("The members of a cluster that runs", "raftsim operator raft peers-json"),
@@ -311,9 +292,10 @@ def peers_json(client: Client, *, data_dir: str) -> None:
 
     A running server answers even if there is no leader.
     """
-    from raftsim.cli.commands.operator_raft_data_dir import inspected, warn
+    from raftsim.cli.commands.operator_raft_data_dir import warn
+    from raftsim.ops.data_directory import inspected, stored_members
 
-    members = _known(inspected(Path(data_dir))) if data_dir else _asked(client)
+    members = stored_members(inspected(Path(data_dir))) if data_dir else _live_members(client)
     left_out = []
     if all(member.id == member.address for member in members):  # raft protocol 2
         lines = [json.dumps(member.id) for member in members if member.voter]
@@ -327,23 +309,11 @@ def peers_json(client: Client, *, data_dir: str) -> None:
     warn([f"{id} has no vote, which a list of addresses cannot say; it is left out" for id in left_out])
 
 
-def _known(inspection: Inspection) -> list[_Member]:
-    from raftsim.raft.config import Config
+def _live_members(client: Client) -> list[Member]:
+    from raftsim.ops.data_directory import Member
 
-    restored, snapshot = inspection.restored, inspection.restored.snapshot
-    beyond = restored.entries[snapshot.index - restored.base_index :] if snapshot else restored.entries
-    configs = [snapshot.config] if snapshot else []
-    configs += [entry.data for entry in beyond if isinstance(entry.data, Config)]
-    if not configs:
-        raise Failure(f"{inspection.path}: nothing in it says who the members are")
-    config = configs[-1]
-    return [
-        _Member(server.id, server.address, server.id in config.voters)
-        for server in config.servers
-        if server.id in config.voters + config.learners + config.learners_next
-    ]
-
-
-def _asked(client: Client) -> list[_Member]:
     servers = records(record(client.read(_CONFIGURATION, stale="true")).get("Servers"))
-    return [_Member(str(one.get("ID", "")), str(one.get("Address", "")), bool(one.get("Voter"))) for one in servers]
+    return [
+        Member(id=str(server.get("ID", "")), address=str(server.get("Address", "")), voter=bool(server.get("Voter")))
+        for server in servers
+    ]

@@ -1,51 +1,18 @@
-"""`raftsim operator raft info|logs|state`: reads the data directory of a server, without asking the server.
-
-The commands lock and change nothing, so the server may be stopped or running. They also show entries that are not
-committed yet, because a disk does not tell which ones are.
-"""
+"""`raftsim operator raft info|logs|state`: prints the contents of a server's data directory."""
 
 from __future__ import annotations
 
 import json
 import sys
-from base64 import b64encode
-from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final
 
 import click
-import msgpack
 
-from raftsim.base.errors import Failure, failing
 from raftsim.cli.arguments.go_style_options import command, number_option, option
-from raftsim.machine.acl_commands import describe
-from raftsim.machine.acl_machine import WithAcl
-from raftsim.machine.autopilot_config import AUTOPILOT, WithAutopilot
-from raftsim.machine.base import at_once
-from raftsim.machine.replicated_config import ConfigKind
-from raftsim.machine.scheduler_config import SCHEDULER
-from raftsim.machine.sessions import Sessions
-from raftsim.machine.variables import Variables
-from raftsim.raft.config import Config
-from raftsim.raft.log import COMMAND, RESTORE_STEP, Entry, SnapshotMeta
-from raftsim.server.operator_restore import RestoreBuffer
-from raftsim.server.storage.data_dir import SNAPSHOTS
-from raftsim.server.storage.errors import StorageError
-from raftsim.server.storage.files import OsDirectory
-from raftsim.server.storage.inspection import Inspection, inspect
-from raftsim.server.storage.snapshots import Snapshots
+from raftsim.ops.data_directory import entry_contents, inspected, state_at
 
 _LOG_TYPES: Final = ("LogNoop", "LogCommand", "LogConfiguration", "LogRestoreStep")  # by the kind of an entry
-_FIELDS: Final = {
-    "put": ("Namespace", "Path", "Items", "CheckIndex", "Time"),
-    "delete": ("Namespace", "Path", "CheckIndex"),
-}
-# The first bytes of commands that are not for the variables.
-_ACL: Final = b"\xc1acl"
-_AUTOPILOT: Final = b"\xc1autopilot"
-_SCHEDULER: Final = b"\xc1scheduler"
-_SESSION: Final = b"\xc1"  # of a client session
-_VOTER, _NONVOTER = 0, 1  # as Nomad's logs have them
 
 
 @command("info", ("Look at the log of a server", "raftsim operator raft info /var/lib/raftsim"))
@@ -82,7 +49,7 @@ def logs(*, path: Path, pretty: bool) -> None:
     for index, entry in enumerate(inspection.restored.entries, inspection.restored.base_index + 1):
         document: dict[str, Any] = {"LogType": _LOG_TYPES[entry.kind], "Term": entry.term, "Index": index}
         try:
-            document.update(_contents(entry))
+            document.update(entry_contents(entry))
         except ValueError as error:
             warnings.append(f"index {index}: {error}")
         _print_json(document, pretty=pretty)
@@ -102,113 +69,8 @@ def state(*, path: Path, last_index: int) -> None:
     This includes uncommitted entries. The server may be stopped or running; nothing is changed.
     """
     inspection = inspected(path)
-    _print_json(_state(inspection, min(last_index or inspection.last_index, inspection.last_index)), pretty=True)
+    _print_json(state_at(inspection, min(last_index or inspection.last_index, inspection.last_index)), pretty=True)
     warn(inspection.notes)
-
-
-def inspected(path: Path) -> Inspection:
-    """The log and the snapshots of a data directory, or of a directory in it. Raises Failure."""
-    with failing(StorageError, "failed to open raft logs"):
-        return inspect(_server_directory(path))
-
-
-def _server_directory(path: Path) -> Path:
-    places = [path / "server", path, *([path.parent] if path.name == "raft" else [])]
-    for place in places:
-        if (place / "raft" / "wal").is_dir():
-            return place
-    raise Failure(f"no raft store (raft.db or wal/) found in {path}")
-
-
-def _contents(entry: Entry) -> dict[str, Any]:
-    """The type and the body of an entry, without empty ones. Raises ValueError."""
-    if not isinstance(entry.data, bytes):
-        return {"Body": _configuration(entry.data)}
-    if not entry.data:
-        return {}
-    if entry.kind == RESTORE_STEP:
-        return {"Bytes": len(entry.data)}
-    if entry.data.startswith(_ACL):
-        return {"CommandType": "acl", "Body": describe(entry.data)}  # without the secrets of tokens
-    if entry.data.startswith(_AUTOPILOT):
-        return {"CommandType": "autopilot", "Body": _told(AUTOPILOT, entry.data)}
-    if entry.data.startswith(_SCHEDULER):
-        return {"CommandType": "scheduler", "Body": _told(SCHEDULER, entry.data)}
-    if entry.data.startswith(_SESSION):
-        return {"CommandType": "session", "Body": _plain(_unpacked(entry.data.removeprefix(_SESSION)))}
-    match _unpacked(entry.data):
-        case [str(name), *rest]:
-            fields = _FIELDS.get(name, ())
-            body = dict(zip(fields, rest, strict=True)) if len(fields) == len(rest) else rest
-            return {"CommandType": name, "Body": _plain(body)}
-        case other:
-            return {"Body": _plain(other)}
-
-
-def _told(kind: ConfigKind[Any], command: bytes) -> dict[str, Any]:
-    cas, config = kind.decode(command)
-    return {**asdict(config), "CheckIndex": cas}
-
-
-def _unpacked(data: bytes) -> Any:
-    try:
-        return msgpack.unpackb(data)
-    except (ValueError, msgpack.UnpackException):
-        raise ValueError("the command is not MessagePack; its body is left out") from None
-
-
-def _plain(value: Any) -> Any:
-    """`value` for JSON. Bytes that hold an inner command are decoded, others become base64."""
-    if isinstance(value, dict):
-        return {str(key): _plain(inner) for key, inner in value.items()}
-    if isinstance(value, list):
-        return [_plain(inner) for inner in value]
-    if isinstance(value, bytes):
-        try:
-            return _plain(_unpacked(value))
-        except ValueError:
-            return b64encode(value).decode()
-    return value
-
-
-def _configuration(config: Config) -> dict[str, Any]:
-    servers = [
-        {"Suffrage": _VOTER if config.is_voter(server.id) else _NONVOTER, "ID": server.id, "Address": server.address}
-        for server in config.servers
-    ]
-    return {"Servers": servers, **({"Outgoing": list(config.outgoing)} if config.joint else {})}
-
-
-def _state(inspection: Inspection, last_index: int) -> dict[str, Any]:
-    variables = Variables()
-    machine = WithAcl(WithAutopilot(Sessions(variables)))
-    restored = inspection.restored
-    base = 0
-    usable = [meta for meta, _ in inspection.snapshots if restored.base_index <= meta.index <= last_index]
-    if usable:
-        base = usable[-1].index
-        try:
-            at_once(machine.restore(_snapshot(inspection, usable[-1])))
-        except ValueError:  # an old snapshot, from before sessions
-            at_once(variables.restore(_snapshot(inspection, usable[-1])))
-    elif restored.base_index:
-        raise Failure(f"what led to the state at index {last_index} is not in the log any more")
-    entries = restored.entries[base - restored.base_index : last_index - restored.base_index]
-    staging = RestoreBuffer(machine)
-    for index, entry in enumerate(entries, base + 1):
-        if entry.kind == RESTORE_STEP:
-            staging.apply(index, entry)
-        elif entry.kind == COMMAND and isinstance(entry.data, bytes):
-            machine.apply(index, entry.data)
-    keys = [(each["Namespace"], each["Path"]) for each in variables.query(("list", "*", ""))["variables"]]
-    return {"Index": last_index, "Variables": [variables.query(("get", *key))["variable"] for key in keys]}
-
-
-def _snapshot(inspection: Inspection, meta: SnapshotMeta) -> list[bytes]:
-    try:
-        return list(Snapshots(OsDirectory(Path(inspection.path).parent / SNAPSHOTS, make=False)).load(meta))
-    except (StorageError, OSError) as error:
-        raise Failure(f"failed to read the snapshot at index {meta.index}: {error}") from error
 
 
 def _print_json(document: dict[str, Any], *, pretty: bool) -> None:

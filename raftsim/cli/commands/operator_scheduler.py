@@ -10,8 +10,10 @@ from raftsim.api_client.client import Client, record, reported
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import F, GoGroup, option
-from raftsim.cli.printing.tables import Form, document_options, fields, format_kv, show_answer
-from raftsim.cli.printing.variable_output import check_index_option
+from raftsim.cli.arguments.output_options import document_options
+from raftsim.cli.arguments.variable_options import check_index_option
+from raftsim.cli.printing.output_format import Form, show_answer
+from raftsim.cli.printing.tables import fields, format_kv
 from raftsim.machine.scheduler_config import ALGORITHMS
 
 _CONFIGURATION: Final = "/v1/operator/scheduler/configuration"

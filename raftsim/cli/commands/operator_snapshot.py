@@ -1,31 +1,32 @@
-"""`raftsim operator snapshot`: saves the state of a cluster as an archive in Nomad's format, and restores it."""
+"""`raftsim operator snapshot`: saves, restores, inspects, and redacts snapshot files in Nomad's format."""
 
 from __future__ import annotations
 
 import json
 import time
-import uuid
-from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
-from shutil import copymode
-from typing import TYPE_CHECKING, Any, BinaryIO, Final
+from typing import Any, Final
 
 import click
 
 from raftsim.api_client.client import Client, reported
 from raftsim.base import system
 from raftsim.base.errors import Failure, failing
+from raftsim.base.private_files import owner_only
 from raftsim.cli.arguments.client_options import with_client
-from raftsim.cli.arguments.file_arguments import owner_only
 from raftsim.cli.arguments.go_style_options import GoGroup, option
-from raftsim.cli.printing.tables import Form, columnize, document_options, format_kv
+from raftsim.cli.arguments.output_options import document_options
+from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.tables import columnize, format_kv
 from raftsim.http.go_values import quote
-
-if TYPE_CHECKING:
-    from raftsim.server.storage.archive_meta import Meta
+from raftsim.ops.snapshot_files import checked, open_error, opened, redact_file
 
 PATH: Final = "/v1/operator/snapshot"
+_UNITS: Final = ("B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB")
+# The fields that a filter can use. An object without such a field does not match.
+_TEXTS: Final = ("Accessor", "Description", "Name", "Namespace", "Path", "Policies", "Type")
+_NUMBERS: Final = ("CreateIndex", "CreateTime", "ID", "ModifyIndex", "ModifyTime")
 
 snapshot = GoGroup(
     "snapshot",
@@ -64,11 +65,11 @@ def save(client: Client, *, file: str, stale: bool, without_secrets: bool) -> No
             first = next(pieces, b"")  # an error comes before the file is created
             _write(aside, first, pieces)
         if without_secrets:
-            _redact_file(aside)
+            redact_file(aside)
         aside.rename(name)
     except OSError as error:
         aside.unlink(missing_ok=True)
-        raise Failure(f"Failed to create file: {_open_error(error)}") from error
+        raise Failure(f"Failed to create file: {open_error(error)}") from error
     except Failure:
         aside.unlink(missing_ok=True)
         raise
@@ -96,19 +97,10 @@ def restore(client: Client, *, file: str) -> None:
     try:
         archive = Path(file).open("rb")  # noqa: SIM115 - an OSError of the upload has another message
     except OSError as error:
-        raise Failure(f"Error opening snapshot file: {quote(_open_error(error))}") from error
+        raise Failure(f"Error opening snapshot file: {quote(open_error(error))}") from error
     with archive, reported("Failed to get restore snapshot"):
         client.upload("PUT", PATH, archive)
     print("Snapshot Restored")
-
-
-# `raftsim operator snapshot inspect|state|redact`: commands for snapshot files, which need no server.
-
-
-_UNITS: Final = ("B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB")
-# The fields that a filter can use. An object without such a field does not match.
-_TEXTS: Final = ("Accessor", "Description", "Name", "Namespace", "Path", "Policies", "Type")
-_NUMBERS: Final = ("CreateIndex", "CreateTime", "ID", "ModifyIndex", "ModifyTime")
 
 
 @snapshot.command(
@@ -123,8 +115,8 @@ def inspect(*, file: str, form: Form | None) -> None:
     from raftsim.server.storage.archive_content import stats
     from raftsim.server.storage.snapshot_archive import archived_state
 
-    with _opened(file, "Error opening snapshot file") as archive:
-        meta = _checked(archive, "Error inspecting snapshot")
+    with opened(file, "Error opening snapshot file") as archive:
+        meta = checked(archive, "Error inspecting snapshot")
         size = sum(map(len, archived_state(archive)))  # of the state alone, as `stats` counts it
         kinds = stats(archived_state(archive), size)
     if form:
@@ -167,8 +159,8 @@ def state(*, file: str, filter: str) -> None:
 
     keep = _filter(filter)
     problem = "Failed to read archive file"
-    with _opened(file, problem) as archive:
-        meta = _checked(archive, problem)
+    with opened(file, problem) as archive:
+        meta = checked(archive, problem)
         with failing(ValueError, problem):
             whole = document(archived_state(archive), keep)
     print(json.dumps({**whole, "SnapshotMeta": meta.document}, indent=2, ensure_ascii=False))
@@ -199,51 +191,8 @@ def redact(*, file: str) -> None:
 
     Keys and paths of variables stay, their values are removed. The tokens in the file give no access.
     """
-    _redact_file(Path(file))
+    redact_file(Path(file))
     print("Snapshot redacted")
-
-
-def _redact_file(path: Path) -> None:
-    """Replace an archive by one without secrets. Raises Failure, and then leaves the file unchanged."""
-    from raftsim.machine.base import at_once
-    from raftsim.server.storage.archive_redaction import redacted
-    from raftsim.server.storage.snapshot_archive import archived_state, write_described
-
-    problem = "Failed to redact snapshot"
-    aside = Path(f"{path}.tmp")
-    with _opened(str(path), "Error opening snapshot file") as archive:
-        meta = _checked(archive, problem)
-        try:
-            state = redacted(archived_state(archive), lambda: str(uuid.uuid4()))
-            with owner_only(), aside.open("xb") as file:
-                at_once(write_described(file, meta.of_size, state, time.time_ns()))
-                system.sync(file.fileno())
-            copymode(path, aside)
-            aside.replace(path)
-        except FileExistsError as error:
-            raise Failure(f"{problem}: {_open_error(error)}") from error
-        except (OSError, ValueError) as error:
-            aside.unlink(missing_ok=True)
-            raise Failure(f"{problem}: {_open_error(error) if isinstance(error, OSError) else error}") from error
-
-
-@contextmanager
-def _opened(path: str, problem: str) -> Iterator[BinaryIO]:
-    try:
-        with Path(path).open("rb") as file:
-            yield file
-    except OSError as error:
-        raise Failure(f"{problem}: {_open_error(error)}") from error
-
-
-def _checked(archive: BinaryIO, problem: str) -> Meta:
-    from raftsim.machine.base import at_once
-    from raftsim.server.operator_restore import MAX_BYTES
-    from raftsim.server.storage.archive_meta import ArchiveError
-    from raftsim.server.storage.snapshot_archive import check_archive
-
-    with failing(ArchiveError, problem):
-        return at_once(check_archive(archive, MAX_BYTES))[0]
 
 
 def _created(id: str) -> str:
@@ -263,7 +212,3 @@ def _bytes(size: int) -> str:
     power = min((size.bit_length() - 1) // 10, len(_UNITS) - 1)
     value = (size * 10 + (1 << 10 * power) // 2) // (1 << 10 * power) / 10
     return f"{value:.{0 if value >= 10 else 1}f} {_UNITS[power]}"
-
-
-def _open_error(error: OSError) -> str:
-    return f"open {error.filename}: {(error.strerror or str(error)).lower()}" if error.filename else str(error)

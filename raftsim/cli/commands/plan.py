@@ -10,17 +10,16 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, refuse_input_as_output
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
-from raftsim.cli.printing.tables import Progress, show_json
-from raftsim.cli.runs.scenario_arguments import bad_input, do_option
+from raftsim.cli.arguments.scenario_arguments import do_option
+from raftsim.cli.printing.progress import Progress
+from raftsim.cli.printing.tables import show_json
 
 if TYPE_CHECKING:
-    from raftsim.cli.printing.plan_output import Example
-    from raftsim.ops.plan.plan import Plan
-    from raftsim.scenario.language.yaml_output import Document
+    from raftsim.ops.plan.example_scenarios import Example
 
 SAFE, UNSAFE = 0, 1
 SEEDS: Final = 3
@@ -83,8 +82,10 @@ def plan(
     The exit code is 0 for a safe plan, 1 for one that is not safe or not possible, 2 for bad input.
     """
     from raftsim.cli.printing import plan_output
+    from raftsim.ops.plan import example_scenarios, plan_report
     from raftsim.ops.plan.assessment import assess
     from raftsim.ops.plan.assessment import suggest as suggest_order
+    from raftsim.ops.plan.read_plan import read_plan
 
     if report is not None:
         check_report_file(report)
@@ -92,7 +93,7 @@ def plan(
     if out:
         check_writable("out", out)
     refuse_input_as_output([scenario], {"out": out, "report": report})
-    chosen = _plan(scenario, do)
+    chosen = read_plan(scenario, do)
     with Progress() as progress:
         play = partial(
             assess,
@@ -103,7 +104,7 @@ def plan(
         assessment = play(chosen)
         safe = assessment.first_problem is None
         suggestion = None if safe else suggest_order(chosen, play, MOST_ADDED if suggest else 0)
-        failure = None if safe else plan_output.shortest_failure(assessment)
+        failure = None if safe else example_scenarios.shortest_failure(assessment)
     file, seed = ("", 0) if failure is None else (_write(failure, out), failure.seed)
     if as_json:
         book = {"runbook": plan_output.plain_runbook(assessment, suggestion)} if runbook else {}
@@ -115,59 +116,10 @@ def plan(
         if file:
             print(f"\nReplay: raftsim run {shlex.quote(file)} -seed={seed}")
     if report is not None:
-        plan_output.write_report(report, assessment, suggestion.order if suggestion else None, failure)
+        plan_report.write_report(report, assessment, suggestion.order if suggestion else None, failure)
         if not as_json:
             print(f"Report: {report}")
     return SAFE if safe else UNSAFE
-
-
-def _plan(file: str, do: str) -> Plan:
-    """The plan of these arguments. Raises Failure with all mistakes."""
-    from raftsim.ops.plan.plan import plan_of
-    from raftsim.scenario.language.load import PROGRAM, parse, text_of
-    from raftsim.scenario.language.problems import BadScenario
-    from raftsim.scenario.library import find
-
-    try:
-        path, name = find(file)
-        if name.endswith(PROGRAM):
-            raise Failure(f"{file}: a program has no steps that could be planned", code=BAD_INPUT)
-        text = text_of(str(path))
-        plan = _typed_plan(text, name, do) if do else plan_of(_document(parse(text, name).text))
-        parse(plan.scenario(plan.steps), name)
-    except BadScenario as bad:
-        raise bad_input(bad.lines(), "nothing was played") from None
-    if not plan.acts:
-        help = f"-do names the steps: raftsim plan {shlex.quote(file)} -do='stop n2; start n2'"
-        raise Failure(f"{file} has no step that changes the cluster", help, code=BAD_INPUT)
-    return plan
-
-
-def _typed_plan(text: str, name: str, do: str) -> Plan:
-    """The plan with the steps of -do. Raises BadScenario; mistakes of the file come first."""
-    from raftsim.cli.runs.inline_steps import scenario_of
-    from raftsim.ops.plan.plan import Plan, head_of, plan_of
-    from raftsim.scenario.language.load import parse
-    from raftsim.scenario.language.problems import BadScenario, Mistake
-    from raftsim.scenario.language.yaml_output import read
-
-    try:
-        head = Plan(head_of(_document(text)), ())
-        return plan_of(read(scenario_of(do, head.scenario(()), planned=True).text))
-    except (BadScenario, Mistake):
-        parse(text, name)
-        raise
-
-
-def _document(text: str) -> Document:
-    """The keys of the file, with those that a twin of an earlier release has in its comments. Raises Mistake."""
-    from raftsim.products.facts import keys_of_twin
-    from raftsim.scenario.language.yaml_output import read
-
-    document = read(text)
-    if isinstance(document, dict) and isinstance(document.get("cluster"), dict):
-        document["cluster"] = keys_of_twin(text) | document["cluster"]
-    return document if isinstance(document, dict) else {}
 
 
 def _write(example: Example, out: str) -> str:

@@ -69,7 +69,8 @@ def record(*, name: str | None, file: str) -> None:
         print(text, end="")
         return
     write_new(file, text)
-    print(f"Wrote {file}: {story.deeds} action{'s' * (story.deeds > 1)}. Run it: raftsim run {shlex.quote(file)}")
+    noun = "actions" if story.deeds > 1 else "action"
+    print(f"Wrote {file}: {story.deeds} {noun}. Run it: raftsim run {shlex.quote(file)}")
 
 
 def _text(story: ScenarioFromLog, plan: Plan, name: str) -> str:

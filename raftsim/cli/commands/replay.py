@@ -40,7 +40,8 @@ def replay(*, file: str, machine: str) -> int:
             names = Names.of(file)
     except BadScenario as bad:
         raise Failure("\n".join(bad.lines()), code=BAD_INPUT) from None
-    title = f"{report.name} (seed {report.seed}{f', mutant {mutant}' * bool(mutant)})"
+    with_mutant = f", mutant {mutant}" if mutant else ""
+    title = f"{report.name} (seed {report.seed}{with_mutant})"
     if difference is None:
         print(f"SAME    {title}: {report.verdict}, digest {report.digest}")
         return SAME

@@ -10,7 +10,9 @@ from raftsim.api_client.client import ApiError, Client, record, records, reporte
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import GoGroup, option
-from raftsim.cli.printing.tables import Form, columnize, document_options
+from raftsim.cli.arguments.output_options import document_options
+from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.tables import columnize
 from raftsim.http.go_values import quote
 
 _HEADING: Final = ("Name", "Address", "Port", "Status", "Leader", "Raft Version", "Build", "Datacenter", "Region")

@@ -12,8 +12,10 @@ import click
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import command, number_option
-from raftsim.cli.printing import run_output
-from raftsim.cli.runs.scenario_arguments import MAX_SEED, load_all
+from raftsim.cli.printing import run_output, text_timeline
+from raftsim.scenario import verdicts
+from raftsim.scenario.load_by_name import load_all
+from raftsim.scenario.run_options import MAX_SEED
 
 _WIDTH: Final = (60, 120)
 
@@ -31,21 +33,21 @@ def show(*, scenario: str, seed: int) -> int:
 
     The command runs the scenario in virtual time for that. The exit code is that of 'raftsim run'.
     """
-    from raftsim.cli.commands.guide import guide_to
+    from raftsim.base.manual import guide_to
     from raftsim.scenario.library import shell_word
     from raftsim.scenario.runner import play_simulated
 
     (loaded,) = load_all([scenario], live=False)
     columns = max(_WIDTH[0], min(shutil.get_terminal_size().columns, _WIDTH[1]))
-    picture = run_output.TextTimeline(loaded)
+    picture = text_timeline.TextTimeline(loaded)
     report = play_simulated(loaded, seed, lambda _: None, (), picture.look)
     print(f"{loaded.name}  ({loaded.file}, seed {seed})")
     if loaded.about:
         print("\n" + fill(loaded.about, columns))
     if loaded.paper:
         print(fill(loaded.paper, columns))
-    print("\n" + "\n".join(picture.lines(columns)) + f"\n\n{run_output.LEGEND}\n")
+    print("\n" + "\n".join(picture.lines(columns)) + f"\n\n{text_timeline.LEGEND}\n")
     print("\n".join(run_output.verdict_lines(report, f"raftsim run {shell_word(loaded.file)} -seed={seed}")))
     if topic := guide_to(Path(loaded.file).stem):
         print(f"Read more: raftsim guide {topic}")
-    return run_output.EXIT_CODES[report.verdict]
+    return verdicts.EXIT_CODES[report.verdict]

@@ -4,31 +4,28 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Callable
-from contextlib import suppress
-from functools import partial
-from math import ceil
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
 from raftsim.base.errors import BAD_INPUT, Failure
-from raftsim.cli.arguments import shell_completion
+from raftsim.cli.arguments import scenario_arguments, shell_completion
 from raftsim.cli.arguments.file_arguments import refuse_input_as_output
 from raftsim.cli.arguments.go_style_options import command, number_option, option
-from raftsim.cli.commands.sweep import subject_of
-from raftsim.cli.printing.tables import Progress
-from raftsim.cli.runs import scenario_arguments
-from raftsim.cli.runs.compiled_form import use_compiled_form
-from raftsim.cli.runs.scenario_arguments import MAX_SEED, machine_option, mutant_option, text_from_here
+from raftsim.cli.arguments.scenario_arguments import machine_option, mutant_option
+from raftsim.cli.arguments.sweep_arguments import subject_of
+from raftsim.cli.compiled_form import use_compiled_form
+from raftsim.cli.printing.progress import Progress
+from raftsim.scenario.run_options import MAX_SEED
 
 if TYPE_CHECKING:
-    from raftsim.bughunt.shrink.shrinker import Budget, Shrinker
+    from raftsim.bughunt.shrink.shrinker import Budget
     from raftsim.bughunt.shrink.shrunk_file import Result
-    from raftsim.bughunt.sweep.subjects import Story, Swarm
 
-SHRUNK, NOTHING, INTERRUPTED = 0, 3, 130
+SHRUNK: Final = 0
+NOTHING: Final = 3
+INTERRUPTED: Final = 130
 MAX_RUNS: Final = 1_000_000
 
 
@@ -69,6 +66,7 @@ def shrink(
     this seed or cannot be converted into a scenario, 130 after Ctrl-C, with the smallest scenario found so far.
     """
     use_compiled_form([subject], mutant)
+    from raftsim.bughunt.shrink.shrink_subject import shrink_subject
     from raftsim.bughunt.shrink.shrink_swarm import NoScenario
     from raftsim.bughunt.shrink.shrinker import Budget, DoesNotFail, Spent
     from raftsim.bughunt.shrink.shrunk_file import SEEDS, result_of
@@ -77,64 +75,32 @@ def shrink(
     scenario_arguments.check_mutant(mutant)
     scenario_arguments.check_machine(machine)
     refuse_input_as_output([subject], {"o": file})
-    chosen, runs = subject_of(subject, storm, mutant, machine), Budget(budget)
+    chosen = subject_of(subject, storm, mutant, machine)
+    runs = Budget(budget)
     if getattr(chosen, "file", "").endswith(PROGRAM):
         raise Failure(f"{subject}: a program has no steps that could be left out", code=BAD_INPUT)
     try:
         with Progress() as progress:
-            shrinker, ended = _shrink(chosen, seed, runs, progress)
+            shrinker, interrupted = shrink_subject(chosen, seed, runs, show=progress.show, hint=progress.hint)
     except (DoesNotFail, NoScenario) as nothing:
         raise Failure(f"{subject}: {nothing}", code=NOTHING) from None
     except Spent:
         raise Failure(f"{subject}: {budget} runs are too few to see it fail again", code=NOTHING) from None
-    failing = None if ended == INTERRUPTED else shrinker.seeds(SEEDS)
+    failing = None if interrupted else shrinker.seeds(SEEDS)
     result = result_of(shrinker, file or f"{shrinker.best.document['name']}.yaml", failing)
-    complete = not (ended or runs.spent)
+    complete = not (interrupted or runs.spent)
     plain = {**result.plain(), "runs": runs.done, "complete": complete} if as_json else None
-    _show(result, _summary(result, len(shrinker.start["steps"]), runs, ended), plain, file)
-    return ended
+    _show(result, _summary(result, len(shrinker.start["steps"]), runs, interrupted=interrupted), plain, file)
+    return INTERRUPTED if interrupted else SHRUNK
 
 
-def _shrink(subject: Swarm | Story, seed: int, runs: Budget, progress: Progress) -> tuple[Shrinker, int]:
-    """Search for the smallest scenario. Returns the shrinker, which has the result, and the exit code."""
-    from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
-    from raftsim.bughunt.shrink.shrink_swarm import first_that_replays, restart_scenario
-    from raftsim.bughunt.shrink.shrinker import DoesNotFail, Shrinker
-    from raftsim.bughunt.sweep.subjects import Swarm
-    from raftsim.sim.reference_machine import EQUAL_ANSWERS
-
-    ended, runner = SHRUNK, CandidateRunner(subject.mutant)
-    if isinstance(subject, Swarm):
-        recording = runner.record(seed, subject.storm_s, subject.machine)
-        if recording.judge == EQUAL_ANSWERS:
-            with suppress(DoesNotFail):
-                simple = Shrinker(restart_scenario(f"swarm-{seed}", subject.machine), 0, runner, runs, progress.show)
-                if simple.first.judge == EQUAL_ANSWERS:
-                    return simple, _run(simple.run)
-        storm_s = min(subject.storm_s, ceil(recording.end_s))
-        record = partial(runner.record, storm_s=storm_s, machine=subject.machine)
-        acts = first_that_replays(recording, seed, record, runner, runs, progress.show)
-        if acts.seed != seed:
-            progress.hint(f"Seed {seed} fails by a coincidence. This is -seed={acts.seed} -storm={storm_s:g}s instead.")
-        ended = _run(acts.run)
-        text, seed = acts.scenario()
+def _summary(result: Result, steps: int, runs: Budget, *, interrupted: bool) -> str:
+    if interrupted:
+        word = "STOPPED"
+    elif runs.spent:
+        word = "SPENT"
     else:
-        text = text_from_here(subject.text, subject.file)
-    shrinker = Shrinker(text, seed, runner, runs, progress.show)
-    return shrinker, ended or _run(shrinker.run)
-
-
-def _run(search: Callable[[], object]) -> int:
-    """Run a search and return the exit code. After Ctrl-C the shrinker keeps its best result."""
-    try:
-        search()
-    except KeyboardInterrupt:
-        return INTERRUPTED
-    return SHRUNK
-
-
-def _summary(result: Result, steps: int, runs: Budget, ended: int) -> str:
-    word = "STOPPED" if ended == INTERRUPTED else "SPENT" if runs.spent else "SHRUNK"
+        word = "SHRUNK"
     lines = [
         f"{word}  {steps} steps to {result.steps}, in {runs.done:,} runs",
         f"{'':{len(word)}}  {result.judge}: {result.reason}",

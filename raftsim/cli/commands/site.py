@@ -32,7 +32,7 @@ def site(*, folder: Path, pyodide: Path | None) -> None:
     FOLDER is new or empty, or has a site that this command has written before, which is replaced. Hidden files stay.
     The page works below any path and requests nothing from other hosts.
     """
-    from raftsim.cli.printing.tables import Progress
+    from raftsim.cli.printing.progress import Progress
     from raftsim.web.static_site.output_directory import new_site
     from raftsim.web.static_site.pyodide import add_live_cluster
     from raftsim.web.static_site.site_page import site_page

@@ -15,11 +15,13 @@ from raftsim.base import system
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments.file_arguments import check_writable, refuse_input_as_output, write_new
 from raftsim.cli.arguments.go_style_options import command, option
-from raftsim.cli.commands.demo import interruptible
-from raftsim.cli.printing.tables import Progress
-from raftsim.cli.runs.scenario_arguments import MAX_SEED
+from raftsim.cli.printing.progress import Progress
+from raftsim.cli.signals import interruptible
+from raftsim.scenario.run_options import MAX_SEED
 
-PASS, BROKEN, UNDECIDED = 0, 1, 3
+PASS: Final = 0
+BROKEN: Final = 1
+UNDECIDED: Final = 3
 MAX_SEEDS: Final = 1_000_000
 MAX_SERVERS: Final = 9
 SEEDS: Final = 200
@@ -100,6 +102,7 @@ def test(
     The exit code is 0 when all seeds pass, 1 for a broken rule, 2 for an unusable file, 3 for an undecided check.
     """
     from raftsim.cli.printing import grader_output
+    from raftsim.grader import failure_page
     from raftsim.grader.implementation import BadImplementation
     from raftsim.grader.judgement import judge
     from raftsim.grader.lab import build
@@ -117,9 +120,12 @@ def test(
         if written:
             check_writable(name, written)
     _fix_order_of_sets()
-    options = Options(servers or (MIXED if lab else Options().servers), PARTS_OF_LAB.get(only or "", only or ""))
+    default_servers = MIXED if lab else Options().servers
+    part = only or ""
+    options = Options(servers or default_servers, PARTS_OF_LAB.get(part, part))
     is_endless = lab is not None and seeds is None and seed is None
-    numbers = range(seeds or (MAX_SEEDS if is_endless else SEEDS)) if seed is None else range(seed, seed + 1)
+    default_seeds = MAX_SEEDS if is_endless else SEEDS
+    numbers = range(seeds or default_seeds) if seed is None else range(seed, seed + 1)
     with failing(BadImplementation, code=BAD_INPUT), Progress() as progress:
         built: tuple[str, ...] = ()
         if lab is not None:
@@ -132,11 +138,13 @@ def test(
     recorded = None
     if judgement.failure is not None or trace or seed is not None:
         output = sys.stdout if seed is not None and not as_json else None
-        recorded = grader_output.record(judgement, trace, output)
+        recorded = failure_page.record(judgement, trace, output)
     if junit:
         Path(junit).write_text(grader_output.junit(judgement), encoding="utf-8")
     grader_output.show(judgement, recorded, as_json=as_json)
-    return BROKEN if judgement.failure else UNDECIDED if judgement.undecided else PASS
+    if judgement.failure:
+        return BROKEN
+    return UNDECIDED if judgement.undecided else PASS
 
 
 def _show_passed(progress: Progress, seeds: int) -> None:

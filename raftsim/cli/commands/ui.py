@@ -46,7 +46,8 @@ def ui(*, files: tuple[str, ...], port: int) -> None:
     for path in files:
         with bad_traces(), TraceReader(path):
             pass  # checks the header; the page reads the rest
-    trace, other, *_ = *map(Path, files), None, None
+    trace = Path(files[0]) if files else None
+    other = Path(files[1]) if len(files) > 1 else None
     try:
         server = PageServer(port, trace, tour=play, other=other, search=BackgroundCommands(), document=document)
     except OSError as error:

@@ -12,17 +12,40 @@ from typing import Any
 
 import click
 
-from raftsim.api_client.client import ApiError, Client, records, reported
+from raftsim.api_client.client import ApiError, Client, record, records, reported
 from raftsim.base.errors import Failure, failing
+from raftsim.cli.arguments import variable_options
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import GoGroup, number_option, option
-from raftsim.cli.printing import variable_output
-from raftsim.cli.printing.tables import Form, format_list, show_json
-from raftsim.cli.printing.variable_output import HCL, JSON, NONE, Spec, is_spec, read_spec
+from raftsim.cli.arguments.variable_spec import Spec, is_spec, read_spec
+from raftsim.cli.printing import variable_conflict, variable_output
+from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.tables import format_list, show_json
+from raftsim.cli.printing.variable_output import HCL, JSON, NONE
 from raftsim.http.go_values import quote
 
 TERSE = "terse"
+_NOT_FOUND_BODY = "variable not found"  # fixed by Nomad's API
+_FORMS = (HCL, JSON)
+_HCL_EXAMPLE = """\
+# The path of the variable. A path in the command has priority.
+# path = "path/to/variable"
+
+# The namespace, by default "default". The option -namespace has priority.
+# namespace = "default"
+
+# Only the items are required. In templates, keys without dots are easier to use.
+items {
+  key1 = "value 1"
+  key2 = "value 2"
+}
+"""
+_JSON_EXAMPLE = {
+    "Namespace": "default",
+    "Path": "path/to/variable",
+    "Items": {"key1": "value 1", "key2": "value 2"},
+}
 
 var = GoGroup(
     "var",
@@ -44,15 +67,15 @@ var = GoGroup(
 )
 @click.argument("path", metavar="<path>")
 @option("item", value="<key>", default="", help="Print the value of this key alone, without a newline after it.")
-@variable_output.output_options("table", HCL, NONE)
+@variable_options.output_options("table", HCL, NONE)
 @with_client("Error retrieving variable", namespace=True)
 def get(client: Client, *, path: str, item: str, out: str | Form) -> None:
     """Read a variable."""
-    variable_output.require_one_namespace(client)
+    variable_options.require_one_namespace(client)
     try:
-        variable = variable_output.variable_in(client.read(f"/v1/var/{path.strip(' /')}"))
+        variable = _variable_in(client.read(f"/v1/var/{path.strip(' /')}"))
     except ApiError as error:
-        if error.status == variable_output.NOT_FOUND and error.body == "variable not found":
+        if error.status == variable_conflict.NOT_FOUND and error.body == _NOT_FOUND_BODY:
             raise Failure("Variable not found") from error
         raise
     if not item:
@@ -74,7 +97,7 @@ def get(client: Client, *, path: str, item: str, out: str | Form) -> None:
 @option("filter", value="<expression>", default="", help="List only those of which this expression is true.")
 @number_option("per-page", 0, value="<n>", default=0, help="List at most so many; 0, the default: all.")
 @option("page-token", value="<token>", default="", help="The next page: the token that the page before ended with.")
-@variable_output.output_options("table", TERSE)
+@variable_options.output_options("table", TERSE)
 @with_client("Error retrieving vars", namespace=True)
 def list_variables(
     client: Client, *, prefix: str, filter: str, per_page: int, page_token: str, out: str | Form
@@ -122,15 +145,15 @@ def _name(entry: dict[str, Any]) -> tuple[str, str]:
     ("Delete it, unless it has changed since index 12", "raftsim var purge -check-index=12 app/config"),
 )
 @click.argument("path", metavar="<path>")
-@variable_output.check_index_option("Delete only if this is the variable's modify index.")
+@variable_options.check_index_option("Delete only if this is the variable's modify index.")
 @option("json", dest="as_json", help="Output the deleted variable as JSON.")
 @with_client(namespace=True, writes=True)
 def purge(client: Client, *, path: str, check_index: int | None, as_json: bool) -> None:
     """Delete a variable for good."""
-    variable_output.require_one_namespace(client)
+    variable_options.require_one_namespace(client)
     query = {} if check_index is None else {"cas": str(check_index)}
     name = path.strip(" /")
-    with reported("Error purging variable"), variable_output.explained_conflict(client, name, check_index):
+    with reported("Error purging variable"), variable_conflict.explained_conflict(client, name, check_index):
         client.write("DELETE", f"/v1/var/{name}", **query)
     if as_json:
         show_json({"Purged": {"Namespace": client.namespace or "default", "Path": path}})
@@ -173,9 +196,10 @@ def lock(
     every holder.
     """
     from raftsim.agent.config_values import parse_duration
-    from raftsim.cli.commands.var_lock import Lock, run_locked
+    from raftsim.api_client.variable_lock import Lock
+    from raftsim.ops.locked_command import run_locked
 
-    variable_output.require_one_namespace(client)
+    variable_options.require_one_namespace(client)
     if not command:
         click.get_current_context().fail("Must supply a command to run")
     with failing(ValueError, "Invalid -ttl"):
@@ -183,30 +207,7 @@ def lock(
     words = [os.environ.get("SHELL") or "/bin/sh", "-c", " ".join(command)] if shell else list(command)
     held = Lock(client, path.strip(" /"), ttl_s, ttl=ttl, delay=delay)
     say = partial(print, flush=True) if verbose else lambda _: None  # flushed before the output of the command
-    return run_locked(held, words, max_retry, say, waits=not early_return)
-
-
-# `raftsim var put` and `var init`: write a variable from arguments and specification files, and make such a file.
-
-_FORMS = (HCL, JSON)
-_HCL_EXAMPLE = """\
-# The path of the variable. A path in the command has priority.
-# path = "path/to/variable"
-
-# The namespace, by default "default". The option -namespace has priority.
-# namespace = "default"
-
-# Only the items are required. In templates, keys without dots are easier to use.
-items {
-  key1 = "value 1"
-  key2 = "value 2"
-}
-"""
-_JSON_EXAMPLE = {
-    "Namespace": "default",
-    "Path": "path/to/variable",
-    "Items": {"key1": "value 1", "key2": "value 2"},
-}
+    return run_locked(held, words, max_retry, say, warn=partial(print, file=sys.stderr), waits=not early_return)
 
 
 @var.command(
@@ -219,7 +220,7 @@ _JSON_EXAMPLE = {
 )
 @click.argument("path", metavar="<path>")
 @click.argument("pairs", metavar="<key>=<value>...", nargs=-1)
-@variable_output.check_index_option(
+@variable_options.check_index_option(
     "Write only if this is the variable's modify index; 0 writes only if there is no such variable. Defaults to the "
     "modify index in the specification, or 0."
 )
@@ -232,7 +233,7 @@ _JSON_EXAMPLE = {
     help="The language of the specification. By default its file name or its content tells it.",
 )
 @option("verbose", help="Say on standard error what was written.")
-@variable_output.output_options(NONE, HCL, "table")
+@variable_options.output_options(NONE, HCL, "table")
 @with_client(namespace=True, writes=True)
 def put(
     client: Client,
@@ -253,23 +254,23 @@ def put(
     A whole variable can come from a specification, a file in HCL or JSON: as @file, or as - for standard input, in
     place of the path or after it. Pairs change its items, and a pair without a value removes one.
     """
-    variable_output.require_one_namespace(client)
+    variable_options.require_one_namespace(client)
     words = [path, *pairs]
     target = "" if is_spec(path) else words.pop(0).strip(" /")
     spec = read_spec(words.pop(0), form) if words and is_spec(words[0]) else None
     if spec is None and not words:
         click.get_current_context().fail("Must supply data")
     written = _merged(
-        spec or Spec("", "", {}, 0), client.namespace, target, variable_output.parse_items(words, removes=bool(spec))
+        spec or Spec("", "", {}, 0), client.namespace, target, variable_options.parse_items(words, removes=bool(spec))
     )
     index = written.modify_index if check_index is None else check_index
     document = {"Namespace": written.namespace, "Path": written.path, "Items": written.items}
     query = {} if force else {"cas": str(index)}
     with (
         reported("Error creating variable"),
-        variable_output.explained_conflict(client, written.path, None if force else index),
+        variable_conflict.explained_conflict(client, written.path, None if force else index),
     ):
-        variable = variable_output.variable_in(client.write("PUT", f"/v1/var/{written.path}", document, **query))
+        variable = _variable_in(client.write("PUT", f"/v1/var/{written.path}", document, **query))
     _warn_of_names(written.items)
     text = f"Created variable {quote(str(variable.get('Path', '')))} with modify index {variable.get('ModifyIndex', 0)}"
     if out == NONE or verbose:
@@ -318,3 +319,9 @@ def init(*, file: str, out: str, quiet: bool) -> None:
     write_new(name, _HCL_EXAMPLE if out == HCL else json.dumps(_JSON_EXAMPLE, indent=2) + "\n", code=1)
     if not quiet:
         print(f"Example variable specification written to {name}")
+
+
+def _variable_in(answer: Any) -> dict[str, Any]:
+    """The answer as a variable with Items. Raises ApiError when it is something else."""
+    variable = record(answer)
+    return {**variable, "Items": record(variable.get("Items") or {})}

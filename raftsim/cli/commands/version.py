@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from raftsim import __version__
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.compiled_form import print_version, simulation_form
 from raftsim.cli.printing.tables import show_json
-from raftsim.cli.runs.compiled_form import print_version, simulation_form
 
 
 @command(

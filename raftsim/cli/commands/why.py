@@ -14,7 +14,9 @@ from raftsim.api_client.client import ApiError, Client
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command
-from raftsim.cli.printing.tables import Form, document_options, is_terminal, show_hint
+from raftsim.cli.arguments.output_options import document_options
+from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.tables import is_terminal, show_hint
 from raftsim.cli.runs.explain_logs import refuse_log
 from raftsim.cli.runs.find_cluster import Servers, find_cluster, identified
 from raftsim.http.go_values import quote

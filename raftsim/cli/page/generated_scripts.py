@@ -12,9 +12,9 @@ from raftsim import grader
 from raftsim.bughunt.mutants.catalogue import PARTS
 from raftsim.bughunt.mutants.mutant import Mutant
 from raftsim.check.all_checkers import INVARIANTS, KINDS, MESSAGES
-from raftsim.cli.printing.run_output import title
 from raftsim.scenario.language.load import load
 from raftsim.scenario.library import groups
+from raftsim.scenario.titles import title
 from raftsim.trace.event_schema import FIELDS, OBJECTS
 from raftsim.trace.events import SEND
 from raftsim.trace.sentences import FIELD, WORDS

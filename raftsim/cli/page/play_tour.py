@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 def play(name: str) -> bytes | None:
     """The trace of a run, None if there is no such one. Raises OSError if the trace cannot be written."""
     from raftsim.base.data_files import shipped
-    from raftsim.cli.runs.scenario_arguments import LECTURE_SEED
     from raftsim.scenario.language.load import load
     from raftsim.scenario.library import FOLDER
     from raftsim.scenario.record_replay import play_traced
+    from raftsim.scenario.run_options import LECTURE_SEED
     from raftsim.scenario.runner import play_simulated
 
     if name not in run_names():

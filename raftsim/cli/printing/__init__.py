@@ -1,1 +1,1 @@
-"""Prints results: tables, JSON, Go's templates, variables, and the progress on a terminal."""
+"""Formats command output: tables, JSON, Go templates, help text, progress, and the results of runs."""

@@ -12,7 +12,9 @@ from collections.abc import Callable, Iterator
 from inspect import signature
 from typing import Any, Final, NamedTuple, NoReturn
 
-from raftsim.cli.printing.go_template_functions import FUNCTIONS, Misuse, Struct, kind, text
+from raftsim.cli.printing.go_fmt import kind, text
+from raftsim.cli.printing.go_structs import Struct
+from raftsim.cli.printing.go_template_functions import FUNCTIONS, Misuse
 
 MAX_DEPTH: Final = 50  # of actions, and of parentheses, within each other
 _MISSING: Final = "<no value>"  # printed for a missing key or field, and for an empty field
@@ -74,13 +76,15 @@ def _scan(template: str) -> Iterator[_Token]:
     at = 0
     while begin := _OPEN.search(template, at):
         yield _Token("text", template[at : begin.start()], 0)
-        line, at = template.count("\n", 0, begin.end()) + 1, begin.end()
+        at = begin.end()
+        line = template.count("\n", 0, at) + 1
         if begin["open"] is not None:
             raise TemplateError(line, "a comment is not closed by */}}")
         if begin["comment"]:
             continue
         yield _Token("open", "{{", line)
-        group, spaced = "", True
+        group = ""
+        spaced = True
         while group != "close":
             token = _TOKEN.match(template, at)
             if token is None and at < len(template):
@@ -90,7 +94,9 @@ def _scan(template: str) -> Iterator[_Token]:
             group = str(token.lastgroup)
             if group != "space":
                 yield _Token(group, token[0], line, spaced)
-            spaced, at, line = group == "space", token.end(), line + token[0].count("\n")
+            spaced = group == "space"
+            at = token.end()
+            line += token[0].count("\n")
     yield _Token("text", template[at:], 0)
     yield _Token("end", "", template.count("\n") + 1)
 

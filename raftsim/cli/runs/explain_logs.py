@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
-from raftsim.cli.printing.tables import Progress
+from raftsim.cli.printing.progress import Progress
 
 if TYPE_CHECKING:
     from raftsim.ops.logs.answers import Answer

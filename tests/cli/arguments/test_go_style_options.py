@@ -9,8 +9,8 @@ import click
 import pytest
 from click.testing import CliRunner
 
-from raftsim.cli.arguments import go_style_options as layout
 from raftsim.cli.arguments.go_style_options import GoCommand, GoGroup, Lazy, UnknownCommand, option
+from raftsim.cli.printing import help_text
 
 
 @click.command("probe", cls=GoCommand)
@@ -185,16 +185,16 @@ def test_prose_is_filled_and_indented_lines_are_kept() -> None:
       kept   as
       it is
     """
-    assert layout.prose(text) == "  First line and second.\n\n    kept   as\n    it is"
+    assert help_text.prose(text) == "  First line and second.\n\n    kept   as\n    it is"
 
 
 def test_a_summary_is_the_first_sentence_without_its_full_stop() -> None:
-    assert layout.summary("Do a\n    thing. Well.\n\nMore.") == "Do a thing"
-    assert layout.summary("Do it.\n\nMore.") == "Do it"
+    assert help_text.summary("Do a\n    thing. Well.\n\nMore.") == "Do a thing"
+    assert help_text.summary("Do it.\n\nMore.") == "Do it"
 
 
 def test_a_long_summary_stays_in_its_column() -> None:
-    lines = layout.commands({"All:": {"a": "word " * 20, "bc": "short"}}).split("\n")
+    lines = help_text.commands({"All:": {"a": "word " * 20, "bc": "short"}}).split("\n")
     assert lines[0] == "All:"
     assert lines[1].startswith("    a     word word")
     assert lines[2].startswith("          word")

@@ -83,7 +83,7 @@ def test_with_a_latency_no_server_is_asked(stub: Stub) -> None:
 def test_errors_of_the_measurement(
     stub: Stub, answer: object, told: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("raftsim.cli.commands.advise.PATIENCE_S", -1.0)
+    monkeypatch.setattr("raftsim.measure.cluster_latencies.PATIENCE_S", -1.0)
     stub.on("GET", f"{PATH}?leader=true", answer)
     assert main(["advise", f"-address={stub.address}"]) == 1
     error = capsys.readouterr().err

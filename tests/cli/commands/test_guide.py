@@ -8,11 +8,12 @@ from pathlib import Path
 import pytest
 
 import raftsim
-from raftsim.cli.commands import guide
+from raftsim.base import manual
 from raftsim.cli.main import main
+from raftsim.cli.printing import markdown_text
 from raftsim.scenario.library import names
 
-TOPICS = guide.topics()
+TOPICS = manual.topics()
 OLD_TOPICS = """
     a-lost-management-token add-and-replace-servers back-up-and-restore benchmarks break-a-cluster-from-the-page
     check-a-maintenance choose-election-timeouts commands compatibility configuration elect-a-worker explore-every-run
@@ -32,7 +33,7 @@ def test_the_index_has_every_topic_once(capsys: pytest.CaptureFixture[str]) -> N
     assert main(["guide"]) == 0
     listed = re.findall(r"^  ([a-z0-9-]+)", capsys.readouterr().out, re.MULTILINE)
     assert sorted(listed) == sorted(TOPICS)
-    assert list(guide.sections()) == [
+    assert list(manual.sections()) == [
         "Begin here:",
         "For operators:",
         "For teachers and students:",
@@ -67,7 +68,7 @@ name: [x](y.md)
 ## End
 """
     assert (
-        guide.rendered(text, {"other": Path("other.md")}, 40)
+        markdown_text.rendered(text, {"other": Path("other.md")}, 40)
         == """\
 Turn *it* on
 ============
@@ -172,7 +173,7 @@ def test_words_of_several_pages_list_them(capsys: pytest.CaptureFixture[str]) ->
 
 @pytest.mark.parametrize("topic", OLD_TOPICS.split())
 def test_the_topics_of_the_releases_lead_to_one_page(topic: str) -> None:
-    assert len(guide.search(topic)) == 1
+    assert len(manual.search(topic)) == 1
 
 
 def test_a_section_is_shown_alone(capsys: pytest.CaptureFixture[str]) -> None:
@@ -185,7 +186,7 @@ def test_a_section_is_shown_alone(capsys: pytest.CaptureFixture[str]) -> None:
 
 def test_guides_and_scenarios_name_each_other(capsys: pytest.CaptureFixture[str]) -> None:
     """A page with a test names scenarios that come with raftsim. tests/docs runs the commands of the page."""
-    linked = {topic: guide.scenarios_of(path) for topic, path in TOPICS.items()}
+    linked = {topic: manual.scenarios_of(path) for topic, path in TOPICS.items()}
     assert {name for found in linked.values() for name in found} <= set(names())
     with_a_test = [topic for topic, path in TOPICS.items() if "\n## As a test\n" in path.read_text()]
     assert with_a_test == [topic for topic, found in linked.items() if found]
@@ -198,9 +199,9 @@ def test_hints_name_topics_that_exist() -> None:
     named = {name for path in sources for name in re.findall(r"raftsim guide ([a-z][a-z-]+)", path.read_text())}
     assert "lost-quorum" in named
     for name in named:
-        assert guide.search(name), name
+        assert manual.search(name), name
 
 
 def test_indented_code_keeps_its_lines() -> None:
     page = "Options:\n\n    -a=N  One.\n    -b    Two.\n"
-    assert guide.rendered(page, {}, 80) == page
+    assert markdown_text.rendered(page, {}, 80) == page

@@ -12,13 +12,14 @@ from raftsim.base.data_files import shipped
 from raftsim.cli.commands import list as command
 from raftsim.cli.main import main
 from raftsim.scenario.library import FOLDER, groups, names
+from raftsim.scenario.titles import TITLES, checksum, described
 
-FILE = shipped(FOLDER) / command.TITLES
+FILE = shipped(FOLDER) / TITLES
 
 
 def titles() -> dict[str, object]:
     paths = ChainMap(names(), *groups().values())
-    return {command.checksum(paths[name]): command.described(name) for name in sorted(paths)}
+    return {checksum(paths[name]): described(name) for name in sorted(paths)}
 
 
 @pytest.mark.slow
@@ -34,7 +35,7 @@ def test_only_changed_scenarios_are_read(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     stored = json.loads(FILE.read_text())
-    text = next(path for path in names().values() if command.checksum(path) in stored).read_text()
+    text = next(path for path in names().values() if checksum(path) in stored).read_text()
     (tmp_path / FOLDER).mkdir()
     (tmp_path / FOLDER / "same.yaml").write_text(text)
     (tmp_path / FOLDER / "changed.yaml").write_text(f"{text}# changed\n")

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.cli.printing import plan_output
+from raftsim.ops.plan import verdict_text
 from raftsim.ops.plan.assessment import Problem, Row
 from raftsim.ops.plan.rehearsal import DIES, DISK, Failure, Members
 
@@ -220,7 +220,7 @@ def test_the_plan_is_not_overwritten(mine: str, monkeypatch: pytest.MonkeyPatch,
 def test_the_cause_is_named_only_if_too_few_voters_are_left(kind: str, working: int, consequence: str) -> None:
     names = ("n1", "n2", "n3")
     problem = Problem(0, Failure(0, kind, ("n1",)), mended=True)
-    assert plan_output.consequence(Row("stop n3", Members(names, names[:working]), (), problem)) == consequence
+    assert verdict_text.consequence(Row("stop n3", Members(names, names[:working]), (), problem)) == consequence
 
 
 @pytest.mark.parametrize(

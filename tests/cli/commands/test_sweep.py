@@ -7,12 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.bughunt.sweep import sweep_output
+from raftsim.bughunt.sweep import sweep_output, sweep_report
 from raftsim.bughunt.sweep.seed_result import FAILED, VACUOUS, Result
 from raftsim.bughunt.sweep.subjects import Swarm
 from raftsim.bughunt.sweep.tally import Tally
 from raftsim.cli.main import main
-from raftsim.cli.runs import play_scenarios
 from tests.bughunt.sweep.test_process_pool import CRASH, SHORT
 from tests.cli.terminal import CRASH as SCENARIO
 
@@ -99,7 +98,7 @@ def test_a_report_of_the_swarm(tmp_path: Path) -> None:
     """The test reports a seed as if it had failed."""
     subject, tally = Swarm(0.5), Tally()
     tally.add(Result(3, FAILED, "liveness", "nobody leads"))
-    play_scenarios.write_sweep_report(
+    sweep_report.write_sweep_report(
         str(tmp_path / "sweep.html"), subject, sweep_output.plain(subject, range(3, 4), tally, 1.0)
     )
     (run,) = json.loads((tmp_path / "sweep-seed-3.json").read_text())["runs"]

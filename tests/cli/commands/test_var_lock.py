@@ -11,9 +11,10 @@ from typing import Any
 
 import pytest
 
+from raftsim.api_client import variable_lock
 from raftsim.api_client.client import Client
 from raftsim.base.errors import Failure
-from raftsim.cli.commands import var_lock
+from raftsim.ops import locked_command
 from tests.agent.processes import wait_until
 from tests.cli.stub import Stub
 from tests.cli.terminal import COMMAND, TIMEOUT_S, environment, run
@@ -111,11 +112,11 @@ def test_a_command_that_may_not_be_signalled_is_reported(monkeypatch: pytest.Mon
         raise PermissionError
 
     monkeypatch.setattr(os, "killpg", refuse)
-    monkeypatch.setattr(var_lock, "GRACE_S", 0.01)
+    monkeypatch.setattr(locked_command, "GRACE_S", 0.01)
     with subprocess.Popen(["sleep", "30"], start_new_session=True) as child:
         try:
             with pytest.raises(Failure, match=f"process {child.pid} still runs, without the lock"):
-                var_lock._end(child)
+                locked_command._end(child)
         finally:
             child.kill()
 
@@ -178,8 +179,8 @@ def test_a_signal_that_comes_while_the_command_starts_is_not_lost(monkeypatch: p
         return started[-1]
 
     really = subprocess.Popen
-    monkeypatch.setattr("raftsim.cli.commands.var_lock.subprocess.Popen", slow)
-    lock = var_lock.Lock(Client("http://127.0.0.1:1"), "a", ttl_s=15, delay="15s", ttl="15s")
+    monkeypatch.setattr("raftsim.ops.locked_command.subprocess.Popen", slow)
+    lock = variable_lock.Lock(Client("http://127.0.0.1:1"), "a", ttl_s=15, delay="15s", ttl="15s")
     lock.until = time.monotonic() + 60
-    assert var_lock._run(lock, ["sleep", "1000"]) == -signal.SIGINT
+    assert locked_command._run(lock, ["sleep", "1000"], print) == -signal.SIGINT
     assert started[0].poll() == -signal.SIGINT

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from raftsim.cli.printing.go_structs import with_structs
 from raftsim.cli.printing.go_template import TemplateError, render
-from raftsim.cli.printing.go_template_functions import with_structs
 
 DOCUMENT: dict[str, Any] = {
     "Index": 4,

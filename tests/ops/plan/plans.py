@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Final
 
-from raftsim.cli.runs.inline_steps import scenario_of
 from raftsim.ops.plan.plan import Plan, plan_of
+from raftsim.scenario.language.inline_steps import scenario_of
 from raftsim.scenario.language.yaml_output import Document, read
 
 ZONES: Final = {"zones": {"eu-us": {"delay": "40ms"}}}

@@ -7,8 +7,8 @@ import pytest
 from raftsim.base.data_files import shipped
 from raftsim.base.errors import Failure
 from raftsim.cli.main import main
-from raftsim.cli.runs.scenario_arguments import override
 from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.overrides import override
 from raftsim.scenario.library import names
 
 FILE = """\

@@ -2,7 +2,7 @@
 
 import pytest
 
-from raftsim.cli.runs.inline_steps import scenario_of
+from raftsim.scenario.language.inline_steps import scenario_of
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.read_steps import VERBS
 

@@ -4,20 +4,18 @@ A step is its verb, its value, and further keys, all without punctuation. A valu
 `until leader one, committed 20` is `until: {leader: one, committed: 20}`. A value in brackets is YAML as in a file.
 A value with only one choice may be missing: `heal`, `until converged`. `add n6` starts a server and adds it without a
 vote, `add n6 voter` with one; `add n6 n7 zone eu` adds two in a zone. `stop n1 n2` is `stop: [n1, n2]`. The words in
-`STEPS` stand for several steps. A line that begins with a verb begins a step; any other line continues one.
+`operator_words.py` stand for several steps. A line that starts with a verb starts a step; any other line continues one.
 """
 
 from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from difflib import get_close_matches
-from itertools import takewhile
+from collections.abc import Iterator
 from typing import Any, Final
 
-from raftsim.cli.printing.run_output import PREFIX
 from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.operator_words import WORDS, Translator, harmless_hint
 from raftsim.scenario.language.problems import BadScenario, Mistake, Problem
 from raftsim.scenario.language.read_steps import VERBS
 from raftsim.scenario.language.yaml_fields import Field, Notes
@@ -25,6 +23,8 @@ from raftsim.scenario.language.yaml_output import flow
 from raftsim.scenario.language.yaml_parser import compose
 from raftsim.scenario.model.scenario_model import Scenario
 
+# Starts the name of an inline scenario, so that the name is also a valid option of `raftsim run`.
+PREFIX: Final = "-do="
 _WAIT: Final = "  - until: {leader: one}\n"
 _HEAD: Final = f"name: one-line\nsteps:\n{_WAIT}"
 _BRACKETS: Final = {"[": 1, "{": 1, "]": -1, "}": -1}
@@ -46,11 +46,12 @@ def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scena
         raise BadScenario("-do", [Problem(1, 1, "there is no step")])
     cluster = parse(head if head.endswith(_WAIT) else head + _WAIT, "").cluster
     translator = Translator(cluster.names, cluster.down, cluster.zone_of)
-    lines, steps = [], []
+    lines = []
+    steps = []
     for column, step in typed:
         try:
-            for one in _translated(step, translator, planned=planned):
-                lines.append(f"  - {flow(_step(one))}\n")
+            for translated in _translated(step, translator, planned=planned):
+                lines.append(f"  - {flow(_step(translated))}\n")
                 steps.append((column, step))
         except Mistake as mistake:
             raise BadScenario("-do", [_problem(text, column, step, mistake.problem.text)]) from None
@@ -93,8 +94,11 @@ def _steps(text: str) -> list[tuple[int, str]]:
 
 def _continues(step: str, line: str) -> bool:
     """Whether `line` belongs to the step before it: it begins with no verb, or with a key of that step."""
-    verb, first = _words(step)[:1], _words(line)[:1]
-    return bool(verb) and (not first or first[0] not in _other_verbs(verb[0]))
+    step_words = _words(step)
+    if not step_words:
+        return False
+    line_words = _words(line)
+    return not line_words or line_words[0] not in _other_verbs(step_words[0])
 
 
 def _problem(text: str, column: int, step: str, message: str) -> Problem:
@@ -108,9 +112,11 @@ def _problem(text: str, column: int, step: str, message: str) -> Problem:
 def _is_several(text: str) -> bool:
     """Whether a step on servers contains another verb, as in `stop n2, start n2`."""
     words = _words(text)
-    verb = VERBS.get(words[0]) if words else None
-    on_servers = words[:1] == ["add"] or (words and words[0] in WORDS) or (verb is not None and verb.names_servers)
-    return on_servers and not _other_verbs(words[0]).isdisjoint(words[1:])
+    if not words:
+        return False
+    verb, *values = words
+    on_servers = verb == "add" or verb in WORDS or (verb in VERBS and VERBS[verb].names_servers)
+    return on_servers and not _other_verbs(verb).isdisjoint(values)
 
 
 def _other_verbs(verb: str) -> set[str]:
@@ -159,7 +165,11 @@ def _added(words: list[str]) -> dict[str, Any]:
         raise Mistake(Problem(1, 1, "'zone' needs the name of one zone, or of one for each server"))
     if len(zones) == 1:
         zones *= len(names)
-    return {"join": {"ids": names, **({"zones": zones} if zones else {}), "voter": votes}}
+    join: dict[str, Any] = {"ids": names}
+    if zones:
+        join["zones"] = zones
+    join["voter"] = votes
+    return {"join": join}
 
 
 def _value(text: str) -> Any:
@@ -167,8 +177,11 @@ def _value(text: str) -> Any:
         return _yaml(text)
     if " " not in text or not text[0].isalpha():  # one word, or a comparison such as >= 20
         return _word(text)
-    pairs = [part.strip().partition(" ") for _, part in _split(text, ",")]
-    return {key: _value(rest) if rest[:1] in _YAML else _word(rest.strip() or "true") for key, _, rest in pairs}
+    mapping = {}
+    for _column, part in _split(text, ","):
+        key, _, rest = part.strip().partition(" ")
+        mapping[key] = _yaml(rest) if rest[:1] in _YAML else _word(rest.strip() or "true")
+    return mapping
 
 
 def _word(text: str) -> Any:
@@ -195,109 +208,3 @@ def _split(text: str, separators: str) -> Iterator[tuple[int, str]]:
             part = text[start : token.start()]
             yield start + len(part) - len(part.lstrip()) + 1, part
             start = token.end()
-
-
-# The words of operators in `-do`, such as `upgrade n2`, and the steps of scenarios that they stand for.
-
-RESTARTS: Final = ("restart", "reboot", "upgrade")  # of each server in turn, if it is up
-STEPS: Final[Mapping[str, tuple[str, ...]]] = {  # the form of a word -> its steps; capitals stand for what is typed
-    **{f"{word} SERVER": ("stop SERVER", "start SERVER") for word in RESTARTS},
-    "replace OLD with NEW": ("add NEW", "promote NEW", "leave OLD"),
-    "replace OLD with NEW zone ZONE": ("add NEW zone ZONE", "promote NEW", "leave OLD"),
-    "wait TIME": ("run TIME",),
-}
-NO_STEPS: Final = {
-    "drain": "'drain' moves work away from clients, and changes nothing between the servers: leave it out",
-}
-WORDS: Final = frozenset({*(form.split()[0] for form in STEPS), *NO_STEPS})
-_ENDS: Final = frozenset({"stop", "crash", "wipe", "leave", "disk"})
-_STARTS: Final = frozenset({"start", "restart"})
-_HARMFUL: Final = frozenset(  # verbs that lose data or members
-    {"wipe", "crash", "remove", "leave", "replace", "change", "demote", "disk", "peers_json", "readdress"}
-)
-
-
-class Translator:
-    """Translates the steps of a plan, in order. It knows which servers are down, as far as the steps name them.
-
-    `down`: the servers that are down at first. `zone_of`: the zones of the servers.
-    """
-
-    def __init__(self, names: Collection[str], down: Collection[str], zone_of: Mapping[str, str]) -> None:
-        self._names = set(names)
-        self._down = set(down)
-        self._zone_of = zone_of
-        self._unsure = False  # whether an earlier step has ended servers that it does not name
-
-    def steps(self, words: Sequence[str], keys: Collection[str]) -> list[str] | None:
-        """The steps that `words` stand for; None if they are a step themselves. Raises ValueError.
-
-        `keys`: those that the step may have beside its verb. With one of them it is meant as in a file.
-        """
-        steps = self._translated(words) if set(keys).isdisjoint(words) else None
-        for step in [" ".join(words)] if steps is None else steps:
-            self._note(step.split())
-        return steps
-
-    def _translated(self, words: Sequence[str]) -> list[str] | None:
-        verb, values = words[0], list(words[1:])
-        if verb in NO_STEPS:
-            raise ValueError(NO_STEPS[verb])
-        if verb in RESTARTS:
-            return self._restarts(verb, values)
-        if verb == "leave" and values and self._down.issuperset(values):
-            return [f"remove {' '.join(values)}"]
-        if verb not in WORDS:
-            return None
-        if verb == "replace" and len(values) == 3 and (zone := self._zone_of.get(values[0])):
-            values += ["zone", zone]
-        forms = [form for form in STEPS if form.split()[0] == verb]
-        for form in forms:
-            typed = dict(zip(form.split()[1:], values, strict=False))
-            if len(typed) == len(values) == len(form.split()) - 1 and all(
-                word.isupper() or word == value for word, value in typed.items()
-            ):
-                return self._filled(STEPS[form], typed)
-        raise ValueError(f"expected '{forms[0]}'")
-
-    def _filled(self, steps: Sequence[str], typed: Mapping[str, str]) -> list[str]:
-        filled = [" ".join(typed.get(word, word) for word in step.split()) for step in steps]
-        # a member that is down is removed first: some products add no other before
-        if filled[-1].startswith("leave ") and typed["OLD"] in self._down:
-            return [f"remove {typed['OLD']}", *filled[:-1]]
-        return filled
-
-    def _restarts(self, verb: str, values: Sequence[str]) -> list[str] | None:
-        """Without names, or after a step that ended unknown servers, `restart` starts the servers that are down."""
-        if not values:
-            raise ValueError(f"'{verb}' needs the name of a server")
-        are_names = self._names.issuperset(values)
-        if verb == "restart" and (self._unsure or (self._down.issuperset(values) if are_names else self._down)):
-            return None
-        stop, start = (step.split()[0] for step in STEPS[f"{verb} SERVER"])
-        if are_names:
-            each = (f"{step} {name}" for name in values for step in (stop, start))
-            return [step for step in each if step.split()[0] == start or step.split()[1] not in self._down]
-        if len(values) == 1:  # such as `leader`, which is another server after the stop
-            return [f"{stop} {values[0]} as restarted", f"{start} restarted"]
-        return [f"{step} {' '.join(values)}" for step in (stop, start)]
-
-    def _note(self, words: Sequence[str]) -> None:
-        verb, *values = words
-        if verb == "add":
-            self._names.update(takewhile(lambda value: value not in ("zone", "voter"), values))
-        elif verb in _ENDS and self._names.issuperset(values):
-            self._down.update(values)
-        elif verb in _ENDS and values[-2:] != ["as", "restarted"]:
-            self._unsure = True
-        elif verb in _STARTS:
-            self._down.difference_update(values)
-
-
-def harmless_hint(word: str, verbs: Collection[str]) -> str:
-    """The end of a message on an unknown word: the nearest one, or all if that one loses data or members."""
-    known = sorted({"add", *WORDS, *verbs})
-    near = get_close_matches(word, known, n=1, cutoff=0.6)
-    if near and near[0] not in _HARMFUL:
-        return f" (did you mean {near[0]!r}?)"
-    return f" (known: {', '.join(known)})"

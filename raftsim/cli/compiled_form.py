@@ -1,4 +1,4 @@
-"""The choice between the two forms of simulations, compiled or the sources, and `raftsim version`, which names it."""
+"""Chooses between the compiled build and pure Python for this process, and reports the choice in `raftsim version`."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def print_version() -> None:
 
 
 def dask_setup(_worker: object) -> None:
-    """Let a worker of a Dask cluster use the compiled form: `dask worker --preload raftsim.cli.runs.compiled_form`.
+    """Let a worker of a Dask cluster use the compiled form: `dask worker --preload raftsim.cli.compiled_form`.
 
     Dask calls this at the start of the worker, before a job imports the simulator.
     """

@@ -1,0 +1,93 @@
+"""Acquires, renews, and releases the lock on a variable.
+
+The client treats the lock as held for one TTL after it sent the last successful request to acquire or renew it. The
+servers wait twice as long, plus a delay, before they grant the lock to another client.
+"""
+
+from __future__ import annotations
+
+import threading
+import time
+import uuid
+from collections.abc import Callable
+from http import HTTPStatus
+from typing import Any, Final
+
+from raftsim.api_client.client import ApiError, Client, record
+from raftsim.base.errors import Failure
+
+ACQUIRE_EVERY_S: Final = 1.0  # while another client has the lock
+AGAIN_S: Final = 1.0  # after an error
+RENEWALS: Final = 3  # in one time to live
+
+_FINAL: Final = (HTTPStatus.NOT_FOUND, HTTPStatus.CONFLICT)  # answers to a renewal: the lock is lost
+
+
+class Lock:
+    """The lock of one variable. The client draws its id, so that it can repeat an acquisition whose answer was lost."""
+
+    def __init__(self, client: Client, path: str, ttl_s: float, delay: str, ttl: str) -> None:
+        self.id = str(uuid.uuid4())
+        self.index = 0  # of the variable when the lock was acquired; every holder has a higher one
+        self.until = 0.0
+        self.lost = ""  # the reason, once the lock is lost
+        self.ended = threading.Event()
+        self._client = client
+        self._path = path
+        self._ttl_s = ttl_s
+        self._wanted = {"ID": self.id, "TTL": ttl, "LockDelay": delay}
+
+    def acquire(self, retries: int, say: Callable[[str], None], *, waits: bool) -> bool:
+        """Wait for the lock. Raises ApiError for a permanent error, or after `retries` further errors in a row.
+
+        False: another client has it, and this one `waits` for nobody.
+        """
+        failures = 0
+        waiting = False
+        while True:
+            sent = time.monotonic()
+            try:
+                answer = record(self._ask("lock-acquire", self._wanted))
+            except ApiError as error:
+                if error.status == HTTPStatus.CONFLICT:
+                    if not waits:
+                        return False
+                    if not waiting:
+                        say("Another client has the lock, waiting for it.")
+                    failures = 0
+                    waiting = True
+                    time.sleep(ACQUIRE_EVERY_S)
+                    continue
+                failures += 1
+                if failures > retries or 0 < error.status < HTTPStatus.INTERNAL_SERVER_ERROR:
+                    raise
+                time.sleep(AGAIN_S)
+                continue
+            # A server may answer with an id of its own, which the renewals then need.
+            self.id = str(record(answer.get("Lock")).get("ID"))
+            self.index = int(answer.get("ModifyIndex", 0))
+            self.until = sent + self._ttl_s
+            return True
+
+    def keep(self) -> None:
+        """Renew the lock until `ended` is set or the lock is lost. Runs in a thread."""
+        pause = self._ttl_s / RENEWALS
+        while not self.ended.wait(pause):
+            sent = time.monotonic()
+            try:
+                self._ask("lock-renew", {"ID": self.id})
+            except (ApiError, Failure) as error:
+                if isinstance(error, ApiError) and error.status in _FINAL:
+                    self.lost = str(error)
+                    return
+                pause = AGAIN_S
+            else:
+                self.until = sent + self._ttl_s
+                pause = self._ttl_s / RENEWALS
+
+    def release(self) -> None:
+        """Release the lock. Raises ApiError."""
+        self._ask("lock-release", {"ID": self.id})
+
+    def _ask(self, operation: str, lock: dict[str, str]) -> Any:
+        return self._client.write("PUT", f"/v1/var/{self._path}", {"Lock": lock}, **{operation: "true"})

@@ -1,0 +1,31 @@
+"""Verifies that a new compiled build produces the same runs as pure Python."""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import subprocess
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Final
+
+from raftsim.base.errors import Failure
+from raftsim.local_cluster.server_starters import RUN_MODULE
+
+COMPARED: Final = ("leader-crash", "power-cut", "delayed-append", "snapshot-interrupted")  # scenarios
+
+
+def check_same_digests(folder: Path) -> None:
+    """Play some scenarios in both forms. Deletes the compiled one and raises Failure if the digests differ."""
+    command = [*RUN_MODULE, "raftsim", "run", *COMPARED, "-seed=1", "-json"]
+    with TemporaryDirectory(prefix="raftsim-") as empty:
+        runs = [
+            subprocess.run(command, env={**os.environ, **home}, capture_output=True, text=True, check=False)
+            for home in ({}, {"RAFTSIM_HOME": empty})
+        ]
+    compiled, pure = ([json.loads(line)["digest"] for line in done.stdout.splitlines()] for done in runs)
+    if compiled != pure:
+        shutil.rmtree(folder)
+        error = runs[0].stderr.strip().splitlines()[-1:] or ["its digests differ"]
+        raise Failure(f"the compiled form does not work as the sources do, and was deleted: {error[0]}")

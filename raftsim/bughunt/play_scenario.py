@@ -1,0 +1,84 @@
+"""Runs one scenario with the options of `raftsim run`: live or simulated, with a mutant, a trace, or a report.
+
+This module imports the simulator, so commands import it after `use_compiled_form`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import replace
+from tempfile import TemporaryDirectory
+from typing import Any
+
+from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.report.run_story import RunStory
+from raftsim.report.scenario_report import page_of
+from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.record_replay import play_traced
+from raftsim.scenario.run_options import RunOptions
+from raftsim.scenario.runner import Play, Tell, play_live, play_simulated
+from raftsim.scenario.steps.run_context import Line, Look
+from raftsim.scenario.steps.run_report import Report
+from raftsim.sim.server_config import Observer
+
+
+def play(
+    scenario: Scenario, seed: int, options: RunOptions, tell: Callable[[Line], None], look: Look | None = None
+) -> Report:
+    """Play one run. `tell` gets each line of its output at once.
+
+    With `options.report` it sets `report.page`, for which a simulated run writes a trace.
+    """
+    if options.report is None:
+        return _play(scenario, seed, options, tell, look)
+    lines: list[Line] = []
+
+    def keep(line: Line) -> None:
+        lines.append(line)
+        tell(line)
+
+    with TemporaryDirectory(prefix="raftsim-") as folder:
+        if not (options.live or options.trace):
+            options = replace(options, trace=f"{folder}/trace.jsonl.gz")
+        report = _play(scenario, seed, options, keep, look)
+        report.page = page_of(scenario, report, options, lines)
+    return report
+
+
+def _play(
+    scenario: Scenario, seed: int, options: RunOptions, tell: Callable[[Line], None], look: Look | None
+) -> Report:
+    story = RunStory()
+    report = _observed(scenario, seed, options, tell, look, story)
+    report.story = story.tell(report)
+    return report
+
+
+def _observed(
+    scenario: Scenario, seed: int, options: RunOptions, tell: Callable[[Line], None], look: Look | None, story: RunStory
+) -> Report:
+    def look_too(now_s: float, line: int, view: View) -> None:
+        story.look(now_s, line, view)
+        if look is not None:
+            look(now_s, line, view)
+
+    if options.live:
+        return play_live(scenario, seed, options.slack, tell, look_too, options.until_s)
+    play: Play = play_simulated
+    if options.mutant:  # the catalogue takes time to load
+        from raftsim.bughunt.mutants import run_with_mutant
+
+        play = run_with_mutant.player(options.mutant)
+
+    def player(
+        scenario: Scenario, seed: int, tell: Tell, observers: Iterable[Observer] = (), *more: Any, **named: Any
+    ) -> Report:
+        return play(scenario, seed, tell, [*observers, story], *more, **named)
+
+    if options.trace is not None:
+        try:
+            return play_traced(scenario, seed, tell, options.trace, player, options.mutant, look, options.until_s)
+        except OSError as error:
+            raise Failure(f"the trace {options.trace} cannot be written: {error.strerror}", code=BAD_INPUT) from None
+    return player(scenario, seed, tell, (), look, options.until_s, digested=options.digested)

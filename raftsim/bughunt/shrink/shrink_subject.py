@@ -1,0 +1,53 @@
+"""The entry point of `raftsim shrink`: shrinks a failing seed of a scenario or of the swarm."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from math import ceil
+
+from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
+from raftsim.bughunt.shrink.shrink_swarm import first_that_replays, restart_scenario
+from raftsim.bughunt.shrink.shrinker import Budget, DoesNotFail, Shrinker
+from raftsim.bughunt.sweep.subjects import Story, Swarm
+from raftsim.scenario.language.overrides import text_from_here
+from raftsim.sim.reference_machine import EQUAL_ANSWERS
+
+
+def shrink_subject(
+    subject: Swarm | Story, seed: int, runs: Budget, *, show: Callable[[str], None], hint: Callable[[str], None]
+) -> tuple[Shrinker, bool]:
+    """Search for the smallest scenario. Return the shrinker, which has the result, and whether Ctrl-C stopped it.
+
+    Calls `show` with progress updates, and `hint` if the search switches to another seed.
+    """
+    interrupted = False
+    runner = CandidateRunner(subject.mutant)
+    if isinstance(subject, Swarm):
+        recording = runner.record(seed, subject.storm_s, subject.machine)
+        if recording.judge == EQUAL_ANSWERS:
+            with suppress(DoesNotFail):
+                simple = Shrinker(restart_scenario(f"swarm-{seed}", subject.machine), 0, runner, runs, show)
+                if simple.first.judge == EQUAL_ANSWERS:
+                    return simple, _is_interrupted(simple.run)
+        storm_s = min(subject.storm_s, ceil(recording.end_s))
+        record = partial(runner.record, storm_s=storm_s, machine=subject.machine)
+        acts = first_that_replays(recording, seed, record, runner, runs, show)
+        if acts.seed != seed:
+            hint(f"Seed {seed} fails by a coincidence. This is -seed={acts.seed} -storm={storm_s:g}s instead.")
+        interrupted = _is_interrupted(acts.run)
+        text, seed = acts.scenario()
+    else:
+        text = text_from_here(subject.text, subject.file)
+    shrinker = Shrinker(text, seed, runner, runs, show)
+    return shrinker, interrupted or _is_interrupted(shrinker.run)
+
+
+def _is_interrupted(search: Callable[[], object]) -> bool:
+    """Run a search and return whether Ctrl-C stopped it. The shrinker keeps its best result in either case."""
+    try:
+        search()
+    except KeyboardInterrupt:
+        return True
+    return False

@@ -1,0 +1,30 @@
+"""Runs several simulated scenarios in parallel, as in `raftsim run all`."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Sequence
+
+from raftsim.bughunt.play_scenario import play
+from raftsim.bughunt.sweep.process_pool import processes
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.run_options import RunOptions
+from raftsim.scenario.steps.run_context import Line
+from raftsim.scenario.steps.run_report import Report
+
+
+def play_at_once(scenarios: Sequence[Scenario], options: RunOptions) -> Iterator[tuple[Scenario, Report, list[Line]]]:
+    """Play simulated runs in one process for each core. The results come in the order of the scenarios."""
+    with processes(min(os.cpu_count() or 1, len(scenarios))) as pool:
+        texts = [(scenario.text, scenario.file) for scenario in scenarios]
+        seeds = [options.draw_seed(scenario) for scenario in scenarios]
+        runs = pool.map(_play_text, texts, seeds, [options] * len(scenarios))
+        for scenario, (report, lines) in zip(scenarios, runs, strict=True):
+            yield scenario, report, lines
+
+
+def _play_text(source: tuple[str, str], seed: int, options: RunOptions) -> tuple[Report, list[Line]]:
+    """Play one run in a worker process, which gets the text because a Scenario cannot be pickled."""
+    lines: list[Line] = []
+    return play(parse(*source), seed, options, lines.append), lines

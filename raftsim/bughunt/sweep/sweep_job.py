@@ -1,0 +1,104 @@
+"""Runs the seeds of one sweep, tallies the results, and saves them so that the sweep can resume."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import Executor
+from contextlib import contextmanager
+from typing import Final
+
+from raftsim.base.errors import BAD_INPUT, Failure, failing
+from raftsim.bughunt.sweep.named_executors import BadExecutor, executor_of
+from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
+from raftsim.bughunt.sweep.saved_state import BadState, Folder
+from raftsim.bughunt.sweep.seed_result import PASS, Result
+from raftsim.bughunt.sweep.subjects import Subject
+from raftsim.bughunt.sweep.tally import Tally
+
+SAVE_EVERY_S: Final = 5.0
+
+
+class SweepJob:
+    """One sweep: its subject, its seeds, the results so far, and their directory.
+
+    `keep` selects the results that are saved as files: "failures", "all", or "none". `flags` are the options that a
+    replay with `raftsim sweep` must repeat.
+    """
+
+    def __init__(self, subject: Subject, seeds: range, folder: Folder, *, keep: str, flags: str) -> None:
+        self.subject = subject
+        self.seeds = seeds
+        self.folder = folder
+        self.tally = Tally()
+        self.alone: Result | None = None  # the result, if the sweep has only one seed
+        self._keep = keep
+        self._flags = flags
+        self._started_at = time.monotonic()
+        self._saved_at = self._started_at
+        self._resumed_seeds = 0
+
+    def prepare(self, *, resume: bool) -> None:
+        """Create the directory, or load the results of an interrupted sweep from it. Raises Failure."""
+        if not resume:
+            try:
+                self.folder.begin()
+            except OSError as error:
+                reason = f"{self.folder.path} cannot be written: {error.strerror}"
+                raise Failure(f"{reason}. -dir chooses another folder", code=BAD_INPUT) from None
+            return
+        with failing(BadState, code=BAD_INPUT):
+            self.tally = self.folder.load()
+        self._resumed_seeds = len(self.tally.done)
+
+    def run(self, executor: Executor, workers: int, on_result: Callable[[], None]) -> None:
+        """Run the remaining seeds, and call `on_result` after each one. Raises BrokenExecutor."""
+
+        def take(result: Result) -> None:
+            self._add(result)
+            on_result()
+            if time.monotonic() - self._saved_at > SAVE_EVERY_S:
+                self.save()
+
+        remaining = (seed for seed in self.seeds if seed not in self.tally.done)
+        spread(self.subject, remaining, executor, workers, take)
+
+    def save(self) -> None:
+        """Save the results so far, so that the sweep can resume from here."""
+        self._saved_at = time.monotonic()
+        self.folder.save(self.tally)
+
+    def replay(self, seed: int) -> str:
+        """Return the command that repeats one seed."""
+        line = self.subject.replay(seed)
+        return line + self._flags if line.startswith("raftsim sweep") else line
+
+    @property
+    def rest(self) -> int:
+        """The number of seeds that haven't run yet."""
+        return len(self.seeds) - len(self.tally.done)
+
+    @property
+    def elapsed_s(self) -> float:
+        return time.monotonic() - self._started_at
+
+    @property
+    def seeds_per_s(self) -> float:
+        return (len(self.tally.done) - self._resumed_seeds) / max(self.elapsed_s, 0.001)
+
+    def _add(self, result: Result) -> None:
+        self.tally.add(result)
+        self.alone = result if len(self.seeds) == 1 else None
+        if self._keep == "all" or (self._keep == "failures" and result.verdict != PASS):
+            self.folder.keep(result)
+
+
+@contextmanager
+def open_executor(name: str, workers: int) -> Iterator[Executor]:
+    """Open the executor that `-executor` specifies, or local worker processes if `name` is empty. Raises Failure."""
+    if not name:
+        with Inline() if workers == 1 else processes(workers) as executor:
+            yield executor
+        return
+    with failing(BadExecutor, "-executor", code=BAD_INPUT), executor_of(name) as executor:
+        yield executor

@@ -1,0 +1,87 @@
+"""`raftsim sweep -report`: writes an index of all failures, and a report on the smallest seed of each."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Mapping
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TYPE_CHECKING, Any, Final
+
+from raftsim.bughunt.mutants.mutant import flag
+from raftsim.bughunt.mutants.run_with_mutant import package
+from raftsim.bughunt.play_scenario import play
+from raftsim.bughunt.sweep.process_pool import processes
+from raftsim.bughunt.sweep.subjects import EXCEPTION, Story, Swarm, machine_in
+from raftsim.machine.variable_commands import decode_command
+from raftsim.report.read_trace import read_trace
+from raftsim.report.recording import recording
+from raftsim.report.report_files import save_report, write_report
+from raftsim.report.report_model import Facts, Run
+from raftsim.report.sweep_page import index
+from raftsim.scenario import verdicts
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.run_options import RunOptions
+
+if TYPE_CHECKING:
+    from raftsim.bughunt.swarm.swarm_run import Ending
+
+MOST: Final = 20  # reports; the terminal shows as many failures
+ABOUT: Final = "Servers, settings, network, disks, clients and faults: all of it was drawn from the seed."
+
+
+def write_sweep_report(file: str, subject: Swarm | Story, result: Mapping[str, Any]) -> None:
+    """Write the reports. `result` is the result of the sweep as `-json` prints it. Raises Failure."""
+    path = Path(file)
+    seeds = [failure["first_seed"] for failure in result["failures"][:MOST] if failure["judge"] != EXCEPTION]
+    names = {seed: f"{path.stem}-seed-{seed}.html" for seed in seeds}
+    if seeds:
+        with processes(min(os.cpu_count() or 1, len(seeds))) as pool:
+            for seed, run in zip(seeds, pool.map(partial(_play_seed, subject), seeds), strict=True):
+                write_report(str(path.with_name(names[seed])), [run])
+    save_report(file, index(result, names), result)
+
+
+def _play_seed(subject: Swarm | Story, seed: int) -> Run:
+    """Play the run of this seed again, in a worker process."""
+    return _story(subject, seed) if isinstance(subject, Story) else _swarm(subject, seed)
+
+
+def _story(subject: Story, seed: int) -> Run:
+    options = RunOptions(seed, mutant=subject.mutant, report="", flags=flag(subject.mutant))
+    run = play(parse(subject.text, subject.file), seed, options, lambda _: None).page
+    assert run is not None
+    return run
+
+
+def _swarm(subject: Swarm, seed: int) -> Run:
+    with TemporaryDirectory(prefix="raftsim-") as folder:
+        path = f"{folder}/trace.jsonl.gz"
+        there = package(subject.mutant)
+        play_traced = there.module("bughunt.swarm.swarm_run").play_traced
+        machine = machine_in(there, subject.machine)
+        ending, violation = play_traced(seed, subject.storm_s, path, subject.mutant, machine)
+        trace, clients = read_trace(path, violation, decode_command)
+        return Run(_facts_of_swarm(subject, seed, ending), clients, trace, recording(path))
+
+
+def _facts_of_swarm(subject: Swarm, seed: int, ending: Ending) -> Facts:
+    verdict = {"pass": "pass", "violated": "violated"}.get(ending.verdict, "unknown")
+    return Facts(
+        name=subject.name,
+        file=f"drawn from seed {seed}",
+        about=ABOUT,
+        scenario=json.dumps(ending.drawn, indent=2),
+        verdict=verdict,
+        word=verdicts.WORDS[verdict],
+        exit_code=verdicts.EXIT_CODES[verdict],
+        reason=f"{ending.judge}, {ending.text}" if ending.judge else "",
+        judge=ending.judge,
+        seed=seed,
+        mutant=subject.mutant,
+        digest=ending.digest,
+        replay=subject.replay(seed),
+        summary=f"{ending.operations:,} requests, {ending.events:,} events, {ending.virtual_s:,.0f} virtual s",
+    )

@@ -1,0 +1,37 @@
+"""The options `-json` and `-t`, which select JSON or a Go template instead of a table."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import click
+
+from raftsim.base.errors import Failure
+from raftsim.cli.arguments.go_style_options import F, option
+from raftsim.cli.printing.output_format import Form
+
+TEMPLATE_HELP = "Output the same through a template, in the language of Go's text/template."
+
+
+def form_of(template: str | None, *, as_json: bool) -> Form | None:
+    """The format that `-t` and `-json` select, None without either. Raises Failure for both at once."""
+    if template is None:
+        return Form() if as_json else None
+    if as_json:
+        raise Failure("Error formatting the data: -json and -t cannot both be given")
+    if not template:
+        raise Failure("Error formatting the data: the template of -t is empty")
+    return Form(template)
+
+
+def document_options(about: str) -> Callable[[F], F]:
+    """Add `-json`, whose help is `about`, and `-t`. The command gets one parameter `form`, None without either."""
+
+    def decide(ctx: click.Context, _: click.Parameter, template: str | None) -> Form | None:
+        return form_of(template, as_json=ctx.params.pop("as_json"))
+
+    def decorate(function: F) -> F:
+        templated = option("t", dest="form", value="<template>", callback=decide, help=TEMPLATE_HELP)
+        return option("json", dest="as_json", is_eager=True, help=about)(templated(function))
+
+    return decorate

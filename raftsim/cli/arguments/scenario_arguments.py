@@ -1,0 +1,109 @@
+"""Options shared by the commands that run scenarios: `-do`, `-mutant`, `-machine`, `-on`, and durations."""
+
+from __future__ import annotations
+
+from functools import partial
+from math import inf
+
+import click
+
+from raftsim.base.errors import BAD_INPUT, failing
+from raftsim.cli.arguments import shell_completion
+from raftsim.cli.arguments.go_style_options import closest, option
+
+mutant_option = option(
+    "mutant",
+    value="ID",
+    default="",
+    shell_complete=shell_completion.mutants,
+    help="Plant this bug first; 'raftsim mutants' lists them.",
+)
+do_option = partial(option, "do", value="STEPS", multiple=True, callback=lambda _context, _option, do: "; ".join(do))
+machine_option = option(
+    "machine",
+    value="NAME",
+    default="",
+    help="Test your own state machine, such as tickets.py:Tickets, in place of Nomad's variables.",
+)
+
+
+def program_of(on: str) -> str:
+    """The path of the program that -on names, "" for raftsim itself. Raises Failure."""
+    if on in ("", "raftsim"):
+        return ""
+    from raftsim.local_cluster.state_folder import ClusterError
+    from raftsim.products import find_program
+
+    with failing(ClusterError, "-on", code=BAD_INPUT):
+        return find_program(on)
+
+
+on_option = option(
+    "on",
+    value="PRODUCT",
+    default="",
+    callback=lambda _context, _option, on: program_of(on),
+    help="Start the real servers of nomad, consul, vault or etcd: a program on the PATH, or its path.",
+)
+
+
+def check_machine(name: str) -> None:
+    """Fail with wrong usage unless the value of -machine is empty or has the form of a machine's name."""
+    from raftsim.agent.import_state_machine import is_machine_name
+
+    if name and not is_machine_name(name):
+        click.get_current_context().fail(f"-machine: expected file.py:Class or package.module:factory, got {name!r}")
+
+
+def own_machine(name: str) -> dict[str, str]:
+    """The settings with which all servers of a local cluster run this state machine. Raises Failure.
+
+    The machine is imported once, so that a mistake is reported at once. The servers find it from any folder.
+    """
+    if not name:
+        return {}
+    from raftsim.agent import ConfigError
+    from raftsim.agent.import_state_machine import absolute, import_state_machine
+    from raftsim.local_cluster.cluster_spec import MACHINE
+
+    check_machine(name)
+    with failing(ConfigError, code=BAD_INPUT):
+        import_state_machine(name)
+    return {MACHINE: absolute(name)}
+
+
+def check_clients_of(machine: str) -> None:
+    """Import an own state machine, if one is named. Raises Failure if clients cannot use it."""
+    from raftsim.agent import ConfigError
+    from raftsim.agent.import_state_machine import NamedMachine
+
+    if machine:
+        with failing(ConfigError, code=BAD_INPUT):
+            NamedMachine(machine).for_clients()
+
+
+def check_mutant(id: str) -> None:
+    """Fail with wrong usage unless the id is empty or in the catalogue."""
+    if not id:
+        return
+    from raftsim.bughunt.mutants.catalogue import CATALOGUE
+
+    if id not in CATALOGUE:
+        guess = closest(id, list(CATALOGUE))
+        end = f" (did you mean {guess}?)" if guess else "; 'raftsim mutants' lists them"
+        click.get_current_context().fail(f"-mutant: there is no mutant {id!r}{end}")
+
+
+def seconds_of(option: str, text: str, most_s: float = inf) -> float:
+    """The seconds of an option whose value is a duration. Fails with wrong usage."""
+    from raftsim.agent.config_values import parse_duration
+
+    try:
+        seconds = parse_duration(text)
+    except ValueError as error:
+        click.get_current_context().fail(f"-{option}: {error}")
+    if seconds <= 0:
+        click.get_current_context().fail(f"-{option}: must be more than 0s, got {text}")
+    if seconds > most_s:
+        click.get_current_context().fail(f"-{option}: must be at most {most_s / 3600:g}h, got {text}")
+    return seconds

@@ -1,0 +1,52 @@
+"""Arguments that `sweep`, `shrink`, and `mutants` share: the subject and the range of seeds."""
+
+from __future__ import annotations
+
+import re
+import sys
+from typing import TYPE_CHECKING, Final
+
+import click
+
+from raftsim.cli.arguments import scenario_arguments
+from raftsim.cli.arguments.scenario_arguments import seconds_of
+from raftsim.scenario.load_by_name import load_all
+from raftsim.scenario.run_options import MAX_SEED
+
+if TYPE_CHECKING:
+    from raftsim.bughunt.sweep.subjects import Story, Swarm
+
+MAX_SEEDS: Final = 1_000_000  # in one sweep
+MAX_STORM_S: Final = 3600.0
+
+SWARM: Final = "swarm"
+
+
+def subject_of(name: str, storm: str | None, mutant: str, machine: str) -> Swarm | Story:
+    """The swarm or the scenario of these arguments."""
+    from raftsim.bughunt.swarm.swarm_run import STORM_S
+    from raftsim.bughunt.sweep.subjects import Story, Swarm
+
+    if name == SWARM:
+        scenario_arguments.check_clients_of(machine)
+        return Swarm(STORM_S if storm is None else seconds_of("storm", storm, MAX_STORM_S), mutant, machine)
+    if storm is not None:
+        click.get_current_context().fail("-storm is of the swarm: a scenario says itself how long it takes")
+    (scenario,) = load_all([name], live=False, machine=machine)
+    return Story(scenario.file, scenario.text, mutant)
+
+
+def seeds_of(text: str) -> range:
+    """The value of -seeds."""
+    match = re.fullmatch(r"(\d{1,19})(?:\.\.(\d{1,19}))?", text)
+    fail = click.get_current_context().fail
+    if match is None:
+        fail(f"-seeds: expected A..B, such as 0..999, got {text!r}")
+    first, last = int(match[1]), int(match[2] or match[1])
+    if not first <= last <= MAX_SEED:
+        fail(f"-seeds: the last must not be less than the first, nor more than {MAX_SEED}, got {text}")
+    if last - first >= MAX_SEEDS:
+        fail(f"-seeds: at most {MAX_SEEDS:,} in one sweep, got {last - first + 1:,}")
+    if match[2] is None and 1 < first <= MAX_SEEDS:
+        print(f"==> Seed {first} alone; the first {first} seeds would be -seeds=0..{first - 1}", file=sys.stderr)
+    return range(first, last + 1)

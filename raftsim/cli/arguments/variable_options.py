@@ -1,0 +1,114 @@
+"""The options and `key=value` arguments of `raftsim var`. A value may come from a file (@file) or stdin (-)."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Sequence
+from pathlib import Path
+
+import click
+
+from raftsim.api_client.client import Client
+from raftsim.base.errors import Failure
+from raftsim.cli.arguments.go_style_options import F, option
+from raftsim.cli.arguments.output_options import TEMPLATE_HELP, form_of
+from raftsim.cli.printing.output_format import Form
+from raftsim.cli.printing.tables import is_terminal
+from raftsim.cli.printing.variable_output import JSON
+from raftsim.http.go_values import quote
+
+MAX_VALUE_BYTES = 64 << 10  # the limit of a whole variable
+_TEMPLATE = "go-template"
+
+
+def parse_items(pairs: Sequence[str], *, removes: bool = False) -> dict[str, str]:
+    """The items that `pairs` describe, in their order. `removes`: values may be empty. Raises Failure."""
+    items: dict[str, str] = {}
+    for pair in pairs:
+        try:
+            key, value = _parse(pair)
+            if not value and not removes:
+                raise ValueError("the value is empty")
+            if key in items:
+                raise ValueError("the key is given twice")
+        except (ValueError, OSError) as error:
+            reason = error.strerror if isinstance(error, OSError) else str(error)
+            raise Failure(f"Failed to parse K=V data: invalid key/value pair {quote(pair)}: {reason}") from error
+        items[key] = value
+    return items
+
+
+def _parse(pair: str) -> tuple[str, str]:
+    key, equals, text = pair.partition("=")
+    if not equals or not key:
+        raise ValueError("format must be key=value")
+    if text == "-":
+        value = _read_text(sys.stdin.buffer.read(MAX_VALUE_BYTES + 1))
+    elif text.startswith("@"):
+        with Path(text[1:]).open("rb") as file:
+            value = _read_text(file.read(MAX_VALUE_BYTES + 1))
+    else:
+        value = text.removeprefix("\\") if text.startswith("\\@") else text
+    return key, value
+
+
+def _read_text(data: bytes) -> str:
+    if len(data) > MAX_VALUE_BYTES:
+        raise ValueError(f"the value is larger than {MAX_VALUE_BYTES} bytes")
+    try:
+        return data.decode()
+    except UnicodeDecodeError as error:
+        raise ValueError("the value is not UTF-8 text") from error
+
+
+def output_options(on_terminal: str, *others: str) -> Callable[[F], F]:
+    """-out, -template, -json and -t as one parameter `out`: a Form, or the word of -out.
+
+    The default is `on_terminal` on a terminal, else JSON.
+    """
+    choices = (on_terminal, *others, JSON, _TEMPLATE)
+
+    def decide(ctx: click.Context, _: click.Parameter, out: str | None) -> str | Form:
+        template = ctx.params.pop("go_template")
+        form = form_of(ctx.params.pop("template"), as_json=ctx.params.pop("as_json"))
+        if out == _TEMPLATE and not template:
+            raise Failure("-out=go-template needs a template: add -template")
+        if out != _TEMPLATE and template:
+            raise Failure("-template is only for -out=go-template")
+        if form is not None or template:
+            return form or Form(template)
+        return out or (on_terminal if is_terminal(sys.stdout) else JSON)
+
+    def decorate(function: F) -> F:
+        about = f'The form of the output. Defaults to "{on_terminal}" on a terminal and to "json" elsewhere.'
+        add = option("out", value="|".join(choices), type=click.Choice(choices), callback=decide, help=about)
+        full = option(
+            "template",
+            dest="go_template",
+            value="<template>",
+            default="",
+            is_eager=True,
+            help="The template for -out=go-template.",
+        )
+        as_json = option("json", dest="as_json", is_eager=True, help="Output JSON.")
+        template = option("t", dest="template", value="<template>", is_eager=True, help=TEMPLATE_HELP)
+        return add(full(as_json(template(function))))
+
+    return decorate
+
+
+def check_index_option(help: str) -> Callable[[F], F]:
+    return option("check-index", "cas", value="<index>", type=_check_index, help=help)
+
+
+def _check_index(text: str) -> int:
+    if not (text.isascii() and text.isdigit()):
+        raise click.UsageError(f"Invalid -check-index value {quote(text)}: not parsable as uint64")
+    if int(text) >= 1 << 64:
+        raise click.UsageError(f"Invalid -check-index value {quote(text)}: out of range for uint64")
+    return int(text)
+
+
+def require_one_namespace(client: Client) -> None:
+    if client.namespace == "*":
+        raise Failure('The wildcard namespace ("*") is not valid for this command.')

@@ -1,0 +1,222 @@
+"""`raftsim acl token`: creates, lists, updates, and deletes ACL tokens."""
+
+from __future__ import annotations
+
+import sys
+from datetime import UTC, datetime
+from typing import Any
+
+import click
+
+from raftsim.api_client.client import Client, record, records, reported
+from raftsim.base.errors import Failure
+from raftsim.cli.arguments.client_options import with_client
+from raftsim.cli.arguments.file_arguments import read_text
+from raftsim.cli.arguments.go_style_options import GoGroup, option
+from raftsim.cli.arguments.output_options import document_options
+from raftsim.cli.printing.output_format import Form, show_list
+from raftsim.cli.printing.tables import fields, format_kv, format_list, go_text
+
+_TOKEN = "/v1/acl/token"
+_COLUMNS = ("Name", "Type", "Global", "Accessor ID")
+_TYPES = ("client", "management")
+MAX_SECRET_BYTES = 1024
+
+token = GoGroup(
+    "token",
+    help="Make, list, look at, change and remove tokens.",
+    examples=[
+        ("Make a token with all rights", "raftsim acl token create -type=management -name=ops"),
+        ("See which tokens there are", "raftsim acl token list"),
+    ],
+)
+
+_policy_option = option(
+    "policy",
+    dest="policies",
+    value="<name>",
+    multiple=True,
+    help="A policy the token has. May be repeated. A client token needs a policy or role, a management token has none.",
+)
+_role_id_option = option(
+    "role-id", dest="role_ids", value="<id>", multiple=True, help="A role the token has. May be repeated."
+)
+_role_name_option = option(
+    "role-name", dest="role_names", value="<name>", multiple=True, help="The same, by the role's name."
+)
+
+
+def _links(role_ids: tuple[str, ...], role_names: tuple[str, ...]) -> list[dict[str, str]]:
+    return [{"ID": id} for id in dict.fromkeys(role_ids)] + [{"Name": name} for name in dict.fromkeys(role_names)]
+
+
+@token.command(
+    "create",
+    ("A token with the rights of two policies", "raftsim acl token create -policy=readers -policy=writers"),
+    ("A token for one hour", "raftsim acl token create -policy=readers -ttl=1h"),
+    (
+        "A token with ids that its users know",
+        "raftsim acl token create -policy=readers -accessor=$id secret.txt",
+    ),
+)
+@click.argument("path", metavar="<path>", default="")
+@option("name", value="<name>", default="", help="A name for people.")
+@option("type", value="<type>", default="client", type=click.Choice(_TYPES), help="client, the default, or management.")
+@option("global", dest="is_global", help="Mark the token as one of all regions.")
+@_policy_option
+@_role_id_option
+@_role_name_option
+@option("ttl", value="<duration>", default="", help="How long the token lives, such as 8h. Default: for ever.")
+@option("accessor", value="<id>", default="", help="The accessor ID of the token. It needs a path.")
+@document_options("Output the token as JSON.")
+@with_client("Error creating token", writes=True)
+def create(
+    client: Client,
+    *,
+    path: str,
+    name: str,
+    type: str,
+    is_global: bool,
+    policies: tuple[str, ...],
+    role_ids: tuple[str, ...],
+    role_names: tuple[str, ...],
+    ttl: str,
+    accessor: str,
+    form: Form | None,
+) -> None:
+    """Make a token.
+
+    With -accessor it gets known ids, such as those of a token that was deleted. The path is a file with its secret, or
+    - for standard input. Only a client token can have known ids.
+    """
+    if bool(path) != bool(accessor):
+        raise Failure("Error creating token: -accessor and a path with the secret belong together")
+    wanted = {"Name": name, "Type": type, "Global": is_global, "Policies": list(policies), "ExpirationTTL": ttl}
+    if roles := _links(role_ids, role_names):
+        wanted["Roles"] = roles
+    if path:
+        wanted |= {"AccessorID": accessor, "SecretID": read_text(path, MAX_SECRET_BYTES).strip()}
+    for policy_name in policies:  # the token is made all the same, because the policy may follow
+        answer = client.ask(f"/v1/acl/policy/{policy_name}")
+        if answer.status == 404:
+            reason = f"Unexpected response code: 404 ({answer.text})"
+            print(f"Error fetching info on {policy_name} policy: {reason}", file=sys.stderr)
+    show_token(record(client.write("PUT", _TOKEN, wanted)), form)
+
+
+@token.command("list", ("See which tokens there are", "raftsim acl token list"))
+@document_options("Output the tokens as JSON.")
+@with_client("Error listing ACL tokens")
+def list_tokens(client: Client, *, form: Form | None) -> None:
+    """List all tokens, without their secrets."""
+    show_list(records(client.read("/v1/acl/tokens")), form, "No tokens found", (*_COLUMNS, "Expired"), _row)
+
+
+@token.command("info", ("Look at a token", "raftsim acl token info 76c0a2f5-6a87-4a9e-8f41-5d04dd9c8b7b"))
+@click.argument("accessor", metavar="<accessor id>")
+@document_options("Output the token as JSON.")
+@with_client("Error fetching token")
+def info(client: Client, *, accessor: str, form: Form | None) -> None:
+    """Display a token, its secret as well."""
+    show_token(record(client.read(f"{_TOKEN}/{accessor}")), form)
+
+
+@token.command("self", ("See which token you use", "raftsim acl token self"))
+@document_options("Output the token as JSON.")
+@with_client("Error fetching self token")
+def own(client: Client, *, form: Form | None) -> None:
+    """Display the token that this command is sent with."""
+    show_token(record(client.read(f"{_TOKEN}/self")), form)
+
+
+@token.command(
+    "update",
+    ("Rename a token", "raftsim acl token update -name=ops 76c0a2f5-6a87-4a9e-8f41-5d04dd9c8b7b"),
+)
+@click.argument("accessor", metavar="<accessor id>")
+@option("name", value="<name>", help="A name for people.")
+@option("type", value="<type>", type=click.Choice(_TYPES), help="client or management.")
+@_policy_option
+@_role_id_option
+@_role_name_option
+@document_options("Output the token as JSON.")
+@with_client("Error updating token", writes=True)
+def update(
+    client: Client,
+    *,
+    accessor: str,
+    name: str | None,
+    type: str | None,
+    policies: tuple[str, ...],
+    role_ids: tuple[str, ...],
+    role_names: tuple[str, ...],
+    form: Form | None,
+) -> None:
+    """Change a token. Settings without an option keep their values.
+
+    The given policies replace those of the token, and the given roles its roles.
+    """
+    path = f"{_TOKEN}/{accessor}"
+    with reported("Error fetching token"):
+        old = record(client.read(path))
+    none: list[str] | None = [] if type == "management" else None
+    given = {
+        "Name": name,
+        "Type": type,
+        "Policies": list(policies) or none,
+        "Roles": _links(role_ids, role_names) or none,
+    }
+    changed = {**old, **{key: value for key, value in given.items() if value is not None}}
+    changed.pop("SecretID", None)  # with the secret, the request would create a token that was deleted meanwhile
+    show_token(record(client.write("PUT", path, changed)), form)
+
+
+@token.command("delete", ("Remove a token", "raftsim acl token delete 76c0a2f5-6a87-4a9e-8f41-5d04dd9c8b7b"))
+@click.argument("accessor", metavar="<accessor id>")
+@with_client("Error deleting token", writes=True)
+def delete(client: Client, *, accessor: str) -> None:
+    """Remove a token. Requests with it are refused from then on."""
+    client.write("DELETE", f"{_TOKEN}/{accessor}")
+    print(f"Token {accessor} successfully deleted")
+
+
+def show_token(token: dict[str, Any], form: Form | None) -> None:
+    """Print a token as text, or in `form`."""
+    if form:
+        form.show(token)
+        return
+    rows = [
+        *fields(token, "Accessor ID", "Secret ID", "Name", "Type", "Global"),
+        ("Create Time", _go_time(token.get("CreateTime"))),
+        ("Expiry Time", _go_time(token.get("ExpirationTime")) or "<none>"),
+        *fields(token, "Create Index", "Modify Index"),
+    ]
+    if token.get("Type") == "management":
+        print(format_kv([*rows, ("Policies", "n/a"), ("Roles", "n/a")]))
+        return
+    policies = " ".join(map(str, token.get("Policies") or []))
+    with reported("Error reading token"):
+        roles = [(str(role.get("ID", "")), str(role.get("Name", ""))) for role in records(token.get("Roles"))]
+    listed = format_list([("ID", "Name"), *roles]) if roles else "<none>"
+    print(format_kv([*rows, ("Policies", f"[{policies}]")]) + f"\n\nRoles\n{listed}")
+
+
+def _row(entry: dict[str, Any]) -> tuple[Any, ...]:
+    expires = _moment(entry.get("ExpirationTime"))
+    expired = expires is not None and expires <= datetime.now(UTC)
+    return (*dict(fields(entry, *_COLUMNS)).values(), go_text(expired))
+
+
+def _moment(text: object) -> datetime | None:
+    try:
+        return datetime.fromisoformat(str(text))
+    except ValueError:
+        return None
+
+
+def _go_time(text: object) -> str:
+    """An RFC 3339 time in UTC as Go prints it, with the same digits; "" for any other text."""
+    if _moment(text) is None:
+        return ""
+    date, _, time = str(text).removesuffix("Z").partition("T")
+    return f"{date} {time} +0000 UTC"

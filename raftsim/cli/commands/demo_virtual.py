@@ -1,0 +1,82 @@
+"""`raftsim demo -time=virtual`: serves simulated servers on real HTTP ports."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from dataclasses import replace
+from pathlib import Path
+from secrets import randbelow
+from typing import TYPE_CHECKING
+
+from raftsim.base.errors import Failure
+from raftsim.cli.page.demo_page import print_stopping, protocol_line, serve_page
+from raftsim.cli.printing.cluster_output import LIST_PEERS, show_next_steps
+from raftsim.scenario.load_by_name import load_all
+
+if TYPE_CHECKING:
+    from raftsim.local_cluster.cluster_spec import ClusterSpec
+    from raftsim.scenario.interactive.http_ports import HttpPorts
+    from raftsim.scenario.interactive.paced_target import PacedTarget
+    from raftsim.scenario.model.scenario_model import Scenario
+    from raftsim.scenario.steps.run_context import Line
+    from raftsim.scenario.steps.run_report import Report
+
+
+def demonstrate(file: str | None, spec: ClusterSpec, seed: int | None) -> None:
+    """Simulate the scenario `file`, or the servers of `spec`, until Ctrl-C. Raises Failure, ClusterError."""
+    from raftsim.cli.printing import run_output
+    from raftsim.local_cluster.cluster_spec import make_plan
+    from raftsim.scenario.interactive.http_ports import HttpPorts
+    from raftsim.scenario.interactive.time_travel import RewindableCluster
+    from raftsim.scenario.language.load import drawn
+    from raftsim.scenario.language.read_cluster import MAX_NODES
+    from raftsim.scenario.language.read_scenario import headed
+    from raftsim.scenario.library import shell_word
+    from raftsim.scenario.model.scenario_model import Cluster
+
+    seed = randbelow(1 << 32) if seed is None else seed
+    if file:
+        scenario = drawn(load_all([file], live=False, machine=spec.machine)[0], seed)
+        plan = make_plan(replace(spec, nodes=scenario.cluster.nodes), Path())
+    elif spec.nodes > MAX_NODES:
+        raise Failure(f"a simulated cluster has 1 to {MAX_NODES} nodes, not {spec.nodes}")
+    else:
+        plan = make_plan(spec, Path())
+        own = {"machine": spec.machine} if spec.machine else {}
+        cluster = Cluster(tuple(node.name for node in plan.nodes), raft_protocol=spec.raft_protocol, acl=spec.acl)
+        scenario = replace(headed({"name": "demo", "disks": {"form": "bytes"}, **own}, ""), cluster=cluster)
+    numbers = {name: node.http_port for name, node in zip(scenario.cluster.names, plan.nodes, strict=False)}
+
+    def tell(line: Line) -> None:
+        print(run_output.line_text(line), flush=True)
+
+    def tell_verdict(report: Report) -> None:
+        if file or report.reason:
+            again = f"raftsim run {shell_word(report.file)} -seed={seed}"
+            print("\n".join(run_output.verdict_lines(report, again)), flush=True)
+
+    try:
+        with (
+            HttpPorts(numbers, acl=scenario.cluster.acl) as ports,
+            closing(RewindableCluster(scenario, seed, ports, tell, tell_verdict)) as history,
+            serve_page(history.follow, history, history.pace, history) as page,
+        ):
+            _show(history.present.target, ports, scenario, seed, page)
+            while True:
+                ports.serve(history.turn())
+    except OSError as error:
+        raise Failure(error.strerror or str(error)) from None
+    except KeyboardInterrupt:
+        print_stopping()
+
+
+def _show(servers: PacedTarget, ports: HttpPorts, scenario: Scenario, seed: int, page: str) -> None:
+    from raftsim.agent.client_environment import client_environment
+
+    names = servers.names
+    print(f"==> Starting raftsim demo: {len(names)} simulated servers in virtual time, seed {seed}")
+    for name in names:
+        print(f"    {name:<3} http {ports.address(name)}  rpc {servers.address(name)} (simulated)")
+    environment = client_environment(f"http://{ports.address(names[0])}")
+    print(protocol_line(scenario.cluster.raft_protocol))
+    show_next_steps(page, environment, LIST_PEERS, acl=scenario.cluster.acl)

@@ -1,0 +1,35 @@
+"""`raftsim operator metrics`: prints the metrics of one server."""
+
+from __future__ import annotations
+
+import click
+
+from raftsim.api_client.client import Client
+from raftsim.cli.arguments.client_options import with_client
+from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.arguments.output_options import document_options
+from raftsim.cli.printing.output_format import Form
+
+_METRICS = "/v1/metrics"
+
+
+@command(
+    "metrics",
+    ("See the metrics of a server", "raftsim operator metrics -pretty"),
+    ("See them as Prometheus does", "raftsim operator metrics -format=prometheus"),
+)
+@option("pretty", help="Indent the response.")
+@option(
+    "format",
+    value="prometheus",
+    type=click.Choice(["prometheus"]),
+    help="Output the text format of Prometheus. The server needs telemetry.prometheus_metrics or -dev.",
+)
+@document_options("Output the metrics as JSON, indented by four spaces.")
+@with_client("Error getting metrics")
+def metrics(client: Client, *, pretty: bool, format: str | None, form: Form | None) -> None:
+    """Print the metrics of one server, as it sends them."""
+    if form:
+        form.show(client.read(_METRICS))
+    else:
+        print(client.text(_METRICS, format=format or "", pretty="true" if pretty else "").rstrip("\n"))

@@ -1,0 +1,30 @@
+"""Output shared by the commands that start a cluster: environment variables and suggested next steps."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Mapping
+
+from raftsim.base import system
+
+
+def export_line(environment: Mapping[str, str]) -> str:
+    """The line that sets these variables in a shell, on Windows in PowerShell."""
+    if system.IS_WINDOWS:
+        return "; ".join(f"$env:{name}='" + value.replace("'", "''") + "'" for name, value in environment.items())
+    return " ".join(["export", *(f"{name}={shlex.quote(value)}" for name, value in environment.items())])
+
+
+LIST_PEERS = "raftsim operator raft list-peers"
+
+
+def show_next_steps(page: str, environment: dict[str, str], *commands: str, acl: bool) -> None:
+
+    print(f"==> See it in the browser: {page}")
+    print("==> In another terminal:")
+    print(f"      {export_line(environment)}")
+    if acl:
+        print("      raftsim acl bootstrap   # then: export NOMAD_TOKEN=<its Secret ID>")
+    for line in commands:
+        print(f"      {line}")
+    print("==> Ctrl-C to stop.", flush=True)

@@ -1,0 +1,94 @@
+"""Formats JSON values like Go's `fmt` package: its verbs, and `%v` for lists and objects."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Any, Final
+
+from raftsim.http.go_values import quote
+
+_PLAIN_FLOATS: Final = 1e21  # from here on a whole number has an exponent
+_VERB: Final = re.compile(r"%(?P<flags>[-+# 0]*)(?P<width>\d{0,4})(?P<precision>\.\d{0,4})?(?P<verb>.|$)", re.DOTALL)
+
+
+def text(value: Any) -> str:
+    """`value` as `%v` prints it: `[a b]`, `map[k:v]` sorted by key, `<nil>`."""
+    if value is None:
+        return "<nil>"
+    if isinstance(value, bool):
+        return str(value).lower()
+    if isinstance(value, float):
+        return str(int(value)) if value.is_integer() and abs(value) < _PLAIN_FLOATS else repr(value)
+    if isinstance(value, list):
+        return f"[{' '.join(map(text, value))}]"
+    if isinstance(value, dict):
+        return f"map[{' '.join(f'{key}:{text(value[key])}' for key in sorted(value))}]"
+    return str(value)
+
+
+def sprint(values: Sequence[Any]) -> str:
+    """The values as `print` joins them, with a space between two values that are no strings."""
+    printed = ""
+    for at, value in enumerate(values):
+        apart = at and not isinstance(value, str) and not isinstance(values[at - 1], str)
+        printed += (" " if apart else "") + text(value)
+    return printed
+
+
+def sprintf(form: str, values: Sequence[Any]) -> str:
+    """`form` with its verbs %v %s %q %d %x %X %f %e %g %t %% filled in. Values that do not fit are marked as by Go."""
+    left = list(values)
+
+    def fill(field: re.Match[str]) -> str:
+        verb = field["verb"]
+        if verb == "%":
+            return "%"
+        if not verb:
+            return "%!(NOVERB)"
+        if not left:
+            return f"%!{verb}(MISSING)"
+        return _padded(_verb(verb, left.pop(0), field), field)
+
+    printed = _VERB.sub(fill, form)
+    extra = ", ".join(f"{kind(value)}={text(value)}" for value in left)
+    return f"{printed}%!(EXTRA {extra})" if left else printed
+
+
+def _verb(verb: str, value: Any, field: re.Match[str]) -> str:
+    printed = _printed(verb, value, field["precision"])
+    if printed is None:
+        return f"%!{verb}({kind(value)}={text(value)})"
+    return f"+{printed}" if "+" in field["flags"] and verb in "dfeg" and value >= 0 else printed
+
+
+def _printed(verb: str, value: Any, precision: str | None) -> str | None:
+    """`value` as the verb prints it; None if the verb does not take such a value."""
+    if verb == "v":
+        return text(value)
+    if verb == "s" and isinstance(value, str | list | dict):
+        return text(value)[: int(precision[1:] or 0) if precision else None]
+    if verb == "q" and isinstance(value, str):
+        return quote(value)
+    if verb == "t" and isinstance(value, bool):
+        return text(value)
+    if verb in {"d", "x", "X"} and isinstance(value, int) and not isinstance(value, bool):
+        return format(value, verb)
+    if verb in {"x", "X"} and isinstance(value, str):
+        return value.encode().hex() if verb == "x" else value.encode().hex().upper()
+    if verb in {"f", "e", "g"} and isinstance(value, float):
+        return format(value, f"{precision or '.6'}{verb}") if precision or verb != "g" else text(value)
+    return None
+
+
+def _padded(printed: str, field: re.Match[str]) -> str:
+    width = int(field["width"] or 0)
+    if "-" in field["flags"]:
+        return printed.ljust(width)
+    return printed.zfill(width) if "0" in field["flags"] and field["verb"] in "dxXfeg" else printed.rjust(width)
+
+
+def kind(value: Any) -> str:
+    """Go's name for the type of `value`."""
+    names = {bool: "bool", int: "int", float: "float64", str: "string", type(None): "nil"}
+    return names.get(type(value), "[]interface {}" if isinstance(value, list) else "map[string]interface {}")

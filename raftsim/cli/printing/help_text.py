@@ -1,0 +1,61 @@
+"""Lays out help text: usage, description, subcommands, options, and examples.
+
+The text is always 80 columns wide, so that it is identical in a terminal, in a pipe, and in the docs.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Iterable, Mapping, Sequence
+
+_WIDTH = 80
+
+
+def join(sections: Iterable[str]) -> str:
+    """The sections that are not empty, with blank lines between them."""
+    return "\n\n".join(section for section in sections if section)
+
+
+def prose(text: str) -> str:
+    """Paragraphs of a docstring filled to the width; one that is indented keeps its lines."""
+    from textwrap import indent
+
+    paragraphs = inspect.cleandoc(text).split("\n\n")
+    return join(indent(part, "  ") if part.startswith(" ") else _fill(part, 2) for part in paragraphs)
+
+
+def summary(text: str) -> str:
+    """The first sentence as one line, for the list of a group's commands."""
+    return " ".join(text.partition("\n\n")[0].split()).partition(". ")[0].removesuffix(".")
+
+
+def commands(headings: Mapping[str, Mapping[str, str]]) -> str:
+    """Under each heading its commands, if it has any, with their summaries in one column."""
+    width = max((len(name) for lines in headings.values() for name in lines), default=0) + 4
+    return join(
+        "\n".join([heading, *(_fill(text, 4 + width, f"    {name:{width}}") for name, text in lines.items())])
+        for heading, lines in headings.items()
+        if lines
+    )
+
+
+def option_lines(title: str, entries: Sequence[tuple[str, str]]) -> str:
+    """The forms of each option, such as `-peer-id=<id>`, above its help."""
+    if not entries:
+        return ""
+    return join([f"{title}:", *(f"  {forms}\n{_fill(text, 4)}" for forms, text in entries)])
+
+
+def examples(entries: Sequence[tuple[str, str]]) -> str:
+    """Each example as a sentence and its command line."""
+    if not entries:
+        return ""
+    return join(["Examples:", *(f"  {text}:\n\n      $ {line}" for text, line in entries)])
+
+
+def _fill(text: str, margin: int, first: str = "") -> str:
+    from textwrap import fill
+
+    pad = " " * margin
+    words = " ".join(text.split())
+    return fill(words, _WIDTH, initial_indent=first or pad, subsequent_indent=pad, break_on_hyphens=False)

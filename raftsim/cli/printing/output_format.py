@@ -1,0 +1,54 @@
+"""Prints a response in the format that the user selected: text, JSON, or a Go template."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from raftsim.base.errors import failing
+from raftsim.cli.printing.tables import format_list, show_json
+
+
+@dataclass(frozen=True, slots=True)
+class Form:
+    """The output format for a script: `template` filled with the answer, or JSON if `template` is empty."""
+
+    template: str = ""
+
+    def show(self, document: Any) -> None:
+        """Print `document`. Raises Failure for a template that is malformed or does not fit the document."""
+        if not self.template:
+            show_json(document)
+            return
+        from raftsim.cli.printing.go_structs import with_structs
+        from raftsim.cli.printing.go_template import TemplateError, render
+
+        with failing(TemplateError, "Error formatting the data"):
+            print(render(self.template, with_structs(document)))
+
+
+def show_answer(document: Any, form: Form | None, text: str) -> None:
+    """Print the document in `form`, or without one the text for people."""
+    if form:
+        form.show(document)
+    else:
+        print(text)
+
+
+def show_list(
+    entries: list[dict[str, Any]],
+    form: Form | None,
+    none: str,
+    titles: Sequence[str],
+    cells: Callable[[dict[str, Any]], Iterable[object]] | None = None,
+) -> None:
+    """Print the entries in `form`, or as a table. `none`: the text for an empty one.
+
+    `cells` returns the row of an entry; by default it has the fields with the names in `titles`.
+    """
+    rows = []
+    for entry in entries:
+        values = cells(entry) if cells else [entry.get(title, "") for title in titles]
+        rows.append([str(value) for value in values])
+    show_answer(entries, form, format_list([titles, *rows]) if rows else none)

@@ -1,0 +1,37 @@
+"""Shows the progress of a long command on one terminal line, and erases that line at the end."""
+
+from __future__ import annotations
+
+import sys
+import time
+from contextlib import AbstractContextManager
+from typing import Final
+
+from raftsim.cli.printing.tables import is_terminal, show_hint
+
+_ERASE: Final = "\r\x1b[K"
+_EVERY_S: Final = 0.1
+
+
+class Progress(AbstractContextManager["Progress"]):
+    """Writes to stderr, and only if that is a terminal."""
+
+    def __init__(self) -> None:
+        self._shows = is_terminal(sys.stderr)
+        self._next = 0.0
+
+    def __exit__(self, *_: object) -> None:
+        if self._shows:
+            print(_ERASE, end="", file=sys.stderr, flush=True)
+
+    def hint(self, text: str) -> None:
+        """Print a hint, which stays. See `show_hint`."""
+        if self._shows:
+            print(_ERASE, end="", file=sys.stderr)
+        show_hint(text)
+
+    def show(self, text: str) -> None:
+        now = time.monotonic()
+        if self._shows and now >= self._next:
+            self._next = now + _EVERY_S
+            print(_ERASE + text, end="", file=sys.stderr, flush=True)

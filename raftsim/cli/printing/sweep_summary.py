@@ -1,0 +1,88 @@
+"""The output of `raftsim sweep`: each distinct failure, the coverage of rare situations, and the totals."""
+
+from __future__ import annotations
+
+import json
+from typing import Final
+
+from raftsim.bughunt.shrink.shrink_swarm import OF_CLIENTS
+from raftsim.bughunt.sweep import seed_result, sweep_output
+from raftsim.bughunt.sweep.seed_result import BLOCKED
+from raftsim.bughunt.sweep.subjects import EXCEPTION
+from raftsim.bughunt.sweep.sweep_job import SweepJob
+from raftsim.cli.printing.counts import counted
+from raftsim.cli.printing.tables import columnize
+
+SHOWN: Final = 20  # different failures; all of them are in the JSON
+
+
+def summary_lines(job: SweepJob, wall_s: float) -> list[str]:
+    """Return the lines that summarize a finished or interrupted sweep."""
+    lines = [*_failure_lines(job), *_blocked_lines(job)]
+    if job.alone is not None and job.alone.drawn:
+        lines += [f"Drawn: {json.dumps(job.alone.drawn)}", f"Digest: {job.alone.digest}", ""]
+    return [*lines, *_coverage_lines(job), *_total_lines(job, wall_s)]
+
+
+def _failure_lines(job: SweepJob) -> list[str]:
+    lines = []
+    groups = job.tally.ordered()
+    for name, group in groups[:SHOWN]:
+        word = "FAIL" if group.verdict == seed_result.FAILED else "VACUOUS"
+        first = min(group.seeds)
+        lines += [f"{word}  {counted(len(group.seeds), 'seed')}: {name}"]
+        told = group.text.splitlines()
+        lines += [f"    seed {first}, {line}" for line in told[:1]] + [f"    {line}" for line in told[1:]]
+        lines += [f"    Replay: {job.replay(first)}"]
+        shrink = job.subject.shrink(first)
+        if shrink and group.verdict == seed_result.FAILED and group.judge not in (EXCEPTION, *OF_CLIENTS):
+            lines += [f"    Shrink: {shrink}"]
+        lines += [""]
+    if len(groups) > SHOWN:
+        lines += [f"and {len(groups) - SHOWN} more different ones (-json has them all)", ""]
+    return lines
+
+
+def _coverage_lines(job: SweepJob) -> list[str]:
+    tally = job.tally
+    rows = [(f"in {counted(tally.seen[fact][0], 'seed')}", fact) for fact in job.subject.facts if fact in tally.seen]
+    rows += [("never seen", fact) for fact in sweep_output.never_seen(job.subject, tally)]
+    return [*(f"  {line}" for line in columnize(rows).split("\n")), ""]
+
+
+def _total_lines(job: SweepJob, wall_s: float) -> list[str]:
+    tally = job.tally
+    failed = tally.count(seed_result.FAILED)
+    vacuous = tally.count(seed_result.VACUOUS)
+    if failed:
+        word = "FAIL"
+    elif vacuous:
+        word = "VACUOUS"
+    elif job.rest:
+        word = "STOPPED"
+    else:
+        word = "PASS"
+    counts = (
+        f"{tally.passed:,} of {counted(len(tally.done), 'seed')} passed, {failed:,} failed, {vacuous:,} prove nothing"
+    )
+    if blocked := tally.count(seed_result.BLOCKED):
+        counts += f", {blocked:,} unavoidably blocked"
+    lines = [f"{word}  {job.subject.name}: {counts}"]
+    lines.append(f"      {tally.events:,} events, {tally.virtual_s:,.0f} virtual s in {wall_s:.1f} s")
+    if job.rest:
+        lines.append(f"      {job.rest:,} not done; to go on, give the same command with -resume")
+    return lines
+
+
+def _blocked_lines(job: SweepJob) -> list[str]:
+    groups = [group for group in job.tally.groups.values() if group.verdict == BLOCKED]
+    if not groups:
+        return []
+    example = min(groups, key=lambda group: min(group.seeds))
+    seed = min(example.seeds)
+    return [
+        f"BLOCKED  {counted(job.tally.count(BLOCKED), 'seed')}: a membership change raced a failure (not a bug)",
+        f"    seed {seed}, {example.text}",
+        f"    Replay: {job.replay(seed)}",
+        "",
+    ]

@@ -1,0 +1,107 @@
+"""`raftsim show`: draws a run as text, with one row for each server's roles and one for each step."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from itertools import pairwise
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from raftsim.scenario.model.observed_state import View
+    from raftsim.scenario.model.scenario_model import Scenario
+
+LEADS: Final = "="
+FOLLOWS: Final = "-"
+STANDS: Final = "?"
+CRASHED: Final = "x"
+ISOLATED: Final = "/"
+PAUSED: Final = "z"
+LEGEND: Final = (
+    f"{LEADS} leads  {FOLLOWS} follows  {STANDS} stands for election  "
+    f"{CRASHED} is down  {ISOLATED} is cut off  {PAUSED} is frozen"
+)
+_ROLES: Final = {"leader": LEADS, "follower": FOLLOWS}
+_MARK_EVERY: Final = 14  # characters between two times on the axis
+
+
+class TextTimeline:
+    """Collects the states of a run through `look` and draws them in `lines`."""
+
+    def __init__(self, scenario: Scenario) -> None:
+        self._steps = steps(scenario)
+        self._rows: dict[str, list[tuple[float, str]]] = {name: [] for name in scenario.cluster.names}
+        self._reached: dict[int, float] = {}  # line of a step -> when it was first seen to be taken
+        self._end_s = 0.0
+
+    def look(self, now_s: float, line: int, view: View) -> None:
+        self._end_s = now_s
+        self._reached.setdefault(line, now_s)
+        for name, row in self._rows.items():
+            letter = _letter(name, view)
+            if not row or row[-1][1] != letter:
+                row.append((now_s, letter))
+
+    def lines(self, width: int) -> list[str]:
+        """The picture, `width` letters wide."""
+        texts = [text for _, text in self._steps]
+        margin = min(max(map(len, [*texts, *self._rows])), width // 2) + 2
+        space = width - margin
+        cell_s = max(self._end_s, 1e-9) / space
+        lines = [" " * margin + _axis(space, self._end_s)]
+        for name, row in self._rows.items():
+            ends = [start for start, _ in row[1:]] + [self._end_s]
+            # a run that fails before its first step never calls `look`, so the row may be empty
+            spans = [(start, end, letter) for (start, letter), end in zip(row, ends, strict=False)]
+            lines.append(f"{name:{margin}}" + "".join(_longest(spans, cell * cell_s, cell_s) for cell in range(space)))
+        lines.append("")
+        for text, (start, end) in zip(texts, self._times(), strict=True):
+            first, last = (min(int(time / cell_s), space - 1) for time in (start, end))
+            bar = "|" if first == last else f"|{'-' * (last - first - 1)}|"
+            lines.append(f"{_cut(text, margin - 2):{margin}}{' ' * first}{bar}")
+        return [line.rstrip() for line in lines]
+
+    def _times(self) -> Iterable[tuple[float, float]]:
+        """The start and the end of each step. A step during which the run did not call `look` took no time."""
+        begins = [self._end_s]
+        for line, _ in reversed(self._steps):
+            begins.append(self._reached.get(line, begins[-1]))
+        return pairwise(reversed(begins))
+
+
+def steps(scenario: Scenario) -> list[tuple[int, str]]:
+    """The number and the text of each step's first line in the file."""
+    lines = scenario.text.splitlines()
+    return [(step.line, lines[step.line - 1].partition(" #")[0].strip(" -")) for step in scenario.steps]
+
+
+def _letter(name: str, view: View) -> str:
+    groups = view.server_groups
+    status = view.statuses[name]
+    if status is None or name in groups.crashed:
+        return PAUSED if name in groups.paused else CRASHED
+    if name in groups.isolated:
+        return ISOLATED
+    return _ROLES.get(status["role"], STANDS)
+
+
+def _longest(spans: Sequence[tuple[float, float, str]], start: float, length: float) -> str:
+    """The letter with the longest share of this time."""
+    shares: dict[str, float] = {}
+    for begin, end, letter in spans:
+        if begin < start + length and end > start:
+            shares[letter] = shares.get(letter, 0.0) + min(end, start + length) - max(begin, start)
+    return max(shares, key=shares.__getitem__, default=" ")
+
+
+def _axis(space: int, end_s: float) -> str:
+    """The time axis: each time stands above its column."""
+    marks = max(1, space // _MARK_EVERY)
+    axis = ""
+    for mark in range(marks):
+        axis = f"{axis:{mark * space // marks}}{end_s * mark / marks:.3g}s"
+    last = f"{end_s:.3g}s"
+    return f"{axis:{space - len(last)}}{last}"
+
+
+def _cut(text: str, width: int) -> str:
+    return text if len(text) <= width else text[: width - 2] + ".."

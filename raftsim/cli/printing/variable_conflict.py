@@ -1,0 +1,56 @@
+"""Explains why a server rejected a change to a variable: a lock, or a stale check index."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from raftsim.api_client.client import ApiError, Client, record
+from raftsim.base.errors import Failure
+from raftsim.cli.printing.variable_output import local_time
+
+NOT_FOUND = 404
+_CONFLICT = 409
+
+
+@contextmanager
+def explained_conflict(client: Client, path: str, check_index: int | None) -> Iterator[None]:
+    """Explain a response 409: the variable is locked, or has another modify index than `check_index`."""
+    try:
+        yield
+    except ApiError as error:
+        if error.status != _CONFLICT:
+            raise
+        current = _body(error)
+        index = current.get("ModifyIndex", 0)
+        if not index and (not check_index or _exists(client, path)):
+            raise Failure(
+                f"{path} is locked, and only the client that holds its lock can change it.\n"
+                "Wait until that client releases the lock. This command waits for it, and runs yours meanwhile:\n"
+                f"    raftsim var lock {path} <command>"
+            ) from error
+        updated = f"\n    The server-side item was last updated on {local_time(current)}." if index else ""
+        raise Failure(
+            "\nCheck-and-Set conflict\n\n"
+            f"    Your provided check-index ({check_index or 0}) does not match the server-side index ({index})."
+            f"{updated}\n"
+            f"    To go ahead all the same, add -check-index={index}.\n"
+        ) from error
+
+
+def _exists(client: Client, path: str) -> bool:
+    """Whether there is such a variable. A conflict with index 0 means that there is none, or that it is locked."""
+    try:
+        client.read(f"/v1/var/{path}")
+    except ApiError as error:
+        return error.status != NOT_FOUND
+    return True
+
+
+def _body(error: ApiError) -> dict[str, Any]:
+    try:
+        return record(json.loads(error.body))
+    except ValueError:
+        raise error from None

@@ -1,0 +1,92 @@
+"""`raftsim run -watch`: slows virtual time down and draws the servers below the events."""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import AbstractContextManager
+from math import inf
+from typing import TYPE_CHECKING, Final
+
+from raftsim.cli.printing.run_output import line_text
+from raftsim.cli.printing.tables import columnize, is_terminal
+from raftsim.cli.printing.text_timeline import steps
+
+if TYPE_CHECKING:
+    from raftsim.scenario.model.observed_state import View
+    from raftsim.scenario.model.scenario_model import Scenario
+    from raftsim.scenario.steps.run_context import Line
+
+_EVERY_S: Final = 0.1  # between two pictures
+_STEPS: Final = 7  # lines of the file that are shown
+
+
+class WatchView(AbstractContextManager["WatchView"]):
+    """`speed`: seconds of virtual time in a real second, inf for no limit. `picture` needs a terminal."""
+
+    def __init__(self, scenario: Scenario, speed: float, *, picture: bool) -> None:
+        self._steps = steps(scenario)
+        self._speed = speed
+        self._picture = picture and is_terminal(sys.stdout)
+        self._began = -inf  # the real time of virtual time 0, at this speed
+        self._next = 0.0
+        self._drawn: list[str] = []
+
+    def __exit__(self, *_: object) -> None:
+        self._erase()
+
+    def tell(self, line: Line) -> None:
+        """Print an event above the picture."""
+        drawn = self._drawn
+        self._erase()
+        print(line_text(line), flush=not drawn)
+        self._draw(drawn)
+
+    def look(self, now_s: float, line: int, view: View) -> None:
+        """The runner calls this. Wait until real time reaches `now_s`, then draw the picture."""
+        if self._speed < inf:
+            began = time.monotonic() - now_s / self._speed
+            time.sleep(max(0.0, self._began - began))
+            self._began = max(self._began, began)  # no hurry after a delay: the user could not follow
+        if self._picture and time.monotonic() >= self._next:
+            self._next = time.monotonic() + _EVERY_S
+            self._erase()
+            self._draw([f"{now_s:9.3f}s", *_servers(view), "", *self._around(line)])
+
+    def _around(self, line: int) -> Iterator[str]:
+        """The steps near the one that is taken now."""
+        at = max((place for place, (number, _) in enumerate(self._steps) if number <= line), default=0)
+        first = max(0, min(at - _STEPS // 2, len(self._steps) - _STEPS))
+        for place, (_, text) in enumerate(self._steps[first : first + _STEPS], first):
+            yield f"  {'>' if place == at else ' '} {text}"
+
+    def _draw(self, lines: list[str]) -> None:
+        if lines:
+            from shutil import get_terminal_size
+
+            columns, rows = get_terminal_size()
+            self._drawn = [line[: columns - 1] for line in lines[: rows - 1]]
+            print("\n".join(self._drawn), flush=True)
+
+    def _erase(self) -> None:
+        if self._drawn:
+            print(f"\x1b[{len(self._drawn)}F\x1b[J", end="")
+            self._drawn = []
+
+
+def _servers(view: View) -> list[str]:
+    rows = []
+    for name, status in view.statuses.items():
+        said = ["-", "", ""]
+        if status is not None:
+            said = [status["role"].upper(), f"term {status['term']}", f"commit {status['commit_index']}"]
+        rows.append(["", name, *said, _trouble(name, view)])
+    return [line.rstrip() for line in columnize(rows).split("\n")]
+
+
+def _trouble(name: str, view: View) -> str:
+    """The faults of a server that the scenario has caused."""
+    groups = view.server_groups
+    words = {"crashed": groups.crashed, "isolated": groups.isolated, "paused": groups.paused, "removed": groups.removed}
+    return ", ".join(word for word, names in words.items() if name in names)

@@ -1,0 +1,34 @@
+"""Turns termination signals into exceptions, so that a command can clean up its processes and directories."""
+
+from __future__ import annotations
+
+import signal
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import NoReturn
+
+from raftsim.base import system
+
+
+@contextmanager
+def interruptible() -> Iterator[None]:
+    """Let SIGTERM, and SIGHUP unless it is ignored (nohup), end the command as Ctrl-C does."""
+    others = [number for number in system.ENDING_SIGNALS if signal.getsignal(number) != signal.SIG_IGN]
+    numbers = {signal.SIGINT, signal.SIGTERM, *others}
+    before = {number: signal.signal(number, signal.default_int_handler) for number in numbers}
+    try:
+        yield
+    finally:
+        for number, handler in before.items():
+            signal.signal(number, handler)
+
+
+def unwind_on_signals() -> None:
+    """Let SIGTERM and SIGHUP raise SystemExit, so that the command removes its processes and directories."""
+
+    def leave(number: int, _frame: object) -> NoReturn:
+        sys.exit(128 + number)
+
+    for number in set(system.ENDING_SIGNALS) - {signal.SIGINT}:
+        signal.signal(number, leave)

@@ -1,0 +1,75 @@
+"""Records a run of `raftsim test`, and writes the page that shows its failure."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Final, NamedTuple, TextIO
+
+from raftsim.base.errors import BAD_INPUT, Failure, failing
+from raftsim.grader.implementation import BadImplementation
+from raftsim.grader.judgement import Judgement
+from raftsim.grader.shortest_run import Recorded
+from raftsim.local_cluster.state_folder import state_folder, unwritable
+from raftsim.machine.variable_commands import decode_command
+from raftsim.report import report_files
+from raftsim.report.read_trace import read_trace
+from raftsim.report.recording import recording
+from raftsim.report.report_model import Facts, Run
+
+KEPT: Final = 60  # files of the last runs; three belong to each
+
+
+class Shown(NamedTuple):
+    """A recorded run, and the address of the page that shows it."""
+
+    run: Recorded
+    page: str
+
+
+def record(judgement: Judgement, trace: str, output: TextIO | None) -> Shown:
+    """Record the run of the judgement, and write a page that shows it if it fails. Raises Failure."""
+    folder = _pages()
+    name = re.sub(r"\W+", "-", Path(judgement.subject.source).stem)
+    file = folder / f"{name}-{judgement.seed}.html"
+    path = trace or str(folder / f"{name}-{judgement.seed}.jsonl.gz")
+    with failing(BadImplementation):
+        run = judgement.record(path, output)
+    if judgement.failure is None:
+        return Shown(run, "")
+    _write_page(file, judgement, run, path)
+    return Shown(run, f"{file.as_uri()}#play=1&event={run.event}")
+
+
+def _pages() -> Path:
+    """The folder with the pages and traces of the last runs. Raises Failure if it cannot be written."""
+    folder = state_folder() / "tests"
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        for old in sorted(folder.iterdir(), key=lambda file: file.stat().st_mtime)[:-KEPT]:
+            old.unlink()
+    except OSError as error:
+        raise Failure(unwritable(folder, error), code=BAD_INPUT) from None
+    return folder
+
+
+def _write_page(file: Path, judgement: Judgement, run: Recorded, trace: str) -> None:
+    subject = judgement.subject
+    violation = run.ending.violation
+    assert violation is not None
+    model, clients = read_trace(trace, violation, decode_command)
+    facts = Facts(
+        name=f"test of {subject.name}",
+        file=subject.source,
+        about="The shortest run found that breaks the rule.",
+        scenario="\n".join([*(f"{time:9.3f}s  {step}" for time, step in run.steps), "", *run.printed]).rstrip(),
+        verdict="violated",
+        word="FAIL",
+        exit_code=1,
+        reason=f"{violation.invariant}, {violation.sentence}",
+        judge=violation.invariant,
+        seed=judgement.seed,
+        replay=subject.replay(judgement.seed),
+        summary=f"{run.ending.events:,} events, {run.ending.virtual_s:.1f} virtual s",
+    )
+    report_files.write_report(str(file), [Run(facts, clients, model, recording(trace))])

@@ -1,0 +1,107 @@
+"""`raftsim judge`: checks the Raft invariants and the client history in a trace, or a history from another tool."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Any, Final
+
+from raftsim.base.errors import BAD_INPUT, Failure, failing
+from raftsim.check.all_checkers import INVARIANTS
+from raftsim.check.client_history.history_files import BadHistory
+from raftsim.check.client_history.jepsen_reader import read_jepsen
+from raftsim.check.client_history.linearizable import linearizable
+from raftsim.check.client_history.models import Map
+from raftsim.check.client_history.porcupine_reader import read_porcupine
+from raftsim.check.expected_state import Limits
+from raftsim.check.recorded_events import WITHOUT_PAST, RecordedRun
+from raftsim.grader.rules import RULES, invariants
+from raftsim.machine.variable_commands import decode_command
+from raftsim.raft.settings import Settings
+from raftsim.report.client_results import judged
+from raftsim.report.report_model import Clients
+from raftsim.report.requests import MAX_JUDGED, Requests
+from raftsim.server.node_settings import NodeSettings
+from raftsim.trace.file import BadTrace, TraceReader, unpacked
+
+Rules = dict[str, Any]
+
+LACKS_FACTS: Final = "at all: the trace lacks their facts"
+MAX_BYTES: Final = 64 << 20
+_HEAD_BYTES: Final = 4096
+_PORCUPINE: Final = re.compile(rb'\s*\{[^\n]*"ClientId"')
+_OF_A_USER: Final = re.compile(r".*\.py|-exec=.*", re.DOTALL)  # the file in a trace of `raftsim test`
+_EDN: Final = re.compile(rb"[\s,]*(?:[\[(;#]|\{\s*[:}])")
+
+
+def judge_file(file: str) -> tuple[Clients | None, Rules | None]:
+    """The client history, and the rules if the file is a trace."""
+    try:
+        if Path(file).is_file():  # a pipe can be read only once, and has a trace
+            with unpacked(file) as data:
+                head = data.read(_HEAD_BYTES).removeprefix(b"\xef\xbb\xbf")
+                if _PORCUPINE.match(head) or _EDN.match(head):
+                    return _judged_history(file, head + data.read(MAX_BYTES), edn=not _PORCUPINE.match(head)), None
+                if not head.strip():
+                    raise Failure(f"{file}: the file is empty", code=BAD_INPUT)
+                if b'"schema"' not in head:
+                    reason = "neither a trace of raftsim, nor a history in EDN or for Porcupine"
+                    raise Failure(f"{file}:1: error: {reason}", code=BAD_INPUT)
+    except (OSError, EOFError) as error:
+        raise Failure(f"{file}: cannot be read: {error}", code=BAD_INPUT) from None
+    return _judged_trace(file)
+
+
+def _judged_history(file: str, data: bytes, *, edn: bool) -> Clients | None:
+    if len(data) > MAX_BYTES:
+        raise Failure(f"{file}: larger than {MAX_BYTES >> 20} MiB", code=BAD_INPUT)
+    try:
+        history = (read_jepsen if edn else read_porcupine)(data.decode())
+    except UnicodeDecodeError:
+        raise Failure(f"{file}: not UTF-8 text", code=BAD_INPUT) from None
+    except BadHistory as bad:
+        raise Failure(f"{file}:{bad.line}: error: {bad}", code=BAD_INPUT) from None
+    if not history.operations:
+        return None
+    if len(history.operations) > MAX_JUDGED:
+        return Clients("", f"not judged: more than {MAX_JUDGED:,} operations", (), (), ())
+    return Clients(*judged(linearizable(history.operations, Map()), history.times), (), ())
+
+
+def _judged_trace(file: str) -> tuple[Clients | None, Rules]:
+    requests = Requests()
+    end_s = 0.0
+    with failing(BadTrace, code=BAD_INPUT), TraceReader(file) as trace:
+        header = trace.header
+        limits = None
+        if header.scenario or header.uncommitted_bytes:  # a run of raftsim's servers, not of another Raft
+            room = header.uncommitted_bytes or Settings().max_uncommitted_bytes
+            node = NodeSettings()
+            limits = Limits(room, node.max_command_bytes, node.max_pending_requests)
+        merged = bool(header.version) and not header.file
+        of_test = limits is None and (header.rules or (header.version and _OF_A_USER.fullmatch(header.file)))
+        known = [rule.invariant for rule in RULES] if of_test else []
+        watched = [rule for rule in known if rule.name in header.rules] or known
+        run = RecordedRun(file, header.servers, limits, merged=merged, rules=watched)
+        for record in trace:
+            requests.note(record)
+            run.note(record)
+            end_s = record.time
+    complete = bool(limits or of_test) and not run.unknown
+    judged_then = {} if limits else trace.ending.judged
+    # `raftsim test` fills in the facts that a user's Raft does not show, so other rules would break for no reason.
+    # Its older traces have no `rules`: there the rules that it judged tell which facts the Raft shows.
+    facts = {fact for rule in RULES if rule.invariant.name in judged_then for fact in rule.facts}
+    shown = (header.rules or [rule.name for rule in invariants(facts)]) if of_test else []
+    first, held, untested = run.result(shown or judged_then)
+    if run.unknown:
+        others = [rule.name for rule in known or INVARIANTS if rule not in WITHOUT_PAST]
+    elif of_test:
+        others = [rule.name for rule in known if rule.name not in shown]
+    else:  # older traces of the swarm lack its limits
+        others = [name for name in untested if name in judged_then]
+    untested = [name for name in untested if name not in others]
+    why = run.unknown or (LACKS_FACTS if others else "")
+    broken = first and {"rule": first.invariant, "time": first.time, "node": first.node, "says": first.sentence}
+    rules = {"broken": broken, "held": held, "untested": untested, "unchecked": why, "unchecked_rules": others}
+    return requests.result(end_s, decode_command, complete=complete), rules

@@ -1,0 +1,51 @@
+"""Supervises a cluster that runs in the foreground, as in `raftsim demo`."""
+
+from __future__ import annotations
+
+import signal
+import time
+from collections.abc import Callable
+from threading import Event
+from typing import Final, NoReturn
+
+from raftsim.base import system
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_faults import StatusChanges
+
+_POLL_S: Final = 0.1
+_QUIET_AFTER_S: Final = 3.0  # without activity for this long, polling slows down
+_QUIET_POLL_S: Final = 0.5
+
+
+def supervise(cluster: LocalCluster, news: Event, report: Callable[[str], None]) -> NoReturn:
+    """Report each status change and serve the requests of `raftsim cluster`, until interrupted.
+
+    The caller sets `news` when a server has a new event, which triggers an immediate poll of a quiet cluster.
+    """
+    watcher = StatusChanges(cluster, cluster.status())
+    last_active_s = time.monotonic()
+    while True:
+        has_news = news.is_set()
+        if has_news:
+            news.clear()
+        changes = watcher.changes(news=has_news)
+        for change in changes:
+            report(change)
+        cluster.serve_requests()
+        if has_news or changes:
+            last_active_s = time.monotonic()
+        if time.monotonic() - last_active_s < _QUIET_AFTER_S:
+            time.sleep(_POLL_S)
+        else:
+            news.wait(_QUIET_POLL_S)
+
+
+def kill_servers_on_interrupt(cluster: LocalCluster) -> None:
+    """Make any further SIGINT or SIGTERM kill the servers instead of interrupting their shutdown."""
+
+    def kill_all(*_: object) -> None:
+        for node in cluster.nodes.values():
+            node.signal(system.SIGKILL)
+
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, kill_all)

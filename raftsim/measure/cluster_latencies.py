@@ -1,0 +1,39 @@
+"""Queries the leader of a running cluster for the latencies it has measured."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from typing import Final
+
+from raftsim.api_client.client import ApiError, Client, record, reported
+from raftsim.measure.advice_inputs import (
+    ENOUGH,
+    Measured,
+    measured,
+)
+
+PATIENCE_S: Final = 15.0
+LOOK_AGAIN_S: Final = 0.2
+
+
+def measure_cluster(client: Client, show: Callable[[str], None]) -> Measured:
+    """The latencies that the leader has measured. Waits until it has enough samples. Raises Failure."""
+    end = time.monotonic() + PATIENCE_S
+    with reported("Error measuring the cluster"):
+        while True:
+            try:
+                leader = measured(record(client.read("/v1/raftsim/status", leader="true")))
+            except (KeyError, TypeError) as error:
+                raise ApiError(f"the answer is not the status of a raftsim server: {error!r}") from error
+            if leader.voters == 1:
+                raise ApiError(f"{leader.server} is the only server with a vote: it needs no election timeouts")
+            if leader.latency is not None:
+                return leader
+            if time.monotonic() > end:
+                raise ApiError(
+                    f"the leader, {leader.server}, has measured {leader.samples} round trips;"
+                    f" {ENOUGH} to one follower are needed"
+                )
+            show(f"{leader.server} has measured {leader.samples} of {ENOUGH} round trips")
+            time.sleep(LOOK_AGAIN_S)

@@ -1,0 +1,111 @@
+"""`raftsim var lock`: runs a command while holding the lock on a variable.
+
+If the lock is lost, the command is stopped, with SIGKILL if necessary, before the servers grant it to another client.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import threading
+import time
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import Final
+
+from raftsim.api_client.client import ApiError
+from raftsim.api_client.variable_lock import Lock
+from raftsim.base import system
+from raftsim.base.errors import Failure
+from raftsim.http.go_values import quote
+
+GRACE_S: Final = 5.0  # from SIGTERM to SIGKILL: less than the shortest time to live
+
+
+def run_locked(
+    lock: Lock,
+    command: Sequence[str],
+    retries: int,
+    say: Callable[[str], None],
+    warn: Callable[[str], None],
+    *,
+    waits: bool = True,
+) -> int:
+    """Acquire the lock, run the command, release the lock. Raises ApiError and Failure.
+
+    Returns the exit code of the command, for one that a signal ended 128 + its number, as shells do.
+    """
+    if system.IS_WINDOWS:  # the command could not be ended when the lock is lost
+        raise Failure(system.NEEDS_UNIX)
+    try:
+        if not lock.acquire(retries, say, waits=waits):
+            return 0
+    except KeyboardInterrupt:
+        _release(lock, warn=lambda _: None)  # the last try may have succeeded
+        raise
+    say("Lock acquired, running the command.")
+    keeper = threading.Thread(target=lock.keep, daemon=True)
+    keeper.start()
+    try:
+        code = _run(lock, command, warn)
+    finally:
+        lock.ended.set()
+        if not lock.lost:
+            _release(lock, warn)
+    return 128 - code if code < 0 else code
+
+
+def _run(lock: Lock, command: Sequence[str], warn: Callable[[str], None]) -> int:
+    child: subprocess.Popen[bytes] | None = None
+    early: list[int] = []
+
+    def forward(number: int, _: object) -> None:
+        if child is None:
+            early.append(number)
+        else:
+            system.signal_group(child.pid, number)
+
+    # Handle signals before the command starts. Otherwise one could end this process and leave the command running.
+    before = {number: signal.signal(number, forward) for number in system.ENDING_SIGNALS}
+    try:
+        child = _start(lock, command)
+        for number in early:
+            system.signal_group(child.pid, number)
+        while not lock.lost and time.monotonic() < lock.until:
+            try:
+                return child.wait(0.2)
+            except subprocess.TimeoutExpired:
+                continue
+        lock.lost = lock.lost or "it could not be renewed in time"
+        warn(f"Lock lost, ending the command: {lock.lost}")
+        return _end(child) or 1
+    finally:
+        for number, handler in before.items():
+            signal.signal(number, handler)
+
+
+def _start(lock: Lock, command: Sequence[str]) -> subprocess.Popen[bytes]:
+    known = {**os.environ, "RAFTSIM_LOCK_ID": lock.id, "RAFTSIM_LOCK_INDEX": str(lock.index)}
+    try:
+        # The command gets its own session, so that signals reach its children, too.
+        return subprocess.Popen(command, env=known, start_new_session=True)
+    except OSError as error:
+        raise Failure(f"Error running {quote(command[0])}: {error.strerror}") from error
+
+
+def _end(child: subprocess.Popen[bytes]) -> int:
+    for number in (signal.SIGTERM, system.SIGKILL):  # the second also ends children that are still running
+        system.signal_group(child.pid, number)
+        with suppress(subprocess.TimeoutExpired):
+            child.wait(GRACE_S)
+    if child.returncode is None:  # as a command that runs as another user
+        raise Failure(f"The command cannot be ended: process {child.pid} still runs, without the lock.")
+    return child.returncode
+
+
+def _release(lock: Lock, warn: Callable[[str], None]) -> None:
+    try:
+        lock.release()
+    except (ApiError, Failure) as error:
+        warn(f"The lock was not released, it expires by itself: {error}")

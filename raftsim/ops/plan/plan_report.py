@@ -1,0 +1,116 @@
+"""`raftsim plan -report`: writes a page that replays the plan, its first failure, and a safe order."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict
+from itertools import groupby
+from operator import itemgetter
+
+from raftsim.bughunt import play_scenario
+from raftsim.ops.plan.assessment import Assessment, Row
+from raftsim.ops.plan.example_scenarios import Example, whole_plan
+from raftsim.ops.plan.plan import WAITING, words
+from raftsim.ops.plan.verdict_text import consequence, event, span, verdict
+from raftsim.report import report_files
+from raftsim.report.plan_section import PlanRun, PlanStep
+from raftsim.report.report_model import Run, document
+from raftsim.report.report_page import page
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.yaml_output import read, verb_of
+from raftsim.scenario.run_options import RunOptions
+
+
+def write_report(file: str, assessment: Assessment, order: Assessment | None, failure: Example | None) -> None:
+    """`order`: a safe order of the steps. `failure`: a scenario that shows the first problem. Raises Failure."""
+    name = assessment.plan.name
+    example = whole_plan(assessment, f"{name[:55]}-plan", "The plan, without further failures.")
+    shown = [_whole("The plan", assessment, example)]
+    if failure is not None:
+        run = _play(failure)
+        steps = _failing_steps(assessment, run)
+        shown.append((PlanRun("The failure", verdict(assessment), safe=False, steps=steps), run))
+    if order is not None:
+        example = whole_plan(order, f"{name[:55]}-safe", "A safe order of the steps, without further failures.")
+        shown.append(_whole("A safe order", order, example))
+    plan = [part for part, _ in shown]
+    runs = [run for _, run in shown]
+    report_files.save_report(file, page(runs, plan), {**document(runs), "plan": [asdict(part) for part in plan]})
+
+
+def _whole(title: str, assessment: Assessment, example: Example) -> tuple[PlanRun, Run]:
+    run = _play(example)
+    safe = assessment.first_problem is None
+    return PlanRun(title, verdict(assessment), safe, tuple(_steps(assessment, run))), run
+
+
+def _play(example: Example) -> Run:
+    scenario = parse(example.text, f"{example.name}.yaml")
+    run = play_scenario.play(scenario, example.seed, RunOptions(example.seed, report="plan.html"), lambda _: None).page
+    assert run is not None
+    return run
+
+
+def _steps(assessment: Assessment, run: Run) -> Iterator[PlanStep]:
+    """The present state, and every step of the plan."""
+    acts = _acts(run)
+    yield _step("Now", assessment.rows[0], _time_after(run, 0))
+    for number, place in enumerate(acts, 1):
+        step = words(assessment.plan.steps[assessment.plan.acts[number - 1]])
+        row = assessment.rows[number] if number < len(assessment.rows) else None
+        yield _step(f"{number}. {step}", row, _time_after(run, place))
+
+
+def _step(step: str, row: Row | None, time_s: float | None) -> PlanStep:
+    """`row`: None if the plan ended before this step."""
+    if row is None:
+        return PlanStep(step, "not reached", safe=False, detail="", time_s=None)
+    problem = row.problem
+    members = row.members
+    if problem is not None and problem.refused:
+        return PlanStep(step, "refused", safe=False, detail=f"Not possible: {problem.refused}", time_s=time_s)
+    state = f"{len(members.working)} of {len(members.voters)} voters are up."
+    safe = problem is None and row.spare > 0
+    status = f"{max(0, row.spare)} may fail"
+    if problem is None:
+        pause = span(row.with_failure)
+        return PlanStep(step, status, safe, f"{state} With one further failure, writes pause for {pause}.", time_s)
+    text = consequence(row)
+    return PlanStep(step, status, safe, f"{state} {text[0].upper()}{text[1:]}", time_s)
+
+
+def _failing_steps(assessment: Assessment, run: Run) -> tuple[PlanStep, ...]:
+    """The steps of the shortest scenario. The last one is, or includes, the further failure."""
+    number = assessment.first_problem
+    problem = None if number is None else assessment.rows[number].problem
+    assert problem is not None
+    steps = read(run.facts.scenario)["steps"]
+    failure = problem.failure
+    timed_steps = [(_time_after(run, place), words(steps[place])) for place in _acts(run)]
+    if failure is not None:
+        timed_steps[-len(failure.steps) :] = [(timed_steps[-1][0], event(failure))]
+    # steps at the same moment are one
+    together = [(time_s, ", ".join(text for _, text in some)) for time_s, some in groupby(timed_steps, itemgetter(0))]
+    *before, (time_s, last) = together or [(_time_after(run, 0), "Now")]
+    if problem.refused:
+        status = "refused"
+    elif problem.unmet:
+        status = "a check fails"
+    else:
+        status = "writes stop"
+    end = PlanStep(last, status, safe=False, detail="", time_s=time_s)  # the verdict has the details
+    return *(PlanStep(text, "", safe=True, detail="", time_s=time_s) for time_s, text in before), end
+
+
+def _acts(run: Run) -> Sequence[int]:
+    """The positions of the steps that change the cluster."""
+    steps = read(run.facts.scenario)["steps"]
+    return [number for number, step in enumerate(steps) if verb_of(step) not in WAITING]
+
+
+def _time_after(run: Run, number: int) -> float | None:
+    """The moment right after a step of the scenario; None if the run ended before it."""
+    steps = run.facts.steps
+    if number + 1 < len(steps) and steps[number + 1].time_s is not None:
+        return steps[number + 1].time_s
+    return run.trace.end_s if run.trace is not None and steps[number].time_s is not None else None

@@ -1,0 +1,68 @@
+"""Opens, verifies, and redacts the snapshot files of `raftsim operator snapshot`.
+
+The storage modules are imported locally so that `save` and `restore` start quickly.
+"""
+
+from __future__ import annotations
+
+import time
+import uuid
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from shutil import copymode
+from typing import TYPE_CHECKING, BinaryIO
+
+from raftsim.base import system
+from raftsim.base.errors import Failure, failing
+from raftsim.base.private_files import owner_only
+
+if TYPE_CHECKING:
+    from raftsim.server.storage.archive_meta import Meta
+
+
+def redact_file(path: Path) -> None:
+    """Replace an archive by one without secrets. Raises Failure, and then leaves the file unchanged."""
+    from raftsim.machine.base import at_once
+    from raftsim.server.storage.archive_redaction import redacted
+    from raftsim.server.storage.snapshot_archive import archived_state, write_described
+
+    problem = "Failed to redact snapshot"
+    aside = Path(f"{path}.tmp")
+    with opened(str(path), "Error opening snapshot file") as archive:
+        meta = checked(archive, problem)
+        try:
+            state = redacted(archived_state(archive), lambda: str(uuid.uuid4()))
+            with owner_only(), aside.open("xb") as file:
+                at_once(write_described(file, meta.of_size, state, time.time_ns()))
+                system.sync(file.fileno())
+            copymode(path, aside)
+            aside.replace(path)
+        except FileExistsError as error:
+            raise Failure(f"{problem}: {open_error(error)}") from error
+        except (OSError, ValueError) as error:
+            aside.unlink(missing_ok=True)
+            raise Failure(f"{problem}: {open_error(error) if isinstance(error, OSError) else error}") from error
+
+
+@contextmanager
+def opened(path: str, problem: str) -> Iterator[BinaryIO]:
+    try:
+        with Path(path).open("rb") as file:
+            yield file
+    except OSError as error:
+        raise Failure(f"{problem}: {open_error(error)}") from error
+
+
+def checked(archive: BinaryIO, problem: str) -> Meta:
+    from raftsim.machine.base import at_once
+    from raftsim.server.operator_restore import MAX_BYTES
+    from raftsim.server.storage.archive_meta import ArchiveError
+    from raftsim.server.storage.snapshot_archive import check_archive
+
+    with failing(ArchiveError, problem):
+        return at_once(check_archive(archive, MAX_BYTES))[0]
+
+
+def open_error(error: OSError) -> str:
+    return f"open {error.filename}: {(error.strerror or str(error)).lower()}" if error.filename else str(error)

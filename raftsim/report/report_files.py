@@ -1,0 +1,28 @@
+"""Writes a report to disk: an HTML page, and a JSON file with the same data."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.report.report_model import Run, document
+
+
+def write_report(file: str, runs: Sequence[Run]) -> None:
+    """Write the page of these runs, and their data beside it. Raises Failure."""
+    from raftsim.report.report_page import page
+
+    save_report(file, page(runs), document(runs))
+
+
+def save_report(file: str, page: str, data: Mapping[str, Any]) -> None:
+    """Write `page` to `file`, and `data` to a .json file of the same name. Raises Failure."""
+    path = Path(file)
+    try:
+        path.write_text(page, encoding="utf-8")
+        path.with_suffix(".json").write_text(json.dumps(data, ensure_ascii=True, indent=1) + "\n", encoding="utf-8")
+    except OSError as error:
+        raise Failure(f"-report: {error.filename} cannot be written: {error.strerror}", code=BAD_INPUT) from None

@@ -1,0 +1,90 @@
+"""Summarizes a run in one sentence for the terminal: how long it had no leader and accepted no writes."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from raftsim.report.client_results import calls_of
+from raftsim.report.client_waits import standstill
+from raftsim.report.read_faults import Faults
+from raftsim.report.read_roles import LEADER, Roles
+from raftsim.report.report_model import Election, Span, Trace, Traffic
+from raftsim.report.story import summary
+from raftsim.scenario.model.observed_state import View
+from raftsim.scenario.model.target import Status
+from raftsim.scenario.steps.run_report import Report
+from raftsim.trace import events
+from raftsim.trace.event_json import plain
+from raftsim.trace.events import Event
+from raftsim.trace.file import Record
+from raftsim.trace.server_names import Names
+
+_SILENCE_S: Final = 2.0  # of a follower on a busy machine
+_NOTED: Final = frozenset(
+    {
+        *(events.ROLE, events.START, events.CRASH, events.HALT, events.ERROR),
+        *(events.PAUSE, events.RESUME, events.WIPE, events.FAULT),
+    }
+)
+
+
+def _has_majority(leader: Status | None) -> bool:
+    """Whether a majority of the voters has answered this leader lately. Without it, the leader commits nothing."""
+    if leader is None:
+        return False
+    voters = {server["id"] for server in leader["configuration"]["servers"] if server["voter"]}
+    heard = {leader["id"]}
+    heard.update(follower["id"] for follower in leader["followers"] if (follower["last_contact_s"] or 0.0) < _SILENCE_S)
+    return 2 * len(voters & heard) > len(voters)
+
+
+class RunStory:
+    """Observes one run: a simulated one by its events, one of real servers by their statuses."""
+
+    def __init__(self) -> None:
+        self._roles = Roles()
+        self._faults = Faults()
+        self._servers: dict[str, None] = {}
+        self._now = 0.0
+        self._leading: dict[str, float] = {}  # real servers: since when each leader has led
+        self._led: list[Span] = []
+
+    def __call__(self, event: Event) -> None:
+        self._now = event.time
+        if event.kind in _NOTED:
+            self._servers.setdefault(event.node)
+            # Of a start only the term matters, and the log can be long.
+            subject: Any = event.subject
+            fields = {"hard": {"term": subject.hard.term}} if event.kind == events.START else plain(subject)
+            record = Record(event.time, 0, event.node, event.kind, None, fields)
+            self._roles.note(record)
+            self._faults.note(record)
+
+    def look(self, now_s: float, _line: int, view: View) -> None:
+        """Note which real servers lead."""
+        self._now = now_s
+        leaders = [name for name in view.leaders() if _has_majority(view.statuses[name])]
+        for name in leaders:
+            self._leading.setdefault(name, now_s)
+        for name in self._leading.keys() - leaders:
+            self._led.append(Span(name, LEADER, "", self._leading.pop(name), now_s))
+
+    def tell(self, report: Report) -> str:
+        """The sentence, once the run has ended."""
+        self._roles.finish()
+        self._faults.finish()
+        led = [*self._led, *(Span(name, LEADER, "", since, None) for name, since in self._leading.items())]
+        elections = self._roles.elections(Names({})) or tuple(
+            Election(span.from_s, 0, span.server, span.from_s, (), ()) for span in led
+        )
+        trace = Trace(
+            servers=tuple(filter(None, self._servers)),
+            end_s=self._now,
+            events=0,
+            roles=(*self._roles.spans, *led),
+            faults=tuple(self._faults.spans),
+            elections=elections,
+            traffic=Traffic({}, {}, 0, 0, 0),
+        )
+        text = summary(trace, standstill(calls_of(report.histories), self._now))
+        return text.replace("\N{NO-BREAK SPACE}", " ")

@@ -1,0 +1,58 @@
+"""Collects the report data for one scenario run from its result, output, and trace."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from raftsim.machine.variable_commands import decode_command
+from raftsim.report.client_results import clients
+from raftsim.report.read_trace import read_trace
+from raftsim.report.report_model import Facts, Run, Told
+from raftsim.report.scenario_steps import scenario_steps
+from raftsim.scenario import titles, verdicts
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.run_options import RunOptions, is_lecture
+from raftsim.scenario.steps.run_context import Line
+from raftsim.scenario.steps.run_report import Report
+
+
+def page_of(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Run:
+    """The report of one run. The notes of its clients are preferred to their requests in the trace."""
+    from raftsim.report.recording import recording
+
+    facts = _facts(scenario, report, options, lines)
+    if options.trace is None:
+        return Run(facts, clients(report.histories, report.judgement, lines[-1].time_s), None)
+    trace, traced = read_trace(options.trace, report.violation, decode_command)
+    written = clients(report.histories, report.judgement, trace.end_s)
+    recorded = recording(options.trace)
+    if recorded is not None and is_lecture(scenario):
+        recorded = replace(recorded, lecture=titles.title(scenario))
+    return Run(facts, written or traced, trace, recorded)
+
+
+def _facts(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Facts:
+    output = [(line.step, Told(line.time_s, line.text)) for line in lines]
+    if report.reason:
+        output.append((report.line, Told(lines[-1].time_s if lines else 0.0, report.reason, wrong=True)))
+    return Facts(
+        name=scenario.name,
+        file=scenario.file,
+        about=scenario.about,
+        paper=scenario.paper,
+        scenario=scenario.text,
+        verdict=report.verdict,
+        word=verdicts.WORDS[report.verdict],
+        exit_code=verdicts.exit_code([report]),
+        reason=report.reason,
+        judge=report.judge,
+        line=report.line,
+        seed=report.seed,
+        mutant=options.mutant,
+        live=options.live,
+        digest=report.digest,
+        replay=options.replay(report),
+        summary=verdicts.statistics(report),
+        steps=tuple(scenario_steps(scenario.text, [step.line for step in scenario.steps], dict(report.taken), output)),
+    )

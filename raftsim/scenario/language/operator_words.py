@@ -1,0 +1,117 @@
+"""Translates operator shorthand in inline steps, such as `upgrade n2`, into scenario steps."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from difflib import get_close_matches
+from itertools import takewhile
+from typing import Final
+
+RESTARTS: Final = ("restart", "reboot", "upgrade")  # of each server in turn, if it is up
+STEPS: Final[Mapping[str, tuple[str, ...]]] = {  # the form of a word -> its steps; capitals stand for what is typed
+    **{f"{word} SERVER": ("stop SERVER", "start SERVER") for word in RESTARTS},
+    "replace OLD with NEW": ("add NEW", "promote NEW", "leave OLD"),
+    "replace OLD with NEW zone ZONE": ("add NEW zone ZONE", "promote NEW", "leave OLD"),
+    "wait TIME": ("run TIME",),
+}
+NO_STEPS: Final = {
+    "drain": "'drain' moves work away from clients, and changes nothing between the servers: leave it out",
+}
+WORDS: Final = frozenset({*(form.split()[0] for form in STEPS), *NO_STEPS})
+_ENDS: Final = frozenset({"stop", "crash", "wipe", "leave", "disk"})
+_STARTS: Final = frozenset({"start", "restart"})
+_HARMFUL: Final = frozenset(  # verbs that lose data or members
+    {"wipe", "crash", "remove", "leave", "replace", "change", "demote", "disk", "peers_json", "readdress"}
+)
+
+
+class Translator:
+    """Translates the steps of a plan, in order. It knows which servers are down, as far as the steps name them.
+
+    `down`: the servers that are down at first. `zone_of`: the zones of the servers.
+    """
+
+    def __init__(self, names: Collection[str], down: Collection[str], zone_of: Mapping[str, str]) -> None:
+        self._names = set(names)
+        self._down = set(down)
+        self._zone_of = zone_of
+        self._unsure = False  # whether an earlier step has ended servers that it does not name
+
+    def steps(self, words: Sequence[str], keys: Collection[str]) -> list[str] | None:
+        """The steps that `words` stand for; None if they are a step themselves. Raises ValueError.
+
+        `keys`: those that the step may have beside its verb. With one of them it is meant as in a file.
+        """
+        steps = self._translated(words) if set(keys).isdisjoint(words) else None
+        for step in [" ".join(words)] if steps is None else steps:
+            self._note(step.split())
+        return steps
+
+    def _translated(self, words: Sequence[str]) -> list[str] | None:
+        verb, *values = words
+        if verb in NO_STEPS:
+            raise ValueError(NO_STEPS[verb])
+        if verb in RESTARTS:
+            return self._restarts(verb, values)
+        if verb == "leave" and values and self._down.issuperset(values):
+            return [f"remove {' '.join(values)}"]
+        if verb not in WORDS:
+            return None
+        if verb == "replace" and len(values) == 3 and (zone := self._zone_of.get(values[0])):
+            values += ["zone", zone]
+        forms = [form for form in STEPS if form.split()[0] == verb]
+        for form in forms:
+            expected = form.split()[1:]
+            if len(expected) != len(values):
+                continue
+            typed = dict(zip(expected, values, strict=True))
+            if all(word.isupper() or word == value for word, value in typed.items()):
+                return self._filled(STEPS[form], typed)
+        raise ValueError(f"expected '{forms[0]}'")
+
+    def _filled(self, steps: Sequence[str], typed: Mapping[str, str]) -> list[str]:
+        filled = [" ".join(typed.get(word, word) for word in step.split()) for step in steps]
+        # a member that is down is removed first: some products add no other before
+        if filled[-1].startswith("leave ") and typed["OLD"] in self._down:
+            return [f"remove {typed['OLD']}", *filled[:-1]]
+        return filled
+
+    def _restarts(self, verb: str, values: Sequence[str]) -> list[str] | None:
+        """Without names, or after a step that ended unknown servers, `restart` starts the servers that are down."""
+        if not values:
+            raise ValueError(f"'{verb}' needs the name of a server")
+        are_names = self._names.issuperset(values)
+        already_down = self._down.issuperset(values) if are_names else bool(self._down)
+        if verb == "restart" and (self._unsure or already_down):
+            return None
+        stop, start = (step.split()[0] for step in STEPS[f"{verb} SERVER"])
+        if are_names:
+            steps = []
+            for name in values:
+                if name not in self._down:
+                    steps.append(f"{stop} {name}")
+                steps.append(f"{start} {name}")
+            return steps
+        if len(values) == 1:  # such as `leader`, which is another server after the stop
+            return [f"{stop} {values[0]} as restarted", f"{start} restarted"]
+        return [f"{step} {' '.join(values)}" for step in (stop, start)]
+
+    def _note(self, words: Sequence[str]) -> None:
+        verb, *values = words
+        if verb == "add":
+            self._names.update(takewhile(lambda value: value not in ("zone", "voter"), values))
+        elif verb in _ENDS and self._names.issuperset(values):
+            self._down.update(values)
+        elif verb in _ENDS and values[-2:] != ["as", "restarted"]:
+            self._unsure = True
+        elif verb in _STARTS:
+            self._down.difference_update(values)
+
+
+def harmless_hint(word: str, verbs: Collection[str]) -> str:
+    """The end of a message on an unknown word: the nearest one, or all if that one loses data or members."""
+    known = sorted({"add", *WORDS, *verbs})
+    near = get_close_matches(word, known, n=1, cutoff=0.6)
+    if near and near[0] not in _HARMFUL:
+        return f" (did you mean {near[0]!r}?)"
+    return f" (known: {', '.join(known)})"

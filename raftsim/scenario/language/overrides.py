@@ -1,0 +1,70 @@
+"""Applies `-set key=value` to the text of a scenario file.
+
+Traces, reports, and worker processes all receive the modified text, so they see the same scenario. Line numbers are
+preserved: blank lines pad a replaced value that spanned several lines.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from typing import Any
+
+from raftsim.agent.import_state_machine import NamedMachine
+from raftsim.base.errors import BAD_INPUT, Failure, failing
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.problems import Mistake
+from raftsim.scenario.language.yaml_output import flow, read
+from raftsim.scenario.language.yaml_parser import compose
+
+
+def text_from_here(text: str, file: str) -> str:
+    """The text of the scenario `file`, whose own state machine is named from the working directory."""
+    machine = parse(text, file).machine
+    return override(text, [f"machine={json.dumps(machine.name)}"]) if isinstance(machine, NamedMachine) else text
+
+
+def override(text: str, settings: Sequence[str]) -> str:
+    """The scenario `text` with the `settings`, such as `cluster.nodes=5`. Raises Failure for a malformed setting.
+
+    The values themselves are checked when the new text is parsed.
+    """
+    for setting in settings:
+        path, equals, value = setting.partition("=")
+        keys = path.split(".")
+        if not equals or not all(keys):
+            raise Failure(f"-set: expected key=value, such as cluster.nodes=5, got {setting!r}", code=BAD_INPUT)
+        with failing(Mistake, f"-set: {setting}", code=BAD_INPUT):
+            data = read(value)
+        text = _set(text, keys, data)
+    return text
+
+
+def _set(text: str, keys: Sequence[str], value: Any) -> str:
+    root = node = compose(text)
+    for depth, key in enumerate(keys):
+        below = _child(node, key)
+        if below is None:
+            for missing in reversed(keys[depth + 1 :]):
+                value = {missing: value}
+            if node is root:
+                return f"{text.rstrip()}\n{flow(key)}: {flow(value)}\n"
+            whole = " " * node.start_mark.column + text[node.start_mark.index : node.end_mark.index]
+            old = read(whole)
+            value = {**old, key: value} if isinstance(old, dict) else {key: value}
+            break
+        node = below
+    start, end = node.start_mark.index, node.end_mark.index
+    old_text = text[start:end]
+    rest = old_text[len(old_text.rstrip()) :]
+    lost = old_text.count("\n") - rest.count("\n")
+    return text[:start] + flow(value) + "\n" * lost + rest + text[end:]
+
+
+def _child(node: Any, key: str) -> Any:
+    """The value of this key, or the element of this number, counted from 1; None if there is none."""
+    if node.id == "mapping":
+        return next((value for name, value in node.value if str(name.value) == key), None)
+    if node.id == "sequence" and key.isascii() and key.isdigit() and 0 < int(key[:9]) <= len(node.value):
+        return node.value[int(key[:9]) - 1]
+    return None

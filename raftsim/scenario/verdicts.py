@@ -1,0 +1,50 @@
+"""How a run's result is reported: the label and exit code of each verdict, and the statistics line."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final
+
+if TYPE_CHECKING:
+    from raftsim.scenario.steps.run_report import Report
+
+_VERDICTS: Final = {  # with its word and its exit code, the worst first: that of several runs decides the exit code
+    "violated": ("FAIL", 1),
+    "unreachable": ("ERROR", 4),
+    "invalid": ("INVALID", 3),
+    "vacuous": ("VACUOUS", 3),
+    "unknown": ("UNKNOWN", 3),
+    "stopped": ("STOPPED", 3),
+    "pass": ("PASS", 0),
+}
+WORST_FIRST: Final = tuple(_VERDICTS)
+WORDS: Final = {verdict: word for verdict, (word, _) in _VERDICTS.items()}
+EXIT_CODES: Final = {verdict: code for verdict, (_, code) in _VERDICTS.items()}
+
+
+def exit_code(reports: Sequence[Report]) -> int:
+    """The exit code of the worst verdict."""
+    return EXIT_CODES[min((report.verdict for report in reports), key=WORST_FIRST.index)]
+
+
+def statistics(report: Report) -> str:
+    """Expectations, elections, writes, events and time of a run, in one line."""
+    from raftsim.scenario.steps.put_and_get import tell
+
+    parts = [_plural(report.expectations, "expectation"), _plural(report.elections, "election")]
+    operations = sum(map(len, report.histories.values()))
+    if report.writes or not operations:
+        parts.append(tell(report.writes))
+    if operations:
+        parts.append(f"{operations:,} operations of clients")
+    if report.events is not None:
+        parts.append(f"{report.events:,} events")
+    if report.virtual_s is None:
+        parts.append(f"{report.wall_s:.1f} s")
+    else:
+        parts.append(f"{report.virtual_s:.1f} virtual s in {report.wall_s * 1000:.0f} ms")
+    return ", ".join(parts)
+
+
+def _plural(number: int, noun: str) -> str:
+    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
