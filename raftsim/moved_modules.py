@@ -16,6 +16,7 @@ from typing import Final
 MOVED: Final[dict[str, str]] = {  # old name: new name
     "raftsim.cli.runs.compiled_form": "raftsim.cli.compiled_form",
     "raftsim.cli.runs.compiled_worker": "raftsim.cli.compiled_form",
+    "raftsim.experiments.swarm.final_repair": "raftsim.bughunt.swarm.final_repair",
     "raftsim.experiments.swarm.swarm_run": "raftsim.bughunt.swarm.swarm_run",
     "raftsim.node.requests": "raftsim.server.requests",
     "raftsim.swarm.run": "raftsim.bughunt.swarm.swarm_run",

@@ -44,7 +44,8 @@ else:
 POLLIN: Final = 1  # of `poll`, on every system that has it
 POLLOUT: Final = 4
 POLLERR: Final = 8
-SIOCGIFADDR, SIOCGIFFLAGS = (0x8915, 0x8913) if IS_LINUX else (0xC0206921, 0xC0206911)  # of `ioctl`: netdevice(7)
+SIOCGIFADDR: Final = 0x8915 if IS_LINUX else 0xC0206921  # of `ioctl`: netdevice(7)
+SIOCGIFFLAGS: Final = 0x8913 if IS_LINUX else 0xC0206911
 _PR_SET_PDEATHSIG: Final = 1
 _PARENT_POLL_S: Final = 0.1
 _PROC_PIDTBSDINFO: Final = 3  # macOS: <sys/proc_info.h>
@@ -90,7 +91,8 @@ def process_info(pid: int) -> ProcessInfo | None:
     except OSError:
         return None
     # The first thread of a killed process can end before the others: a zombie with threads still holds its files.
-    state, threads = fields[0], int(fields[17])
+    state = fields[0]
+    threads = int(fields[17])
     return ProcessInfo(int(fields[19]), is_paused=state in b"Tt", has_ended=state in b"ZX" and threads <= 1)
 
 
@@ -154,7 +156,8 @@ def peak_memory() -> int:
     """The most bytes that this process has had; 0 on Windows, where Python does not tell."""
     if sys.platform == "win32":
         return 0
-    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * (1 if sys.platform == "darwin" else 1024)
+    unit_bytes = 1 if sys.platform == "darwin" else 1024
+    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * unit_bytes
 
 
 def raise_open_files(wanted: int) -> int:

@@ -1,8 +1,15 @@
-"""The checkers: of a run by its trace (`Judges` in all_checkers.py), and of the clients' history (`linearizable`).
+"""The checkers. `Judges` checks the events of a run, and `linearizable` checks the clients' history.
 
-The invariants are in `elections.py`, `logs.py`, `commitment.py` and `messages.py`. Each needs O(1) for an event.
-`expected_state.py` rebuilds the state of the servers from events alone. This package imports only `trace/`: a checker
-that shared code with the servers would share their bugs.
+- `all_checkers.py`: the list of invariants, and `Judges`, which passes each event to them
+- `elections.py`, `logs.py`, `commitment.py`, `membership.py`, `reads.py`, `messages.py`, `queues.py`, and
+  `server_errors.py`: the invariants. Each takes O(1) per event.
+- `expected_state.py` and `reference_log.py`: the state of every server, rebuilt from events alone
+- `recorded_events.py`: runs the same checks on a trace file
+- `violation.py`: what a failed check reports
+- `client_history/`: checks that see only the clients' operations
+- `ddmin.py`: reduces a failing input to a minimal one
+
+This package doesn't import the servers' code. A checker that shared code with them would share their bugs.
 """
 
 from raftsim.check.client_history.linearizable import Budget, linearizable

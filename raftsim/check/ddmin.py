@@ -35,6 +35,7 @@ def _without_parts(kept: list[T], size: int, fails: Callable[[Sequence[T]], bool
         begin = max(0, end - size)
         rest = kept[:begin] + kept[end:]
         if fails(rest):
-            kept, less = rest, True
+            kept = rest
+            less = True
         end = begin
     return kept, less

@@ -43,7 +43,8 @@ class BoundedQueues(Invariant):
         queues = self._queues[node.name]
         grown = _take(queues, write.first_index, write.entries)
         _commit(queues, node.commit)  # a follower's COMMIT event may come before the write
-        held, most = queues.bytes, self._limits.uncommitted_bytes
+        held = queues.bytes
+        most = self._limits.uncommitted_bytes
         if not grown or node.role != LEADER or isinf(most):
             return None
         if held > most:

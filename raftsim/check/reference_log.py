@@ -84,7 +84,7 @@ class Change:
 def changed(log: ReferenceLog, first_index: int, entries: Sequence[Any]) -> Change:
     """The change that puts `entries` into `log` from `first_index` on."""
     change = Change(first_index)
-    previous = log.hash_at(first_index - 1) or 0 if first_index else 0
+    previous = (log.hash_at(first_index - 1) or 0) if first_index else 0
     for place, entry in enumerate(entries):
         term, data = entry.term, entry.data
         previous = hash((previous, term, entry.kind, data))

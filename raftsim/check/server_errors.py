@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Final
 
 from raftsim.check.expected_state import ExpectedServer, ExpectedState, Invariant
 from raftsim.check.violation import HELD
+
+# A trace stores only the text of a `halt` event, so the check has to look for these parts of it.
+SNAPSHOT_PATH: Final = "/snapshots/"
+NO_SPACE: Final = "No space left"  # the operating system's text for ENOSPC
+LOG_FAILED: Final = "the log takes no more writes"  # added by server/storage/wal.py
 
 
 class NoException(Invariant):
@@ -26,5 +31,7 @@ class NoException(Invariant):
         return f"{node.name} failed: {error}"
 
     def on_halt(self, node: ExpectedServer, reason: Any) -> str | None:
-        of_snapshot = "/snapshots/" in reason and "the log takes no more writes" not in reason
-        return f"{node.name} stopped: {reason}" if of_snapshot and "No space left" in reason else None
+        is_about_snapshot = SNAPSHOT_PATH in reason and LOG_FAILED not in reason
+        if is_about_snapshot and NO_SPACE in reason:
+            return f"{node.name} stopped: {reason}"
+        return None

@@ -2,7 +2,8 @@
 
 - `modules.py`: the compiled modules, and the fingerprint of their sources
 - `build.py`: `raftsim compile`, which builds them into the state folder
-- `extensions.py`: runs mypyc, after changes to the sources that only compiled code needs
+- `class_marks.py` and `dataclass_inits.py`: changes to the sources that only compiled code needs
+- `extensions.py`: runs mypyc and the C compiler
 - `training_run.py`: counts how often each part runs, for the C compiler
 - `float_bisect.py`: a search that compiled code calls directly
 - `import_hook.py`: imports them in place of the sources, in commands that only simulate

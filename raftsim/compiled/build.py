@@ -19,16 +19,21 @@ from tempfile import TemporaryDirectory
 from typing import Final
 
 from raftsim.base import system
+from raftsim.compiled.class_marks import with_class_marks
+from raftsim.compiled.dataclass_inits import with_written_inits
 from raftsim.compiled.modules import PACKAGE, SOURCES, compiled_files, fingerprint, needed_files
 
 KEPT: Final = 3  # builds, for other checkouts and other versions of Python
 _SEARCH_FLOATS: Final = {"sim/virtual_time.py"}  # modules that use `bisect_left` for lists of floats alone
 _COUNTING: Final = ("-flto=auto", "-fprofile-generate", "-fprofile-update=single")
 _COUNTED: Final = (
-    "-flto=auto", "-flto-partition=one",  # all modules in one piece: slower to compile, 4 % faster to run
-    "-fprofile-use", "-fprofile-partial-training", "-Wno-missing-profile",
-)  # fmt: skip
-_PROGRESS: Final = re.compile(r"\d+ of \d+\n")
+    "-flto=auto",
+    "-flto-partition=one",  # all modules in one piece: slower to compile, 4 % faster to run
+    "-fprofile-use",
+    "-fprofile-partial-training",
+    "-Wno-missing-profile",
+)
+_PROGRESS: Final = re.compile(r"(?P<done>\d+)/(?P<total>\d+)\n")  # printed by extensions.py
 _SHOWN: Final = 10  # lines of the compiler's output in an error
 
 
@@ -46,7 +51,8 @@ def build(builds: Path, tell: Callable[[str], None]) -> Path:
     folder = builds / fingerprint()
     with TemporaryDirectory(prefix="new-", dir=builds) as work:
         _copy_sources(Path(work))
-        _compile(work, "built", _count(work, tell) if _has_gcc() else (), tell)
+        profile_options = _count(work, tell) if _has_gcc() else ()
+        _compile(work, "built", profile_options, tell)
         if folder.exists():
             shutil.rmtree(folder)
         os.rename(Path(work, "built"), folder)
@@ -81,9 +87,6 @@ def _has_gcc() -> bool:
 
 
 def _copy_sources(work: Path) -> None:
-    from raftsim.compiled.class_marks import with_class_marks
-    from raftsim.compiled.dataclass_inits import with_written_inits
-
     compiled = set(compiled_files())
     for path in needed_files():
         copy = work / PACKAGE / path
@@ -123,8 +126,8 @@ def _run(command: list[str], folder: str | Path, tell: Callable[[str], None] = l
     with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
         assert process.stdout is not None
         for line in process.stdout:
-            if _PROGRESS.fullmatch(line):
-                tell(line.strip())
+            if progress := _PROGRESS.fullmatch(line):
+                tell(f"{progress['done']} of {progress['total']}")
             else:
                 output.append(line)
     if process.returncode:

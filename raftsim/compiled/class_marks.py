@@ -34,8 +34,11 @@ _CLASS: Final = re.compile(r"^class \w+:", re.MULTILINE)
 
 def with_class_marks(path: str, source: str) -> str:
     """The source of the module at `path` in the package, with the marks that its classes need."""
-    marks = ["serializable=True"] if path in _PICKLED else []
-    marks += ["acyclic=True", "free_list_len=1"] if path in _DATA else []
+    marks = []
+    if path in _PICKLED:
+        marks.append("serializable=True")
+    if path in _DATA:
+        marks += ["acyclic=True", "free_list_len=1"]
     if not marks:
         return source
     marked = _CLASS.sub(rf"@mypyc_attr({', '.join(marks)})\n\g<0>", source)

@@ -44,7 +44,8 @@ def _is_plain_dataclass(definition: ast.ClassDef) -> bool:
         call = decorator if isinstance(decorator, ast.Call) else None
         name = call.func if call else decorator
         if isinstance(name, ast.Name) and name.id == "dataclass":
-            options = {option.arg: getattr(option.value, "value", None) for option in (call.keywords if call else ())}
+            keywords = call.keywords if call else []
+            options = {option.arg: getattr(option.value, "value", None) for option in keywords}
             return not options.get("frozen") and options.get("init") is not False
     return False
 
@@ -54,7 +55,9 @@ def _init_of(definition: ast.ClassDef) -> _Init | None:
     for node in definition.body:
         if not isinstance(node, ast.AnnAssign) or not isinstance(node.target, ast.Name):
             continue
-        name, kind, value = node.target.id, ast.unparse(node.annotation), node.value
+        name = node.target.id
+        kind = ast.unparse(node.annotation)
+        value = node.value
         if kind.startswith("ClassVar"):
             continue
         if isinstance(value, ast.Call) and getattr(value.func, "id", "") == "field":

@@ -1,6 +1,6 @@
 """Compiles the modules in the working directory: `python -m raftsim.compiled.extensions FOLDER [OPTION...] MODULE...`
 
-`build.py` runs this in a process of its own, with a copy of the sources. It prints a line `N of M` after each file.
+`build.py` runs this in a process of its own, with a copy of the sources. It prints a line `N/M` after each file.
 The options are for the C compiler. In the variable CFLAGS they would replace those that Python needs.
 """
 
@@ -34,7 +34,7 @@ class _BuildInParallel(build_ext):
             compiled = pool.map(compile_one, ([source] for source in sources))
             for number, objects in enumerate(compiled, 1):
                 ext.extra_objects.extend(objects)
-                sys.stdout.write(f"{number} of {len(sources)}\n")
+                sys.stdout.write(f"{number}/{len(sources)}\n")
                 sys.stdout.flush()
         ext.sources = []
         super().build_extension(ext)

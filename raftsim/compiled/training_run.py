@@ -23,7 +23,8 @@ def main(folder: str) -> None:
     swarm = importlib.import_module(f"{PACKAGE}.bughunt.swarm.swarm_run")
     for seed in range(SEEDS):
         swarm.play(seed, STORM_S)
-    sim, clients = (importlib.import_module(f"{PACKAGE}.sim.{name}") for name in ("world", "clients"))
+    sim = importlib.import_module(f"{PACKAGE}.sim.world")
+    clients = importlib.import_module(f"{PACKAGE}.sim.clients")
     for judges in (False, True):
         world = sim.World(5, judges=judges)
         clients.Clients(world, clients.Load(), 1)

@@ -62,14 +62,17 @@ class ByteStore(Store):
 
     def start(self) -> Restored:
         self._wal = self._open()
-        restored, self._wal.restored = self._wal.restored, Restored()
-        self._durable_seq, self._position = 0, self._wal.position
+        restored = self._wal.restored
+        self._wal.restored = Restored()
+        self._durable_seq = 0
+        self._position = self._wal.position
         self._reported = restored.snapshot
         return restored
 
     def append(self, writes: Sequence[Write]) -> None:
         self._wal.append(writes)
-        self._durable_seq, self._position = writes[-1].seq, self._wal.position
+        self._durable_seq = writes[-1].seq
+        self._position = self._wal.position
         for write in writes:
             if write.chunk is not None and write.chunk.last:
                 self._tell_kept(write.chunk.meta)

@@ -130,7 +130,8 @@ class _Client:
         self.server = rng.choice(clients.world.names)
         self.choose = clients.choose
         self._clients = clients
-        self._script = (clients.samples or clients.load.mix).script(name, rng)
+        workload = clients.samples or clients.load.mix
+        self._script = workload.script(name, rng)
         self._sequence = 0
         self._in_use: set[int] = set()
         self._calls = 0
@@ -178,7 +179,8 @@ class _Client:
             self._ended(operation, Outcome(REFUSED))  # the command itself was not sent
             return
         if self.session is None:
-            self.session, self._sequence = outcome.value["value"], 0
+            self.session = outcome.value["value"]
+            self._sequence = 0
             self._in_use.clear()
         self._change(operation, data)
 
@@ -188,7 +190,8 @@ class _Client:
         if outcome.kind == OK and outcome.value["outcome"] == sessions.OK:
             outcome = Outcome(OK, outcome.value["value"])
         elif outcome.kind == OK:
-            self.session = None if session == self.session else self.session
+            if session == self.session:
+                self.session = None
             outcome = Outcome(UNKNOWN)  # an earlier copy may have been applied
         self._ended(operation, outcome)
 
@@ -225,7 +228,8 @@ class _Call:
         """Try once."""
         client = self._client
         self._try += 1
-        number, server = self._try, client.server if self._choose is None else self._choose(client.rng)
+        number = self._try
+        server = client.server if self._choose is None else self._choose(client.rng)
         client.world.after(client.some(client.load.travel_s), lambda: self._arrive(number, server))
         client.world.after(client.load.answer_timeout_s, lambda: self._answer(number, Outcome(UNKNOWN)))
 
@@ -248,7 +252,8 @@ class _Call:
             self._done(outcome)
             return
         client.server = client.rng.choice(client.world.names)
-        self._doubt |= outcome.kind == UNKNOWN and isinstance(self._request, Command)
+        if outcome.kind == UNKNOWN and isinstance(self._request, Command):
+            self._doubt = True
         if (self._doubt and not self._repeatable) or client.world.now >= self._end:
             self._done(Outcome(UNKNOWN if self._doubt else REFUSED))
         else:

@@ -33,6 +33,8 @@ RECORDS: Final = "records"
 BYTES: Final = "bytes"
 FORMS: Final[tuple[Form, ...]] = (RECORDS, BYTES)
 
+End = Callable[[], None]  # the end of an operation
+
 
 @dataclass(frozen=True, slots=True)
 class DiskModel:
@@ -54,9 +56,6 @@ class DiskModel:
                 raise ValueError(f"times of a disk must be 0 <= min <= max, got {least} and {most}")
         if self.form not in FORMS:
             raise ValueError(f"the form of a disk must be one of {', '.join(FORMS)}, got {self.form}")
-
-
-End = Callable[[], None]  # the end of an operation
 
 
 class Owner(Protocol):
@@ -175,7 +174,9 @@ class SimDisk(Disk):
 
     def _forget(self, end: Callable[[UnderWay], int]) -> int:
         last = end(UnderWay(self._syncing, self._queued, self._saving))
-        self._syncing, self._queued, self._saving = [], [], None
+        self._syncing = []
+        self._queued = []
+        self._saving = None
         self._last_seq = 0
         self._incarnation += 1  # operations of the old life must not end in the next one
         self._failed = False

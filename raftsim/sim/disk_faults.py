@@ -91,8 +91,8 @@ class DiskFaults:
         """
         if not isinstance(self._disk.store, ByteStore):
             return 0
-        first, *others = [name for name in self._log.names() if number_of(name)] or [""]
-        return len(self._log.inodes[first].durable) if others else 0
+        segments = [name for name in self._log.names() if number_of(name)]
+        return len(self._log.inodes[segments[0]].durable) if len(segments) > 1 else 0
 
     def felt(self, fault: str) -> int:
         """How often a fault, by the name of its method, took effect on this disk so far."""

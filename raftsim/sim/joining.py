@@ -48,7 +48,8 @@ class Contacts:
         address = given
         with suppress(ValueError):  # it has a port
             address = f"{host_of(given)}:{RPC_PORT}"
-        peer = next((one for one in self._hosts.values() if one.info.address == address and one.node is not None), None)
+        running = (other for other in self._hosts.values() if other.node is not None)
+        peer = next((other for other in running if other.info.address == address), None)
         if peer is None or peer.node is None:
             done(f"failed to join {given}: Connection refused")
         elif peer.id == host.id:
@@ -60,6 +61,8 @@ class Contacts:
             # A server in no cluster waits to be added, and the other one can do it.
             asked, joining = (peer, host) if peer.node.raft.config.servers else (host, peer)
             request = Join(joining.id, joining.info.address)
-            self._submit(
-                asked.name, request, lambda end: done("" if end.kind == OK else f"{given}: {join_failure(end)}")
-            )
+
+            def answered(outcome: Outcome) -> None:
+                done("" if outcome.kind == OK else f"{given}: {join_failure(outcome)}")
+
+            self._submit(asked.name, request, answered)

@@ -53,7 +53,8 @@ class Reference:
             self._work[index] = data
             self.index = index
         if index in self._answers:
-            given, expected = _for_client(data, plain_answer(answer)), _for_client(data, self._answers[index])
+            given = _for_client(data, plain_answer(answer))
+            expected = _for_client(data, self._answers[index])
             self._compare(name, f"'{request_text(data)}' at index {index}", given, expected, restored=restored)
 
     def replaced(self, index: int, state: list[bytes]) -> None:
@@ -66,7 +67,8 @@ class Reference:
     def queried(self, name: str, query: tuple[Any, ...], answer: Any, *, restored: bool) -> None:
         """A server that has applied all commands has answered a query."""
         if not self._ended:
-            given, expected = plain_answer(answer), plain_answer(self._machine.query(query))
+            given = plain_answer(answer)
+            expected = plain_answer(self._machine.query(query))
             self._compare(name, f"{request_text(query)} after index {self.index}", given, expected, restored=restored)
 
     def observe(self, event: Event) -> None:
@@ -149,13 +151,16 @@ class ComparedMachine:
 
     def restore(self, state: Iterable[bytes]) -> Slices[None]:
         yield from self._machine.restore(state)
-        self._index, self._restored, self._unseen = 0, True, True
+        self._index = 0
+        self._restored = True
+        self._unseen = True
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
         whole = list(state)
         yield from self._machine.replace(index, iter(whole))
         self._reference.replaced(index, whole)
-        self._index, self._restored = index, False
+        self._index = index
+        self._restored = False
 
 
 def _for_client(data: bytes, answer: Any) -> Any:

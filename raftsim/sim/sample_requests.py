@@ -45,7 +45,7 @@ class Samples:
 
 
 class SampleScript:
-    """Draws the operations of one client, as `Script` in clients.py does. Half of them are queries."""
+    """Draws the operations of one client, as `Script` in workload.py does. Half of them are queries."""
 
     def __init__(self, name: str, samples: Samples, rng: Random) -> None:
         self._name = name
@@ -62,7 +62,8 @@ class SampleScript:
 
     def answered(self, operation: Operation, answer: Any, now: float) -> None:
         """Record the machine's answer."""
-        operation.returned, operation.output = now, plain_answer(answer)
+        operation.output = plain_answer(answer)
+        operation.returned = now
 
 
 def plain_answer(answer: Any) -> Any:

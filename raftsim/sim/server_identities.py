@@ -61,9 +61,11 @@ class Members:
 
     def _free_address(self) -> str:
         """The next address that no server has."""
-        taken = {info.address for info in self.infos.values()} | {one.address for one in self._identities.values()}
+        taken = {info.address for info in self.infos.values()}
+        taken |= {identity.address for identity in self._identities.values()}
         ports = range(FIRST_PORT + PORT_STEP * len(self.infos), MOVED_PORT, PORT_STEP)
-        return next(address for port in ports if (address := f"127.0.0.1:{port}") not in taken)
+        addresses = (f"127.0.0.1:{port}" for port in ports)
+        return next(address for address in addresses if address not in taken)
 
     def move(self, name: str, address: str = "") -> PeerInfo:
         """Give a server another address, by default a new one; it keeps its id. Raises ValueError in raft protocol 2,

@@ -91,7 +91,7 @@ class SimFile:
         files = self._files
         files.check("write", self._path)
         offset += files.astray_bytes
-        files.felt["misdirect"] += files.astray_bytes > 0
+        files.felt["misdirect"] += int(files.astray_bytes > 0)
         files.astray_bytes = 0
         fits = data[: max(0, files.room(self._inode) - offset)]
         allowed = files.spend("write", self._path, len(fits))
@@ -105,7 +105,8 @@ class SimFile:
 
     def note(self, data: bytes) -> None:
         """Costs no operation of the disk: neither a fault of one nor a power cut happens in the middle of it."""
-        self._inode.cached[: len(data)] = self._inode.note = data
+        self._inode.cached[: len(data)] = data
+        self._inode.note = data
 
     def sync(self) -> None:
         files, dirty = self._files, self._inode.dirty
@@ -116,7 +117,7 @@ class SimFile:
             dirty.clear()
             raise
         files.syncs += 1
-        files.felt["lie"] += files.lying
+        files.felt["lie"] += int(files.lying)
         if not files.lying:
             self._inode.flush(dirty)
             self._inode.flush_note()

@@ -57,7 +57,10 @@ class Timeline:
 
     def advance(self, end: float, until: Callable[[], bool] | None, alarms: Sequence[object]) -> bool:
         """Handle all events up to `end`. Returns True as soon as `until()` holds, False at `end` or the first alarm."""
-        times, acts, args, due = self._times, self._acts, self._args, self.due
+        times = self._times  # local names are faster in the simulator's innermost loop
+        acts = self._acts
+        args = self._args
+        due = self.due
         self.take_turns()
         while not alarms and times and -times[-1] <= end:
             self.now = -times.pop()
@@ -69,5 +72,6 @@ class Timeline:
                 due.clear()
             if until is not None and until():
                 return True
-        self.now = self.now if alarms else end
+        if not alarms:
+            self.now = end
         return False

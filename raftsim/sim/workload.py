@@ -82,7 +82,8 @@ class Script:
 
     def answered(self, operation: Operation, answer: Any, now: float) -> None:
         """Record the machine's answer. Lists keep modify indexes in place of values until `with_values`."""
-        operation.returned, operation.index = now, answer["index"]
+        operation.returned = now
+        operation.index = answer["index"]
         if operation.function == "list":
             operation.output = {plain["Path"]: plain["ModifyIndex"] for plain in answer["variables"]}
             return

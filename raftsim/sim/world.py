@@ -86,7 +86,8 @@ class World(Simulation[Host]):
     ) -> None:
         names = tuple(f"n{number + 1}" for number in range(nodes)) if isinstance(nodes, int) else tuple(nodes)
         self._members = Members(seed, raft_protocol, peer_protocol, identities)
-        settings, node_settings = settings or Settings(), node_settings or NodeSettings()
+        settings = settings or Settings()
+        node_settings = node_settings or NodeSettings()
         limits = Limits(
             settings.max_uncommitted_bytes, node_settings.max_command_bytes, node_settings.max_pending_requests
         )
@@ -99,12 +100,22 @@ class World(Simulation[Host]):
         self._first = self.names
         self._genesis = initial(Server(info.id, info.address) for info in map(self._members.add, self.names))
         self.cluster_id = new_cluster_id(self._genesis.servers, str(Random(f"{seed}/cluster ID").getrandbits(64)))
-        common = (disk or DiskModel(), seed, self.listeners, self.timeline, self.network, self.cluster_id, listener)
         self.reference = Reference(machine, self._differs) if compared else None
         if self.reference is not None:
             self._listen(self.reference.observe, (REQUEST, OUTCOME))
         make = (lambda _: machine()) if self.reference is None else self.reference.compared
-        self._build = ServerConfig(settings, node_settings, make, *common)
+        self._build = ServerConfig(
+            settings=settings,
+            node_settings=node_settings,
+            machine=make,
+            disk=disk or DiskModel(),
+            seed=seed,
+            listeners=self.listeners,
+            timeline=self.timeline,
+            network=self.network,
+            cluster_id=self.cluster_id,
+            listener=listener,
+        )
         for name in self.names:
             store = bootstrapped(self._genesis) if founded else self._new_store(name)
             self._set_up(name, store if held is None else held(name, self._genesis))
@@ -166,8 +177,9 @@ class World(Simulation[Host]):
         if self._note_timers not in self.listeners[FAULT]:  # only runs with captions pay for it
             self._listen(self._note_timers, (FAULT, *TOLD_BY_NODE))
         self._note_timers(None)
-        timers, self._timers = self._timers.items(), {}
-        self._tell(kind, text, *(f"{name} {ends - self.now:.6f} {since:.6f}" for (name, ends), since in timers))
+        timers = [f"{name} {ends - self.now:.6f} {since:.6f}" for (name, ends), since in self._timers.items()]
+        self._timers = {}
+        self._tell(kind, text, *timers)
 
     def _note_timers(self, _: object) -> None:
         for name, host in self.hosts.items():
@@ -255,15 +267,17 @@ class World(Simulation[Host]):
         if self.alive:
             raise ValueError(f"{', '.join(self.alive)} must be stopped first, or there would be two clusters")
         servers = tuple(Server(info.id, info.address) for info in (self._members.infos[member] for member in members))
-        votes = {self.ids[member]: votes for member, votes in members.items()}
-        voters, learners = (tuple(sorted(id for id, has in votes.items() if has == wish)) for wish in (True, False))
-        config, disk = check(Config(voters, learners=learners, servers=servers)), self.hosts[name].disk
+        voters = tuple(sorted(self.ids[member] for member, has_vote in members.items() if has_vote))
+        learners = tuple(sorted(self.ids[member] for member, has_vote in members.items() if not has_vote))
+        config = check(Config(voters, learners=learners, servers=servers))
+        disk = self.hosts[name].disk
         disk.replace_members(config)
         self._tell("recover", name, *members)
         if self.reference is not None:
             self.reference.end()
         if self.judges is not None:
-            before, self.judges = self.judges, self.judges.after_recovery(name, disk.restored(), config)
+            before = self.judges
+            self.judges = before.after_recovery(name, disk.restored(), config)
             for listeners in self.listeners.values():
                 if before.observe in listeners:
                     listeners[listeners.index(before.observe)] = self.judges.observe

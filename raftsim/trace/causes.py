@@ -56,7 +56,7 @@ class Causes:
         self._rules: dict[str, Callable[[_Server, int, Any], int | None]] = {
             events.SEND: self._send,
             events.DELIVER: self._deliver,
-            events.DROP: lambda _, __, subject: self._take(subject[0]),
+            events.DROP: self._drop,
             events.DUPLICATE: self._duplicate,
             events.SYNCED: _synced,
             events.COMMIT: _commit,
@@ -91,7 +91,9 @@ class Causes:
         if kind == events.ROLE:
             server.leads = event.subject.role == "leader"
         if kind in _STEMS:
-            server.time, server.stem, server.newest = event.time, seq, seq
+            server.time = event.time
+            server.stem = seq
+            server.newest = seq
             if server.leads:
                 server.stem_as_leader = seq
         return cause
@@ -122,6 +124,10 @@ class Causes:
         if cause is None:
             self._put(carried, seq)  # from a server without a trace, or without a client
         return cause
+
+    def _drop(self, _: _Server, __: int, subject: Any) -> int | None:
+        message, _reason = subject
+        return self._take(message)
 
     def _duplicate(self, _: _Server, __: int, message: Any) -> int | None:
         sent = self._on_their_way.get(id(message))

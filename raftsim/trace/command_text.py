@@ -32,7 +32,9 @@ def command(data: str) -> str:
         words = _words(bytes.fromhex(data)) if size <= _READ else ""
     except (ValueError, msgpack.UnpackException):
         words = ""
-    return (words if len(words) <= _LONG else f"{words[:_LONG]}…") or f"a command of {size} bytes"
+    if len(words) > _LONG:
+        return f"{words[:_LONG]}…"
+    return words or f"a command of {size} bytes"
 
 
 def inner(data: bytes) -> bytes | None:

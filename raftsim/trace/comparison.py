@@ -21,9 +21,9 @@ class Difference:
 
 def first_difference(left: Iterable[Record], right: Iterable[Record]) -> Difference | None:
     """The first difference of two traces, or None. Causes are compared, too."""
-    for one, other in zip_longest(left, right):
-        if one != other:
-            return Difference(one, other)
+    for left_record, right_record in zip_longest(left, right):
+        if left_record != right_record:
+            return Difference(left_record, right_record)
     return None
 
 

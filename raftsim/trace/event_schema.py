@@ -99,9 +99,10 @@ def fits(shape: Any) -> Fits:
         return lambda value: type(value) is (shape or type(None))
     if shape is dict or isinstance(shape, str):
         return _named((shape,) if isinstance(shape, str) else None)
-    if isinstance(shape, tuple) and all(isinstance(one, str) for one in shape):
+    if isinstance(shape, tuple) and all(isinstance(part, str) for part in shape):
         return _named(shape)
-    first, *others = parts = [fits(one) for one in shape]
+    parts = [fits(part) for part in shape]
+    first, *others = parts
     if isinstance(shape, tuple):
         return lambda value: first(value) or any(other(value) for other in others)
     if not others:

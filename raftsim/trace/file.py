@@ -131,7 +131,9 @@ class TraceWriter(AbstractContextManager["TraceWriter"]):
         self._file: IO[bytes] = self._raw
         self._packed: gzip.GzipFile | None = None
         if path.endswith(".gz"):  # without name and time in the gzip header, so that equal runs give equal files
-            self._packed = self._open.enter_context(gzip.GzipFile("", "wb", 5, self._raw, mtime=0))
+            self._packed = self._open.enter_context(
+                gzip.GzipFile("", "wb", compresslevel=5, fileobj=self._raw, mtime=0)
+            )
             self._file = self._open.enter_context(BufferedWriter(cast("RawIOBase", self._packed), _BUFFER_BYTES))
         self._write(header.line())
         self._parts = PartsWriter(path, self._flush) if self._raw.seekable() else None
@@ -143,9 +145,13 @@ class TraceWriter(AbstractContextManager["TraceWriter"]):
             self._parts.save(self._ending.verdict, self._ending.reason)
 
     def __call__(self, event: Event) -> None:
-        time, node, kind, fields = as_json(event.time), compact(event.node), event.kind, as_json(event.subject)
+        time = as_json(event.time)
+        node = compact(event.node)
+        kind = event.kind
+        fields = as_json(event.subject)
         self.digest.add(time, node, kind, fields)
-        seq = self._seq = self._seq + 1
+        self._seq += 1
+        seq = self._seq
         cause = self._causes(seq, event) or "null"
         self._write(f'{{"time":{time},"seq":{seq},"node":{node},"kind":"{kind}","cause":{cause},"fields":{fields}}}')
         if self._parts:
@@ -224,7 +230,8 @@ class TraceReader(AbstractContextManager["TraceReader"]):
         self._open.close()
 
     def __iter__(self) -> Iterator[Record]:
-        seq, time = 0, 0.0
+        seq = 0
+        time = 0.0
         while "events" not in (document := self._document()):
             seq += 1
             record = self._record(document)

@@ -35,10 +35,11 @@ def highlights(records: Iterable[Record]) -> Iterator[Record]:
                 commit = record
             continue
         if record.kind == events.ROLE:
-            before, roles[record.node] = roles.get(record.node, "follower"), record.fields["role"]
-            is_highlight = before != record.fields["role"]
+            is_highlight = record.fields["role"] != roles.get(record.node, "follower")
+            roles[record.node] = record.fields["role"]
         elif record.kind == events.CONFIG:
-            is_highlight, config = record.fields["config"] != config, record.fields["config"]
+            is_highlight = record.fields["config"] != config
+            config = record.fields["config"]
         elif record.kind == events.OUTCOME:
             is_highlight = record.fields[1]["kind"] != "ok"
         else:
@@ -73,7 +74,8 @@ def _with_unanswered(records: Iterable[Record]) -> Iterator[Record]:
     requests: dict[tuple[str, int], str] = {}  # by the client's name and the connection
     for record in records:
         if record.kind in _PACKETS and record.fields["type"] == "Packet":
-            packet, place = record.fields, (record.node, record.fields["connection"])
+            packet = record.fields
+            place = (record.node, packet["connection"])
             if packet["text"].startswith("HTTP/"):
                 requests.pop(place, None)
             elif packet["text"] and record.kind == events.SEND:
@@ -96,7 +98,8 @@ def _with_joined_cuts(records: Iterable[Record]) -> Iterator[Record]:
             cuts.append(record)
         elif verb != "heal" or is_any_cut:
             yield record
-        is_any_cut = verb == "cut" or (is_any_cut and verb != "heal")
+        if verb in ("cut", "heal"):
+            is_any_cut = verb == "cut"
     if cuts:
         yield _joined(cuts)
 

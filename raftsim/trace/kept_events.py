@@ -61,7 +61,7 @@ class KeptEvents:
         self._followers: set[object] = set()  # changed by several threads
         self._over = False
         self._ending: tuple[str, str] | None = None
-        self._newest = Chapter(0.0, [], 0, 0)
+        self._newest = Chapter(start_s=0.0, so_far=[], before=0, size=0)
         self._kept = deque([self._newest])
 
     def add(self, time: float, cause: int | None, event: str) -> None:
@@ -94,8 +94,9 @@ class KeptEvents:
         if self._newest.size < CHAPTER_BYTES and self._now_s - self._newest.start_s < CHAPTER_S:
             return
         so_far = [*self._so_far()]
-        chapter = Chapter(self._now_s, so_far, self.count, sum(map(len, so_far)))
-        self._newest.next = self._newest = chapter
+        chapter = Chapter(start_s=self._now_s, so_far=so_far, before=self.count, size=sum(map(len, so_far)))
+        self._newest.next = chapter
+        self._newest = chapter
         self._kept.append(chapter)
         while len(self._kept) > 1 and (
             self._kept[1].start_s <= self._now_s - KEPT_S or sum(kept.size for kept in self._kept) > MAX_BYTES
@@ -122,7 +123,8 @@ class KeptEvents:
             events = chapter.events[place : place + AT_ONCE]
             place += len(events)
             if not events and following is not None:
-                chapter, place = following, 0
+                chapter = following
+                place = 0
                 continue
             yield [*opening, *first.tell(events)]
             opening = []

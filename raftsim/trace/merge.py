@@ -23,15 +23,6 @@ V = TypeVar("V")
 _Answer = tuple[str, str, int]  # sender, receiver, and the number of the relay
 
 
-class _Recent(dict[K, V]):
-    """A dict that forgets its oldest entries."""
-
-    def __setitem__(self, key: K, value: V) -> None:
-        super().__setitem__(key, value)
-        if len(self) > _MAX_CAUSES:
-            del self[next(iter(self))]
-
-
 class Merge:
     """Call `add` with the servers' records, then `take` those that are old enough. `began`: the start of the trace."""
 
@@ -76,12 +67,21 @@ class Merge:
         elif kind in (events.DELIVER, events.DROP, events.DUPLICATE):
             message = fields[0] if kind == events.DROP else fields
             sent = self._sent[message["src"], message["dst"]]
-            original = next((one for one in sent if one[1] == message), None)
+            original = next((candidate for candidate in sent if candidate[1] == message), None)
             if original is not None:
                 if kind != events.DUPLICATE:
                     sent.remove(original)
                 return original[0]
         return self._numbers[record["node"]].get(record["cause"])
+
+
+class _Recent(dict[K, V]):
+    """A dict that forgets its oldest entries."""
+
+    def __setitem__(self, key: K, value: V) -> None:
+        super().__setitem__(key, value)
+        if len(self) > _MAX_CAUSES:
+            del self[next(iter(self))]
 
 
 class _Relayed:

@@ -13,7 +13,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from raftsim.trace import events
 from raftsim.trace.command_text import command
@@ -179,6 +179,8 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
     },
 }
 
+_FIELD: Final = re.compile(FIELD)
+
 
 def event_line(record: Record, names: Names) -> str:
     """Time, number and sentence of one event."""
@@ -227,28 +229,46 @@ def phrase(table: str, key: str, value: Any, names: Names) -> str:
     return key if template is None else _filled(template, value, names)
 
 
+class _Field(NamedTuple):
+    """A field of a template. See the module docstring for the syntax."""
+
+    before: str  # the text between the previous field and this one
+    path: Sequence[str]
+    wanted: str | None  # the value that a condition compares with
+    form: str | None
+    yes: str | None  # None if the field isn't a condition
+    no: str | None
+
+
 def _filled(template: str, value: Any, names: Names) -> str:
     fields, end = _parsed(template)
     text = ""
     for before, path, wanted, form, yes, no in fields:
+        text += before
         part = value
         for key in path:
             part = part.get(key) if type(part) is dict else _part(part, key)
         if yes is not None:
-            text += before + _filled(yes if (part == wanted if wanted else part) else no or "", value, names)
-        else:
-            text += before + (_FORMS[form](part, names) if form else "" if part is None else str(part))
+            holds = part == wanted if wanted else part
+            branch = yes if holds else no
+            text += _filled(branch or "", value, names)
+        elif form:
+            text += _FORMS[form](part, names)
+        elif part is not None:
+            text += str(part)
     return text + end
 
 
 @cache
-def _parsed(template: str) -> tuple[list[tuple[Any, ...]], str]:
-    """The fields of a template, each with the text before it and its path as keys, and the text after the last."""
-    fields, start = [], 0
-    for field in _FIELD.finditer(template):
-        path, *rest = field.groups()
-        fields.append((template[start : field.start()], path.split(".") if path else (), *rest))
-        start = field.end()
+def _parsed(template: str) -> tuple[list[_Field], str]:
+    """Return the fields of a template, and the text after the last one."""
+    fields = []
+    start = 0
+    for match in _FIELD.finditer(template):
+        path, wanted, form, yes, no = match.groups()
+        keys = path.split(".") if path else []
+        fields.append(_Field(template[start : match.start()], keys, wanted, form, yes, no))
+        start = match.end()
     return fields, template[start:]
 
 
@@ -273,7 +293,7 @@ def _request(request: Mapping[str, Any], names: Names) -> str:
     if request["type"] in WORDS["request"]:
         return phrase("request", request["type"], request, names)
     given = [f"{key} {_word(value)}" for key, value in request.items() if key != "type" and value not in (None, "", [])]
-    return f"{request['type']}{': ' * bool(given)}{', '.join(given)}"
+    return f"{request['type']}: {', '.join(given)}" if given else str(request["type"])
 
 
 def _word(value: Any) -> str:
@@ -282,7 +302,7 @@ def _word(value: Any) -> str:
 
 def _fault(words: Sequence[str], names: Names) -> str:
     named = [" ".join(map(names, word.split(" "))).removesuffix(".0") for word in words]  # 2.0 becomes 2
-    verb = "".join(named[:1])
+    verb = named[0] if named else ""
     if verb == "cuts":
         return _cuts([link.split(" ") for link in named[1:]], names)
     return phrase("fault", verb, named, names) if verb in WORDS["fault"] else " ".join(named)
@@ -294,15 +314,17 @@ def _cuts(cuts: Sequence[Sequence[str]], names: Names) -> str:
     for src, dst in cuts:
         away.setdefault(src, set()).add(dst)
     first = next(iter(away))
-    one = [name for name in away if away[name] == away[first]]
-    other = [name for name in away if name not in one]
-    if any(away[name] != set(other) for name in one) or any(away.get(name) != set(one) for name in other) or not other:
+    side = [name for name in away if away[name] == away[first]]
+    other_side = [name for name in away if name not in side]
+    is_cut_outward = all(away[name] == set(other_side) for name in side)
+    is_cut_inward = all(away[name] == set(side) for name in other_side)
+    if not (other_side and is_cut_outward and is_cut_inward):
         return phrase("cuts", "links", len(cuts), names)
-    few, many = sorted((one, other), key=len)
-    return phrase("cuts", "apart", {"few": few, "others": None if len(away) == len(names.ids) else many}, names)
+    few, many = sorted((side, other_side), key=len)
+    involves_all_servers = len(away) == len(names.ids)
+    return phrase("cuts", "apart", {"few": few, "others": None if involves_all_servers else many}, names)
 
 
-_FIELD: Final = re.compile(FIELD)
 _FORMS: Final[Mapping[str, Callable[[Any, Names], str]]] = {
     "command": lambda data, _: command(data) if isinstance(data, str) else "unknown data",
     "content": lambda entry, names: phrase("content", f"kind {entry['kind']}", entry, names),

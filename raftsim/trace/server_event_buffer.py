@@ -93,10 +93,13 @@ class ServerEventBuffer:
             self._until = 0.0
             return
         name = type(subject).__name__
-        if name != "AppendReply" and (name != "Append" or subject.entries):
-            self._active = self._active if name == "Ping" else now
-        elif now - self._active > IDLE_S and self._wakes and not any(self._wakes.values()):
-            return
+        is_heartbeat = name == "AppendReply" or (name == "Append" and not subject.entries)
+        if is_heartbeat:
+            is_idle = now - self._active > IDLE_S
+            if is_idle and self._wakes and not any(self._wakes.values()):
+                return
+        elif name != "Ping":
+            self._active = now
         if kind in _MESSAGES and (self._is_busy(int(now)) or (kind == events.OUTCOME and _is_long(subject[1].value))):
             return
         if kind == events.DELIVER:
@@ -117,7 +120,8 @@ class ServerEventBuffer:
 
     def _is_busy(self, second: int) -> bool:
         if second != self._second:
-            self._second, self._messages = second, 0
+            self._second = second
+            self._messages = 0
         self._messages += 1
         return self._messages > MAX_MESSAGES_PER_S
 
@@ -131,5 +135,10 @@ class ServerEventBuffer:
 
 def _is_long(value: object) -> bool:
     """Whether the value of an outcome has a list with more than MAX_LISTED items. Recording it would take long."""
-    lists = [part for part in value.values() if isinstance(part, Sequence)] if isinstance(value, dict) else []
-    return any(not isinstance(each, str) and any(True for _ in islice(each, MAX_LISTED, None)) for each in lists)
+    if not isinstance(value, dict):
+        return False
+    for part in value.values():
+        if isinstance(part, Sequence) and not isinstance(part, str):
+            for _ in islice(part, MAX_LISTED, None):  # stops at the first item beyond the limit
+                return True
+    return False

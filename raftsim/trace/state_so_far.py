@@ -61,10 +61,15 @@ class _Server:
     def note(self, kind: str, fields: Any) -> None:
         match kind:
             case events.START:
-                self._disk, self._durable, self._writes, self._latest = {**fields}, 0, [], {}
+                self._disk = {**fields}
+                self._durable = 0
+                self._writes = []
+                self._latest = {}
                 self._forget_old_entries(self._disk)
             case events.WIPE:
-                self._disk, self._writes, self._latest = None, [], {}
+                self._disk = None
+                self._writes = []
+                self._latest = {}
             case events.WRITE:
                 self._writes.append(fields)
             case events.SYNCED:

@@ -52,7 +52,7 @@ class PartsWriter:
         self._events = 0
         self._now_s = 0.0
         self._step = PART_EVENTS
-        self._parts = [compact(Part(0, 0.0, flush(), []))]
+        self._parts = [compact(Part(before=0, time=0.0, offset=flush(), so_far=[]))]
         self._marks: list[int] = []
 
     def note(self, event: Event) -> None:
@@ -68,7 +68,8 @@ class PartsWriter:
             if len(self._marks) > MAX_MARKS:
                 del self._marks[1::2]
         if self._events % self._step == 0:
-            self._parts.append(compact(Part(self._events, time, self._flush(), plain([*self._state.told(time)]))))
+            part = Part(before=self._events, time=time, offset=self._flush(), so_far=plain([*self._state.told(time)]))
+            self._parts.append(compact(part))
             if len(self._parts) > MAX_PARTS:
                 del self._parts[1::2]
                 self._step *= 2

@@ -34,9 +34,13 @@ def sentence(worlds: Worlds, before: World, action: Action) -> str:
     if step.crashed and action.kind != CRASH:
         text += "; it answers, crashes before its write is durable, and restarts"
     old, new = worlds.table.views[before.servers[action.place]], worlds.table.views[step.state]
-    changes = [f"it is {new.role} in term {new.term}"] * ((old.role, old.term) != (new.role, new.term))
-    changes += [f"its log is {_terms(new.log)}"] * (old.log != new.log)
-    changes += [f"it has committed up to {new.commit}"] * (new.commit > old.commit)
+    changes = []
+    if (old.role, old.term) != (new.role, new.term):
+        changes.append(f"it is {new.role} in term {new.term}")
+    if old.log != new.log:
+        changes.append(f"its log is {_terms(new.log)}")
+    if new.commit > old.commit:
+        changes.append(f"it has committed up to {new.commit}")
     return f"{text}: {', '.join(changes)}" if changes else text
 
 

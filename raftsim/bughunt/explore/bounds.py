@@ -12,8 +12,8 @@ MOST_NODES = 5  # symmetry multiplies the work of a new state by the factorial o
 class Bounds:
     """`terms`: no server starts an election beyond this term. `entries`: the number of proposed commands. `crashes`: of
     all servers together. `drop`: messages may get lost (without it they may only be delayed for ever); `duplicate`:
-    they
-    may arrive any number of times. `max_states`: the search ends there. Raises ValueError for invalid bounds."""
+    they may arrive any number of times. `max_states`: the search ends there. Raises ValueError for invalid bounds.
+    """
 
     nodes: int = 3
     terms: int = 2

@@ -78,7 +78,15 @@ class Worlds:
         print = 0
         for state in servers:
             print ^= self.table.state_prints[state]
-        return World(servers, 0, 0, History(), self.bounds.crashes, self.bounds.entries, print)
+        return World(
+            servers,
+            messages=0,
+            idle=0,
+            history=History(),
+            crashes=self.bounds.crashes,
+            entries=self.bounds.entries,
+            print=print,
+        )
 
     def views(self, world: World) -> list[View]:
         views = self.table.views
@@ -88,7 +96,9 @@ class Worlds:
 
     def actions(self, world: World) -> list[Action]:
         """All possible actions, always in the same order."""
-        table, bounds, servers = self.table, self.bounds, world.servers
+        table = self.table
+        bounds = self.bounds
+        servers = world.servers
         actions: list[Action] = []
         for message in members(world.messages):
             actions += self._deliver(servers[table.receivers[message]], message)
@@ -107,7 +117,8 @@ class Worlds:
         key = (state, message)
         actions = self._deliveries.get(key)
         if actions is None:
-            place, steps = self.table.receivers[message], self.table.deliver(state, message)
+            place = self.table.receivers[message]
+            steps = self.table.deliver(state, message)
             kinds = (DELIVER, DUPLICATE) if self.bounds.duplicate else (DELIVER,)
             actions = self._deliveries[key] = [Action(kind, place, message, step) for step in steps for kind in kinds]
             if self.bounds.drop:
@@ -125,7 +136,11 @@ class Worlds:
     # the next state
     def after(self, world: World, action: Action) -> World | Violation | None:
         """The next state; None if nothing changes, or if the bounds forbid the action."""
-        table, step, place, on_way, idle = self.table, action.step, action.place, world.messages, world.idle
+        table = self.table
+        step = action.step
+        place = action.place
+        on_way = world.messages
+        idle = world.idle
         if step is None:
             print = world.print ^ table.message_prints[action.message]
             on_way ^= 1 << action.message
@@ -143,8 +158,10 @@ class Worlds:
             for message in members((on_way | idle) & table.touching[place]):
                 on_way, idle = self._put(servers, on_way, idle, message)
         for message in step.sent:
+            if (on_way | idle) >> message & 1:
+                continue  # an equal message is already on its way
             is_full = (on_way & table.on_link[table.links[message]]).bit_count() >= self.bounds.inflight
-            if not (on_way | idle) >> message & 1 and not (is_full and not self._is_idle(servers, message)):
+            if not is_full or self._is_idle(servers, message):
                 on_way, idle = self._put(servers, on_way, idle, message)
         if (on_way, idle) == (world.messages, world.idle) and step.state == old and not step.error and not step.crashed:
             return None
@@ -158,8 +175,9 @@ class Worlds:
             if judged is not history:
                 print ^= self._history_print(history) ^ self._history_print(judged)
                 history = judged
-        entries = world.entries - (action.kind == PROPOSE)
-        return World(servers, on_way, idle, history, world.crashes - step.crashed, entries, print)
+        crashes = world.crashes - 1 if step.crashed else world.crashes
+        entries = world.entries - 1 if action.kind == PROPOSE else world.entries
+        return World(servers, on_way, idle, history, crashes, entries, print)
 
     def _put(self, servers: tuple[int, ...], on_way: int, idle: int, message: int) -> tuple[int, int]:
         """The two sets with `message` in the right one, or in none if it is forgotten."""
@@ -185,7 +203,9 @@ class Worlds:
 
     def await_reactions(self) -> bool:
         """Await the forgotten messages that would have changed their receiver later. Returns whether there are any."""
-        forgotten, waiting, found = self._forgotten.copy(), list(self._forgotten), 0
+        forgotten = self._forgotten.copy()
+        waiting = list(self._forgotten)
+        found = 0
         while waiting:
             state = waiting.pop()
             for message in members(forgotten[state] & ~found):

@@ -67,10 +67,11 @@ def as_scenario(
     steps = list(teller.steps())
     ways = teller.ways()
     holds = [HOLD.format(src=src, dst=dst) for src, dst in ways]
-    end = [ENDING.format(condition=condition)] if condition else []
-    end[:0] = [f"  - deliver: {src}-{dst}" for src, dst in ways] if condition else []
+    if condition:
+        steps += [f"  - deliver: {src}-{dst}" for src, dst in ways]
+        steps.append(ENDING.format(condition=condition))
     head = HEAD.format(invariant=violation.invariant, nodes=worlds.bounds.nodes)
-    return head + "".join(holds) + "\n".join([*steps, *end]) + "\n"
+    return head + "".join(holds) + "\n".join(steps) + "\n"
 
 
 class _Teller:
@@ -91,7 +92,8 @@ class _Teller:
 
     def _match(self) -> list[_Sent | None]:
         """For each action, the sent message that it delivers or drops."""
-        table, waiting = self._worlds.table, defaultdict[int, list[_Sent]](list)
+        table = self._worlds.table
+        waiting = defaultdict[int, list[_Sent]](list)
         met: list[_Sent | None] = []
         for (_, action), sent in zip(self._story, self._sent, strict=True):
             handled = None
@@ -145,7 +147,8 @@ class _Teller:
         waiting = self._waiting[link]
         place = next(place for place, sent in enumerate(waiting) if sent is met)
         older, newer = waiting[:place], waiting[place + 1 :]
-        way = "-".join(self._way(link))
+        src, dst = self._way(link)
+        way = f"{src}-{dst}"
         which = ""
         if not any(sent.wanted for sent in older):
             yield from _drop(way, len(older), "")
@@ -155,7 +158,7 @@ class _Teller:
             yield from _drop(way, len(newer), which)
             del waiting[place + 1 :]
         else:
-            raise CannotBeTold(f"of the messages that wait from {way.replace('-', ' to ')}, one in the middle is next")
+            raise CannotBeTold(f"of the messages that wait from {src} to {dst}, one in the middle is next")
         yield f"  - {action.kind}: {way}\n    count: 1{which}"
         if action.kind != DUPLICATE:
             waiting.remove(met)

@@ -98,9 +98,11 @@ class Mapper(Explorer):
             for world in self.unexplored:
                 reached[world.number] = True
             back.mark(reached)
-            dead_end = next((number for number, asked in enumerate(self._asked) if asked > reached[number]), None)
+            dead_ends = (number for number, asked in enumerate(self._asked) if asked and not reached[number])
+            dead_end = next(dead_ends, None)
             if dead_end is not None:
-                result.complete, self.goal = False, goal
+                self.goal = goal
+                result.complete = False
                 result.violation = Violation(goal.name, "not from here, whatever happens")
                 result.story = self._story(dead_end)
                 return

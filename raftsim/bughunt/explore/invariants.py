@@ -14,6 +14,17 @@ from raftsim.bughunt.explore.server_transitions import Step, View
 
 LEADER: Final = "leader"
 
+# The events of SOMETIMES that were seen, with the depth of the first. Bounds that exclude them prove little.
+Seen = dict[str, int]
+
+ELECTED: Final = "a leader is elected"
+COMMITTED: Final = "an entry is committed"
+REELECTED: Final = "leadership moves to another server"
+TWO_LEADERS: Final = "two servers lead, in different terms"
+OLD_COMMITTED: Final = "an entry of an older term is committed with one of the present term"
+TRUNCATED: Final = "entries are cut off"
+SOMETIMES: Final = (ELECTED, COMMITTED, REELECTED, TWO_LEADERS, OLD_COMMITTED, TRUNCATED)
+
 
 @dataclass(frozen=True, slots=True)
 class History:
@@ -33,18 +44,6 @@ class Violation:
     text: str
 
 
-# The events of SOMETIMES that were seen, with the depth of the first. Bounds that exclude them prove little.
-Seen = dict[str, int]
-
-ELECTED: Final = "a leader is elected"
-COMMITTED: Final = "an entry is committed"
-REELECTED: Final = "leadership moves to another server"
-TWO_LEADERS: Final = "two servers lead, in different terms"
-OLD_COMMITTED: Final = "an entry of an older term is committed with one of the present term"
-TRUNCATED: Final = "entries are cut off"
-SOMETIMES: Final = (ELECTED, COMMITTED, REELECTED, TWO_LEADERS, OLD_COMMITTED, TRUNCATED)
-
-
 def judge(history: History, views: Sequence[View], place: int, step: Step, old: View) -> History | Violation:
     """Check the state after a step of the server at `place`, whose state was `old`. Returns the new history, or the
     broken invariant.
@@ -54,7 +53,9 @@ def judge(history: History, views: Sequence[View], place: int, step: Step, old: 
         return Violation("no exception", step.error)
     if view.commit < old.commit and not step.crashed:
         return Violation("ordering", f"it went back from commit index {old.commit} to {view.commit}")
-    leaders, committed, committed_in = history.leaders, history.committed, history.committed_in
+    leaders = history.leaders
+    committed = history.committed
+    committed_in = history.committed_in
     if step.led:
         before = dict(leaders).get(view.term)
         if before is not None and before != place:
@@ -91,18 +92,18 @@ def _judge_commit(views: Sequence[View], leader: View, index: int) -> Violation 
     return None
 
 
-def _match(one: tuple[int, ...], other: tuple[int, ...]) -> bool:
+def _match(log: tuple[int, ...], other: tuple[int, ...]) -> bool:
     """Log Matching: two logs with the same term at an index are equal up to that index (paper 5.3)."""
-    for index in range(min(len(one), len(other)), 0, -1):
-        if one[index - 1] == other[index - 1]:
-            return one[:index] == other[:index]
+    for index in range(min(len(log), len(other)), 0, -1):
+        if log[index - 1] == other[index - 1]:
+            return log[:index] == other[:index]
     return True
 
 
 def notice(seen: Seen, history: History, before: Sequence[View], after: Sequence[View], place: int, depth: int) -> None:
     """Note the events of SOMETIMES in a new state. `place`: the position of the server that acted."""
     old, new = before[place], after[place]
-    if new.role == LEADER != old.role:
+    if new.role == LEADER and old.role != LEADER:
         seen.setdefault(ELECTED, depth)
         if len({leader for _, leader in history.leaders}) > 1:
             seen.setdefault(REELECTED, depth)

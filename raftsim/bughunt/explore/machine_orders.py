@@ -33,7 +33,7 @@ def explore_orders(make: Callable[[], Machine], entries: int, most: int) -> Orde
         count += 1
         if violation := _difference(make, samples, order):
             return Orders(count, complete=False, violation=violation)
-    return Orders(count, next(orders, None) is None, "")
+    return Orders(count, complete=next(orders, None) is None, violation="")
 
 
 def _difference(make: Callable[[], Machine], samples: Samples, order: Sequence[bytes]) -> str:
@@ -45,7 +45,8 @@ def _difference(make: Callable[[], Machine], samples: Samples, order: Sequence[b
     queries = [query for query in samples.queries if query != ANY_MACHINE]
     requests: list[bytes | tuple[Any, ...]] = [*queries, *samples.commands, *queries]
     for index, request in enumerate(requests, len(order) + 1):
-        expected, answer = (plain_answer(_ask(one, index, request)) for one in (machine, restored))
+        expected = plain_answer(_ask(machine, index, request))
+        answer = plain_answer(_ask(restored, index, request))
         if answer != expected:
             before = ", ".join(f"'{request_text(data)}'" for data in order) or "no command"
             answers = f"'{request_text(request)}' with {answer!r}, not with {expected!r}"

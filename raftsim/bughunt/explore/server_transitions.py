@@ -102,7 +102,8 @@ class Servers:
     def act(self, state: int, action: str) -> tuple[Step, ...]:
         """A timer fires, or a client proposes a command. Empty if the server cannot do that in this state."""
         leads = self.views[state].role == LEADER
-        if leads == (action == TIMEOUT):
+        is_possible = not leads if action == TIMEOUT else leads
+        if not is_possible:
             return ()
         if action == PROPOSE:
             return self._take(state, action, lambda raft: raft.propose(VALUE))
@@ -126,7 +127,8 @@ class Servers:
 
     def _run(self, state: int, act: Callable[[Raft], object]) -> tuple[Step, ...]:
         raft = self._load(state)
-        before, was_leading = _durable(raft), raft.role == LEADER
+        before = _durable(raft)
+        was_leading = raft.role == LEADER
         sent: list[Message] = []
         crashes: list[Step] = []
         committed = 0

@@ -59,7 +59,8 @@ class Explorer:
         return result
 
     def _search(self, report: Report | None) -> Result:
-        result, level = Result(), [self.worlds.first()]
+        result = Result()
+        level = [self.worlds.first()]
         self._is_new(level[0])
         while level and result.violation is None and result.states <= self.bounds.max_states:
             level = self._next_level(level, result)
@@ -102,7 +103,8 @@ class Explorer:
 
     def _is_new(self, world: World) -> bool:
         """Whether neither this state was explored before nor the same one with more of the bounds left."""
-        least, left = self.worlds.prints.least(world.print), self._left(world)
+        least = self.worlds.prints.least(world.print)
+        left = self._left(world)
         known = self._known.get(least, 0)
         if known >> left & 1:
             return False

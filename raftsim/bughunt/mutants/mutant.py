@@ -54,7 +54,16 @@ def mutant(
 
     def made(plant: Callable[[], None]) -> Mutant:
         story, _, cited = " ".join((getdoc(plant) or "").split()).partition(" Source: ")
-        return Mutant(plant.__name__.replace("_", "-"), number, title, story, source or cited, needs, judge, plant)
+        return Mutant(
+            id=plant.__name__.replace("_", "-"),
+            number=number,
+            title=title,
+            story=story,
+            source=source or cited,
+            needs=needs,
+            judge=judge,
+            plant=plant,
+        )
 
     return made
 
@@ -88,7 +97,8 @@ def replace(owner: Any, name: str, by: Any) -> None:
 def edit(owner: Any, name: str, *changes: tuple[str, str]) -> None:
     """Change the source of `owner.name`: pairs of an old and a new piece. Each old one must be there exactly once."""
     function = getattr_static(owner, name)
-    source, made = dedent(getsource(function)), dict[str, Any]()
+    source = dedent(getsource(function))
+    made: dict[str, Any] = {}
     for old, new in changes:
         assert source.count(old) == 1, f"{name} has {source.count(old)} times {old!r}"
         source = source.replace(old, new)

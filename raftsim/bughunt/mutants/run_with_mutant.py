@@ -125,7 +125,8 @@ def player_in(copy: Planted) -> Play:
     parse = lru_cache(maxsize=4)(copy.module("scenario.language.load").parse)
 
     def play(scenario: Scenario, seed: int, tell: Tell, *more: Any, **named: Any) -> Report:
-        copied, there = parse(scenario.text, scenario.file), copy.module("scenario.runner").play_simulated
+        copied = parse(scenario.text, scenario.file)
+        there = copy.module("scenario.runner").play_simulated
         report: Report = _own(there(copied, seed, lambda line: tell(_own(line)), *more, **named))
         return report
 

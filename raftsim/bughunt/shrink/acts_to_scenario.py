@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import partial
 from itertools import combinations, permutations
 from math import isinf
 from typing import Any, Final
@@ -27,17 +28,26 @@ def scenario_of(head: Document, acts: Sequence[Act], judge: str) -> Document:
         now_s = max(now_s, act.time_s)
         if act.verb == "add":
             names += act.what
-        added = list(_OF_SEVERAL[act.verb](names, act.what) if act.verb in MERGED else _STEPS[act.verb](*act.what))
+        added = _steps_of(act, names)
         if act.verb == "put" and steps and "put" in steps[-1] and steps[-1]["via"] == act.what[0]:
             put = steps.pop()["put"]
             count = int(put["count"] if isinstance(put, dict) else put) + 1
             added = [{**added[0], "put": {"count": count, "clients": count}}]
         steps += added
+    if judge in (LIVENESS, DURABILITY):
+        steps.append({"until": {"converged": True}, "within": duration(CONVERGE_S)})
+    else:
+        steps.append({"run": duration(TAIL_S)})
     document = {**head, "steps": steps}
-    if judge not in (LIVENESS, DURABILITY):
-        return {**document, "steps": [*steps, {"run": duration(TAIL_S)}]}
-    end: Step = {"until": {"converged": True}, "within": duration(CONVERGE_S)}
-    return {**document, "steps": [*steps, end], **({"expect": [{"acked": "present"}]} if judge == DURABILITY else {})}
+    if judge == DURABILITY:
+        document["expect"] = [{"acked": "present"}]
+    return document
+
+
+def _steps_of(act: Act, names: Sequence[str]) -> list[Step]:
+    if act.verb in MERGED:
+        return list(_OF_SEVERAL[act.verb](names, act.what))
+    return _STEPS[act.verb](*act.what)
 
 
 def _cut(names: Sequence[str], pairs: Sequence[tuple[str, str]]) -> Iterator[Step]:
@@ -55,7 +65,9 @@ def _cut(names: Sequence[str], pairs: Sequence[tuple[str, str]]) -> Iterator[Ste
 
 def _mend(names: Sequence[str], mended: Sequence[str]) -> Iterator[Step]:
     known = [name for name in names if name in mended]
-    yield from ({"disk": {"node": name, "mend": True}} for name in (["all"] if known == names else known))
+    targets = ["all"] if known == names else known
+    for target in targets:
+        yield {"disk": {"node": target, "mend": True}}
 
 
 def _disk(name: str, fault: str, value: Any) -> list[Step]:
@@ -64,13 +76,17 @@ def _disk(name: str, fault: str, value: Any) -> list[Step]:
     return [{"disk": {"node": name, fault: value}}]
 
 
+def _on_server(verb: str, name: str) -> list[Step]:
+    return [{verb: name}]
+
+
 def _asked(verb: str, value: Any, via: str) -> list[Step]:
     return [{verb: value, "via": via, "wait": False}]
 
 
 _OF_SEVERAL: Final[Mapping[str, Callable[[Sequence[str], Any], Iterator[Step]]]] = {"cut": _cut, "mend": _mend}
 _STEPS: Final[Mapping[str, Callable[..., list[Step]]]] = {
-    **{verb: lambda name, verb=verb: [{verb: name}] for verb in ("crash", "restart", "wipe", "pause", "resume")},
+    **{verb: partial(_on_server, verb) for verb in ("crash", "restart", "wipe", "pause", "resume")},
     "add": lambda name: [{"join": {"ids": [name], "member": False}}],
     LEAD: lambda name: [{"until": {"node": name, "role": "leader"}}],
     "heal": lambda: [{"heal": "all"}],

@@ -90,8 +90,15 @@ class FaultMeter:
 
     def condition(self, now: float, election_s: float, servers: int) -> Condition:
         broken = {what: len(places) for what, places in sorted(self._broken.items()) if places}
-        calm, waiting = (now - self._last) / election_s, any(self._open.values())
-        return Condition(broken, calm, self._asked, waiting, len(self._forgetful), self._rotten, servers)
+        return Condition(
+            broken=broken,
+            calm=(now - self._last) / election_s,
+            asked=self._asked,
+            waiting=any(self._open.values()),
+            forgetful=len(self._forgetful),
+            rotten=self._rotten,
+            servers=servers,
+        )
 
     def _fault(self, event: Event, verb: str, *what: str) -> None:
         self._last = event.time
@@ -107,7 +114,8 @@ class FaultMeter:
                 self._note(event, "disk", name)
             if fault in _LOSING:
                 self._forgetful.add(name)
-            self._rotten |= fault == "rot"
+            if fault == "rot":
+                self._rotten = True
         elif verb == "link" and what[-1] == "None":
             self._mended("link", what[:2])
         elif verb in ("cut", "link", "clog"):

@@ -25,7 +25,7 @@ class Moment:
 class Search:
     """A search in the run of the scenario in `text` with `seed`, which has `failed`. Raises DoesNotFail.
 
-    `play` is that of inevitable.py, perhaps in a package with a planted bug. `runs` counts the runs so far.
+    `play` is that of other_future.py, perhaps in a package with a planted bug. `runs` counts the runs so far.
     """
 
     def __init__(self, text: str, seed: int, play: Otherwise, tell: Tell) -> None:
@@ -47,14 +47,16 @@ class Search:
         last = next((moment for moment in map(self._look, self._beginnings()) if moment.way), None)
         if last is None:
             return None
-        lost, without = self.failed.events, Moment(self.failed.events, "")
+        lost = self.failed.events
+        without = Moment(lost, "")
         while last.events + 1 < lost:
             middle = (last.events + lost) // 2
             future = self._look(middle)
             if future.way:
                 last = future
             else:
-                lost, without = middle, future
+                lost = middle
+                without = future
         return last, without
 
     def _beginnings(self) -> Iterator[int]:

@@ -81,10 +81,26 @@ def play(text: str, seed: int, turn: Turn | None) -> Course:
     except _Alone:
         assert turn is not None
         ends_well = run_until_complete(_ends_well(scenario, stage, turn.failed))
-        return Course("", "", ends_well, target.now(), None, target.count, target.turned)
-    judge, reason = (report.judge, report.reason) if report.verdict == VIOLATED else ("", "")
+        return Course(
+            judge="",
+            reason="",
+            passed=ends_well,
+            time_s=target.now(),
+            line=None,
+            events=target.count,
+            turned=target.turned,
+        )
+    violated = report.verdict == VIOLATED
     line, time_s = _asked(scenario, report, target.now())
-    return Course(judge, reason, report.verdict == PASS, time_s, line, target.count, target.turned)
+    return Course(
+        judge=report.judge if violated else "",
+        reason=report.reason if violated else "",
+        passed=report.verdict == PASS,
+        time_s=time_s,
+        line=line,
+        events=target.count,
+        turned=target.turned,
+    )
 
 
 @lru_cache(maxsize=1)
@@ -107,7 +123,8 @@ class _Target(SimTarget):
 
     def look(self) -> None:
         if self.count >= self._events:
-            self._events, self.turned = inf, self.count
+            self._events = inf
+            self.turned = self.count
             self._turn()
 
     def wait(self, predicate: Callable[[], bool], limit_s: float) -> bool:

@@ -52,7 +52,8 @@ def play(text: str, seed: int) -> Played | None:
         scenario = parse(text, "")
     except BadScenario:
         return None
-    faults, account = FaultMeter(), []
+    faults = FaultMeter()
+    account = []
     report = play_simulated(
         scenario,
         seed,
@@ -61,14 +62,17 @@ def play(text: str, seed: int) -> Played | None:
         digested=False,
     )
     settings = scenario.cluster.settings
+    violated = report.verdict == VIOLATED
+    step, demand = _ended_in(scenario, text, report.line)
     return Played(
-        seed,
-        report.judge if report.verdict == VIOLATED else "",
-        report.reason if report.verdict == VIOLATED else "",
-        *_ended_in(scenario, text, report.line),
-        tuple(account),
-        faults.condition(report.virtual_s or 0.0, settings.election_timeout_max_s, scenario.cluster.nodes),
-        settings.max_clock_drift if settings.lease_reads else None,
+        seed=seed,
+        judge=report.judge if violated else "",
+        reason=report.reason if violated else "",
+        step=step,
+        demand=demand,
+        account=tuple(account),
+        condition=faults.condition(report.virtual_s or 0.0, settings.election_timeout_max_s, scenario.cluster.nodes),
+        lease=settings.max_clock_drift if settings.lease_reads else None,
     )
 
 

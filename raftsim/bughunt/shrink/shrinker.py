@@ -91,7 +91,7 @@ class Shrinker:
         """In how many of the first `count` seeds the same check fails. These runs do not count in the budget."""
         text, best = self.best.text, self.best.played
         results = [played for seed in range(count) if (played := self._runner.play(text, seed)) is not None]
-        failed = [one for one in results if (one.signature, one.demand) == (best.signature, best.demand)]
+        failed = [played for played in results if (played.signature, played.demand) == (best.signature, best.demand)]
         return sum(self._is_to_blame(text, played) for played in failed)
 
     def _without_what_follows(self) -> None:
@@ -152,7 +152,9 @@ class Shrinker:
             raise Spent
         self._tried.add((text, seed))
         played = self._runner.play(text, seed)
-        self._budget.done += played is not None
+        if played is not None:
+            self._budget.done += 1
         steps = len(self.best.document["steps"])
-        self._tell(f"{self._budget.done:,} of {self._budget.runs:,} runs, {steps} step{'s' * (steps != 1)}")
+        noun = "step" if steps == 1 else "steps"
+        self._tell(f"{self._budget.done:,} of {self._budget.runs:,} runs, {steps} {noun}")
         return played

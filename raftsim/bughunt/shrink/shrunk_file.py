@@ -59,18 +59,23 @@ def result_of(shrinker: Shrinker, file: str, failing: int | None) -> Result:
     planted = f" with the planted bug {mutant}" if mutant else ""
     if len(account) > ACCOUNT:
         account = (*account[: ACCOUNT // 2], f"{'…':>9}", *account[-ACCOUNT // 2 + 1 :])
-    comment = [
-        *wrap(f"Fails{planted} by the judge {played.judge!r}: {played.reason}", _WIDTH),
-        "",
-        *account,
-        "",
-        *([] if failing is None else [f"{failing} of the seeds 0 to {SEEDS - 1} fail so."]),
-        f"Replay: {_replay(file, played.seed, mutant)}",
-    ]
+    comment = [*wrap(f"Fails{planted} by the judge {played.judge!r}: {played.reason}", _WIDTH), "", *account, ""]
+    if failing is not None:
+        comment.append(f"{failing} of the seeds 0 to {SEEDS - 1} fail so.")
+    comment.append(f"Replay: {_replay(file, played.seed, mutant)}")
     if "machine" in document:  # found from the working directory so far
         document = {**document, "machine": relative_to(folder_of(file), document["machine"])}
     text = write(document, comment)
-    return Result(file, text, played.judge, played.reason, played.seed, len(document["steps"]), failing, mutant)
+    return Result(
+        file=file,
+        text=text,
+        judge=played.judge,
+        reason=played.reason,
+        seed=played.seed,
+        steps=len(document["steps"]),
+        failing=failing,
+        mutant=mutant,
+    )
 
 
 def _replay(file: str, seed: int, mutant: str) -> str:

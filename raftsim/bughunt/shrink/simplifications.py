@@ -49,10 +49,11 @@ def fewer_servers(document: Document) -> Iterator[Document]:
 def _without_servers(document: Document, nodes: Any, names: list[str], gone: set[str]) -> Document:
     left = [name for name in names if name not in gone]
     renamed = dict(zip(left, Cluster.numbered(len(left)), strict=True)) if isinstance(nodes, int) else {}
-    steps = [other for step in document["steps"] if (other := _without(step, gone)) is not _GONE]
-    smaller = with_steps(document, steps)
+    steps = [_without(step, gone) for step in document["steps"]]
+    smaller = with_steps(document, [step for step in steps if step is not _GONE])
     expect = _without(smaller.pop("expect", []), gone)
-    smaller |= {} if expect is _GONE or not expect else {"expect": expect}
+    if expect and expect is not _GONE:
+        smaller["expect"] = expect
     smaller = _renamed(smaller, renamed)
     less = len(left) if isinstance(nodes, int) else [server for server in nodes if server["id"] in left]
     return {**smaller, "cluster": {**smaller.get("cluster", {}), "nodes": less}}
@@ -61,7 +62,8 @@ def _without_servers(document: Document, nodes: Any, names: list[str], gone: set
 def _without(value: Any, gone: set[str]) -> Any:
     """The rest of a value when these servers are removed from it."""
     if isinstance(value, list):
-        left = [item for item in (_without(item, gone) for item in value) if item is not _GONE]
+        reduced = [_without(item, gone) for item in value]
+        left = [item for item in reduced if item is not _GONE]
         return left if left or not value else _GONE
     if isinstance(value, dict):
         items = {key: _without(item, gone) for key, item in value.items() if key not in gone}
@@ -110,12 +112,15 @@ def _simpler(value: Any, key: str, *, times: bool) -> Iterator[Any]:
 
 def _shorter(seconds: float, text: str) -> Iterator[str]:
     """Shorter round times, the shortest first; then the same time, rounded, if that makes the text shorter."""
-    for time in [time for time in TIMES_S if time < seconds] + [seconds / 2]:
-        if (less := _rounded(time, 1)) < seconds:
+    round_times = [time for time in TIMES_S if time < seconds]
+    for time in [*round_times, seconds / 2]:
+        less = _rounded(time, 1)
+        if less < seconds:
             yield duration(less)
     for digits in (1, 2):
-        if len(other := duration(_rounded(seconds, digits))) < len(text):
-            yield other
+        rounded = duration(_rounded(seconds, digits))
+        if len(rounded) < len(text):
+            yield rounded
 
 
 def _rounded(seconds: float, digits: int) -> float:

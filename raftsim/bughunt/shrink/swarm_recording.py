@@ -65,7 +65,9 @@ def record(seed: int, storm_s: float, machine: str = "") -> Recording:
     recorder = _Recorder()
     run = Run(seed, [recorder.observe], machine=NamedMachine(machine) if machine else None)
     recorder.name_of = run.world.name_of
-    head = head_of(run.storm, f"swarm-{seed}") | ({"machine": machine} if machine else {})
+    head = head_of(run.storm, f"swarm-{seed}")
+    if machine:
+        head["machine"] = machine
     ending = run.play(storm_s)
     judge, text = (ending.judge, ending.text) if ending.verdict == "violated" else ("", "")
     return Recording(head, tuple(recorder.acts), ending.virtual_s, judge, text)
@@ -103,7 +105,10 @@ class _Recorder:
             self._act(event, verb, what[0], round(float(what[1]), 9))
         elif verb == "disk":
             name, fault, *value = what
-            self._act(event, *(("mend", name) if fault == "mend" else ("disk", name, *_FAULTS[fault](*value))))
+            if fault == "mend":
+                self._act(event, "mend", name)
+            else:
+                self._act(event, "disk", name, *_FAULTS[fault](*value))
 
     def _request(self, event: Event, node: str, request: Any) -> None:
         if isinstance(request, Command | Query):
@@ -152,7 +157,9 @@ def head_of(storm: Storm, name: str) -> Document:
 def _network(model: NetworkModel) -> Document:
     shares = {"loss": model.loss, "duplicate": model.duplicate}
     network = {"delay": _delay(model.delay), **{key: share for key, share in shares.items() if share}}
-    return network | ({"reorder": False} if model.fifo else {})
+    if model.fifo:
+        network["reorder"] = False
+    return network
 
 
 def _delay(delay: Delay) -> Any:

@@ -25,6 +25,14 @@ TAIL_S: Final = 2.0  # after the last act, until the run is over
 OF_THE_END: Final = {final_repair.CONVERGENCE: LIVENESS, final_repair.DURABILITY: DURABILITY, LOST: DURABILITY}
 _PATH: Final = "scenario/put-1/key-0"
 
+_ON_SERVER: Final[Mapping[str, Callable[[World, str], bool]]] = {  # an act on a server -> whether it has an effect now
+    "crash": lambda world, name: name in world.alive,
+    "restart": lambda world, name: name not in world.alive,
+    "wipe": lambda world, _: wipeable(world),  # one disk at a time, as the swarm does: a quorum can bear no more
+    "pause": lambda world, name: name in world.alive and not world.hosts[name].paused,
+    "resume": lambda world, name: world.hosts[name].paused,
+}
+
 
 @dataclass(frozen=True, slots=True)
 class Replayed:
@@ -69,15 +77,18 @@ def _in_time(world: World, acts: Sequence[Act]) -> Iterator[Act]:
     An election ends at another time here, and the later acts move with it. If another server wins, the two change
     places in them.
     """
-    late_s, names = 0.0, {name: name for name in world.names}
+    late_s = 0.0
+    names = {name: name for name in world.names}  # from the name in the recording to the name in this world
     for act in acts:
         if act.verb != LEAD:
             world.run(max(0.0, act.time_s + late_s - world.now))
         elif world.run_until(lambda: world.leader() is not None, TAIL_S):
             late_s = world.now - act.time_s
-            expected, winner = names.setdefault(act.what[0], act.what[0]), world.leader() or ""
+            expected = names.setdefault(act.what[0], act.what[0])
+            winner = world.leader() or ""
             names.setdefault(winner, winner)
-            names = {old: {expected: winner, winner: expected}.get(new, new) for old, new in names.items()}
+            swap = {expected: winner, winner: expected}
+            names = {old: swap.get(new, new) for old, new in names.items()}
         yield _with_target(world, Act(round(world.now, 6), act.verb, _renamed(act.what, names)))
 
 
@@ -91,7 +102,10 @@ def _with_target(world: World, act: Act) -> Act:
     if raft is None or act.what[1]:
         return act
     voters = {id: each.match for id, each in raft.progress.items() if id in raft.config.voters}
-    return replace(act, what=(act.what[0], world.name_of(max(voters, key=voters.__getitem__)))) if voters else act
+    if not voters:
+        return act
+    most_advanced = max(voters, key=voters.__getitem__)
+    return replace(act, what=(act.what[0], world.name_of(most_advanced)))
 
 
 def mending(world: World) -> list[Act]:
@@ -128,15 +142,6 @@ def perform(world: World, act: Act) -> bool:
     if act.verb in _REQUESTS:
         return _ask(world, act.verb, *act.what)
     return _fault(world, act)
-
-
-_ON_SERVER: Final[Mapping[str, Callable[[World, str], bool]]] = {  # an act on a server -> whether it has an effect now
-    "crash": lambda world, name: name in world.alive,
-    "restart": lambda world, name: name not in world.alive,
-    "wipe": lambda world, _: wipeable(world),  # one disk at a time, as the swarm does: a quorum can bear no more
-    "pause": lambda world, name: name in world.alive and not world.hosts[name].paused,
-    "resume": lambda world, name: world.hosts[name].paused,
-}
 
 
 def _fault(world: World, act: Act) -> bool:

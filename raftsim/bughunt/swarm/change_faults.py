@@ -87,8 +87,7 @@ class ChangeFaults:
         if world.leader() != leader:
             return
         followers = self._others(leader)
-        choices = ([name for name in self._losses.choose_disks() if name in followers] for _ in range(TRIES))
-        lost = next((names for names in choices if names), [])
+        lost = self._choose_disks(followers)
         if not lost:
             return
         for name in lost:
@@ -106,6 +105,14 @@ class ChangeFaults:
         recovered = world.run_until(lambda: settled(world), STUCK_S)  # a voter may need a snapshot in tiny chunks first
         problem = f"the loss of {', '.join(lost)} during a change blocks the cluster"
         demand(world, recovered or not is_secure, CONVERGENCE, problem)
+
+    def _choose_disks(self, followers: Sequence[str]) -> list[str]:
+        """Return random followers whose disks may be lost together now. The list is empty if none were found."""
+        for _ in range(TRIES):
+            lost = [name for name in self._losses.choose_disks() if name in followers]
+            if lost:
+                return lost
+        return []
 
     def _wait_until_secure(self, leader: str) -> bool:
         """Wait for earlier elections to end. Return whether no other server can depose the leader now."""
@@ -125,7 +132,9 @@ class ChangeFaults:
         The leader may or may not have noticed the failure. It is then isolated, has to hand over, or has a stalled
         disk. The end of the run classifies a block (blocks.py).
         """
-        world, rng, losses = self._world, self._rng, self._losses
+        world = self._world
+        rng = self._rng
+        losses = self._losses
         timeout_s = self._settings.election_timeout_max_s
         healthy = self._others(leader)
         victim = healthy.pop() if healthy and losses.tolerates(healthy[-1:]) else None
@@ -193,7 +202,8 @@ class ChangeFaults:
         not answer each refusal with another Append.
         """
         world, leader = self._world, self._world.leader()
-        if leader is None or not (others := self._others(leader)):
+        others = [] if leader is None else self._others(leader)
+        if not others:
             return
         follower, log = {world.ids[others[0]]}, leading(world).log
         last = log.last_index
@@ -203,7 +213,9 @@ class ChangeFaults:
             world.run(self._settings.heartbeat_interval_s / TURNS)
             for _, reply in replies.held:
                 assert isinstance(reply, AppendReply)
-                reply.ok, reply.index, (reply.hint_index, reply.hint_term) = False, last, hint
+                reply.ok = False
+                reply.index = last
+                reply.hint_index, reply.hint_term = hint
             if replies.held:
                 replies.deliver(len(replies.held))
         replies.drop()

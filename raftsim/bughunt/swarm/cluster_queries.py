@@ -50,7 +50,8 @@ def all_voters_have_their_disks(world: World, dead: Collection[str] = ()) -> boo
 
 def leading(world: World) -> Raft:
     """The Raft state of the leader."""
-    raft = raft_of(world, leader) if (leader := world.leader()) else None
+    leader = world.leader()
+    raft = raft_of(world, leader) if leader else None
     assert raft is not None, "no leader"
     return raft
 
@@ -69,5 +70,6 @@ def converged(world: World, broken: Collection[str] = ()) -> bool:
     """Whether the cluster is settled and every member except the `broken` ones has applied the whole log."""
     if not settled(world):
         return False
-    others = [world.hosts[name].node for name in members(world) if name not in broken]
-    return {other and other.applied_index for other in others} == {leading(world).log.last_index}
+    nodes = [world.hosts[name].node for name in members(world) if name not in broken]
+    applied = {None if node is None else node.applied_index for node in nodes}
+    return applied == {leading(world).log.last_index}

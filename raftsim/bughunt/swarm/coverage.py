@@ -36,9 +36,23 @@ DOUBT: Final = "outcome unknown to a client"
 
 RARE: Final = (FROM_SNAPSHOT, INSTALLED, ENTERED, LEFT, TRANSFERRED, HALTED, WIPED, RETURNED)
 FACTS: Final = (
-    DEPOSED, TWO_LEADERS, PRE_VOTE, FORCED, CUT_OFF, *RARE, BY_LEASE, DOUBLED, PAUSED, TORN, ROTTEN, FORGOTTEN, DOUBT,
-    STALE_DATA, KILLED_FOR_GOOD, SLOW_FAILOVER,
-)  # fmt: skip
+    DEPOSED,
+    TWO_LEADERS,
+    PRE_VOTE,
+    FORCED,
+    CUT_OFF,
+    *RARE,
+    BY_LEASE,
+    DOUBLED,
+    PAUSED,
+    TORN,
+    ROTTEN,
+    FORGOTTEN,
+    DOUBT,
+    STALE_DATA,
+    KILLED_FOR_GOOD,
+    SLOW_FAILOVER,
+)
 
 
 class Coverage:
@@ -57,20 +71,20 @@ class Coverage:
         self._configs: dict[str, Any] = {}
         self._on: dict[str, Any] = {
             events.CONFIG: self._config,
-            events.CRASH: lambda node, *_: self._leads.pop(node, None),
+            events.CRASH: self._crash,
             events.DELIVER: self._delivered,
             events.DUPLICATE: lambda *_: self._see(DOUBLED),
-            events.FAULT: lambda _, __, fault: self._see(STALE_DATA, fault[0] == "stale data"),
+            events.FAULT: self._fault,
             events.HALT: lambda *_: self._see(HALTED),
             events.MEMORY: lambda *_: self._see(FORGOTTEN),
             events.OUTCOME: self._outcome,
             events.PAUSE: lambda *_: self._see(PAUSED),
             events.READ: self._read,
             events.REQUEST: self._request,
-            events.RESTORE: lambda node, now, _: self._see(INSTALLED, now > self._started[node]),
+            events.RESTORE: self._restore,
             events.RESUME: self._resume,
             events.ROLE: self._role,
-            events.SEND: lambda _, __, message: self._see(FORCED, getattr(message, "force", False)),
+            events.SEND: self._send,
             events.START: self._start,
             events.WIPE: lambda *_: self._see(WIPED),
             events.WRITE: self._write,
@@ -90,6 +104,18 @@ class Coverage:
         self._last[node] = restored.base_index + len(restored.entries)
         self._configs.pop(node, None)
         self._see(FROM_SNAPSHOT, restored.snapshot is not None)
+
+    def _crash(self, node: str, _: float, __: Any) -> None:
+        self._leads.pop(node, None)
+
+    def _fault(self, _: str, __: float, fault: Any) -> None:
+        self._see(STALE_DATA, fault[0] == "stale data")
+
+    def _restore(self, node: str, now: float, _: Any) -> None:
+        self._see(INSTALLED, now > self._started[node])  # at a start, a server restores its own snapshot
+
+    def _send(self, _: str, __: float, message: Any) -> None:
+        self._see(FORCED, getattr(message, "force", False))
 
     def _role(self, node: str, _: float, change: Any) -> None:
         self._see(PRE_VOTE, change.role == PRE_CANDIDATE)
@@ -127,7 +153,9 @@ class Coverage:
         """
         config = self._configs.get(node)
         alone = config is None or len(config.voters) == 1
-        self._see(BY_LEASE, not alone and self._asked.get(node) == now != self._resumed.get(node))
+        took_no_time = self._asked.get(node) == now
+        just_resumed = self._resumed.get(node) == now
+        self._see(BY_LEASE, not alone and took_no_time and not just_resumed)
 
     def _resume(self, node: str, now: float, _: None) -> None:
         self._resumed[node] = now

@@ -69,7 +69,12 @@ class Weather:
                 duplicate=rng.choice([0, 0.1]),
                 fifo=rng.random() < 0.2,
             ),
-            disk=DiskModel(0.0001, rng.choice([0.0005, 0.02]), 0.0001, rng.choice([0.001, 0.5])),
+            disk=DiskModel(
+                sync_min_s=0.0001,
+                sync_max_s=rng.choice([0.0005, 0.02]),
+                save_min_s=0.0001,
+                save_max_s=rng.choice([0.001, 0.5]),
+            ),
             settings=Settings(
                 pre_vote=rng.random() < 0.7,
                 check_quorum=rng.random() < 0.7,

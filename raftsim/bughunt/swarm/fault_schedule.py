@@ -71,25 +71,28 @@ class Storm:
         self.changing = Random(f"{seed}/disks").random() < CHANGING
         if self.changing:
             self.drift = self.drift or 0.01
-        self._disk_rng = disk_rng = Random(f"{seed}/disk faults")
-        self.disk_faults = disk_rng.choice([0, 0.1, 0.3])
-        self.form: Form = disk_rng.choice(FORMS)
+        self._disk_rng = Random(f"{seed}/disk faults")
+        self.disk_faults = self._disk_rng.choice([0, 0.1, 0.3])
+        self.form: Form = self._disk_rng.choice(FORMS)
         weather = Weather.draw(self.rng)
         if self.changing:
             weather = replace(weather, change=0.2, wipe=0.05)
-        self.weather = weather = weather.with_leases(self.drift) if self.drift else weather
+        if self.drift:
+            weather = weather.with_leases(self.drift)
         if Random(f"{seed}/limits").random() < FEW:
-            self.weather = weather = weather.with_little_room()
+            weather = weather.with_little_room()
         self._sizes = Random(f"{seed}/sizes")
         largest = LARGEST_BYTES if machine is None else NodeSettings().max_command_bytes
-        self.weather = weather = weather.with_sizes(self._sizes.choice([1, 1000]), largest)
+        weather = weather.with_sizes(apply_batch_entries=self._sizes.choice([1, 1000]), max_command_bytes=largest)
+        self.weather = weather
         self.steadiness = steadiness or Steadiness()
         self._windows = Random(f"{seed}/windows")
         self._until: dict[str, float] = {}  # server -> when it may go up, or down, again
         self._storming = False
         self._coverage = Coverage()
         self.seen = self._coverage.seen
-        size, self.raft_protocol = self.rng.choice(sizes), self.rng.choice([2, 3])
+        size = self.rng.choice(sizes)
+        self.raft_protocol = self.rng.choice([2, 3])
         self.founded = self.rng.random() < 0.7 or not weather.settings.pre_vote
         self.world = World(
             size,
@@ -138,24 +141,35 @@ class Storm:
             self.world.submit(self._sizes.choice(self.world.names), write(self.world, "large", "x" * LARGEST_BYTES))
 
     def _break_or_mend(self) -> None:
-        weather, luck, name = self.weather, self.rng.random(), self.rng.choice(self.world.names)
+        """Repair the cluster, or inject at most one fault. Each fault has its probability in `weather`."""
+        weather = self.weather
+        luck = self.rng.random()
+        name = self.rng.choice(self.world.names)
         if luck > 0.85:
             self._mend()
-        elif luck < weather.crash:
-            self._crash(name)
-        elif (luck := luck - weather.crash) < weather.cut:
-            lose_links = partial(self.world.isolate, refused=True)
-            cuts: list[Callable[[str], None]] = [self.world.isolate, lose_links, self._split, self._cut]
-            self.rng.choice(cuts)(name)
-        elif (luck := luck - weather.cut) < weather.pause:
-            if name in self.world.alive and not self.world.hosts[name].paused:
-                self.world.pause(name)
-        elif (luck := luck - weather.pause) < weather.change:
-            self._change(name)
-        elif (luck := luck - weather.change) < weather.transfer:
-            self._transfer(name)
-        elif luck - weather.transfer < weather.wipe:
-            self._lose_disks()
+            return
+        faults: list[tuple[float, Callable[[str], None]]] = [
+            (weather.crash, self._crash),
+            (weather.cut, self._cut_links),
+            (weather.pause, self._pause),
+            (weather.change, self._change),
+            (weather.transfer, self._transfer),
+            (weather.wipe, lambda _: self._lose_disks()),
+        ]
+        for probability, inject in faults:
+            if luck < probability:
+                inject(name)
+                return
+            luck -= probability
+
+    def _cut_links(self, name: str) -> None:
+        lose_links = partial(self.world.isolate, refused=True)
+        cuts: list[Callable[[str], None]] = [self.world.isolate, lose_links, self._split, self._cut]
+        self.rng.choice(cuts)(name)
+
+    def _pause(self, name: str) -> None:
+        if name in self.world.alive and not self.world.hosts[name].paused:
+            self.world.pause(name)
 
     def _crash(self, name: str) -> None:
         world, steadiness = self.world, self.steadiness
@@ -241,7 +255,7 @@ class Storm:
             corruptible_bytes = self.world.disk(name).rottable() if name in self.world.alive else 0
             if corruptible_bytes and self._loss_rng.random() < 0.5:
                 self.losses.corrupt_log(name, self._loss_rng.randrange(corruptible_bytes))
-                self.seen[ROTTEN] += name in self.losses.corrupt
+                self.seen[ROTTEN] += int(name in self.losses.corrupt)
             else:
                 self.losses.wipe(name)
                 if self._loss_rng.random() < 0.5:
@@ -251,7 +265,8 @@ class Storm:
         """Make one to three changes at once; changes of more than one vote need joint consensus."""
         world, rng = self.world, self.rng
         if len(world.names) < MAX_SERVERS and rng.random() < 0.3:
-            world.add(new := f"n{len(world.names) + 1}")
+            new = f"n{len(world.names) + 1}"
+            world.add(new)
             chosen = {new: LEARNER}
         else:
             count = min(rng.choice([1, 1, 2, 3]), len(world.names))

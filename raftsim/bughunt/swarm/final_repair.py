@@ -8,12 +8,15 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
-from raftsim.bughunt.swarm.client_requests import index_of, read, write
-from raftsim.bughunt.swarm.cluster_queries import converged, members, settled
+from raftsim.bughunt.swarm.client_requests import get, index_of, put, read, write
+from raftsim.bughunt.swarm.cluster_queries import converged, leading, members, settled
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import OK, REFUSED, Command, Outcome, Query
 from raftsim.sim.world import World
+
+# Scripts import `get`, `put`, `leading`, and `members` from here, along with `elected`.
+__all__ = ["elected", "get", "leading", "members", "put"]
 
 CALM_S: Final = 6.0  # requests that waited for a leader (up to 5 s) are done or given up, removals too
 AGREE_S: Final = 20.0
@@ -68,7 +71,7 @@ def _agree(world: World, dead: Collection[str]) -> bool:
     for _ in range(LOOKS):
         if world.run_until(lambda: settled(world), AGREE_S):
             return True
-        rafts = [node.raft for host in world.hosts.values() if (node := host.node) is not None]
+        rafts = [host.node.raft for host in world.hosts.values() if host.node is not None]
         newest = max(rafts, key=lambda raft: (raft.log.last_term, raft.log.last_index))
         _keep_only(world, [world.name_of(id) for id in newest.config.members()], dead)
     return False
@@ -106,7 +109,8 @@ def converge(world: World, broken: Collection[str] = ()) -> None:
 
 def _comes_together(world: World, broken: Collection[str]) -> bool:
     """Wait until the cluster has converged. Returns False if it makes no progress within STUCK_S."""
-    end, before = world.now + CONVERGE_S, _distance(world)
+    end = world.now + CONVERGE_S
+    before = _distance(world)
     while world.now < end:
         if world.run_until(lambda: converged(world, broken), min(STUCK_S, end - world.now)):
             return True

@@ -29,7 +29,8 @@ def fail_over_on_slow_network(world: World, settings: Settings, rng: Random, bro
     The cluster must have converged, apart from the `broken` servers. If it has no quorum without the leader, the leader
     restarts immediately.
     """
-    old_leader, config = world.name_of(leading(world).id), leading(world).config
+    old_leader = world.name_of(leading(world).id)
+    config = leading(world).config
     others = [world.ids[name] for name in members(world) if name != old_leader and name not in broken]
     delay_s = rng.choice(DELAYS) * _shortest_timeout_s(settings)
     jitter = rng.choice(JITTERS)

@@ -93,10 +93,18 @@ def play_traced(
     """
     # Its servers and settings are drawn as well, and the file begins with them.
     storm = Run(seed, machine=machine).storm
-    settings, servers = storm.weather.settings, dict(storm.world.ids)
-    lease_s = settings.lease_s if settings.lease_reads else 0.0
-    room = settings.max_uncommitted_bytes
-    with TraceWriter(path, Header(TRACE_NAME, "", seed, servers, __version__, mutant, lease_s, room)) as trace:
+    settings = storm.weather.settings
+    header = Header(
+        file=TRACE_NAME,
+        scenario="",
+        seed=seed,
+        servers=dict(storm.world.ids),
+        version=__version__,
+        mutant=mutant,
+        lease_s=settings.lease_s if settings.lease_reads else 0.0,
+        uncommitted_bytes=settings.max_uncommitted_bytes,
+    )
+    with TraceWriter(path, header) as trace:
         run = Run(seed, [trace], machine=machine)
         ending = run.play(for_s)
         broken = ending.verdict == "violated"
@@ -121,7 +129,8 @@ class Run:
         self._hash = blake2b(digest_size=16)
         self._lines: list[str] = []  # not in the digest yet
         self._told = 0  # events that are in the digest
-        self._time, self._stamp = -1.0, ""  # of the last event: many events have the same time
+        self._time = -1.0  # of the last event
+        self._stamp = ""  # that time as text, cached because many events have the same time
         steady = {
             "up_s": rng.choice([0, 0.2, 2]),
             "down_s": rng.choice([0, 0.2, 2]),
@@ -148,16 +157,26 @@ class Run:
             verdict, judge, text = self._play(for_s)
         except InvariantViolated as violated:
             violation = violated.violation
-            verdict, judge, text = "violated", violation.invariant, f"at {violation.time:.6f} s: {violation.sentence}"
+            verdict = "violated"
+            judge = violation.invariant
+            text = f"at {violation.time:.6f} s: {violation.sentence}"
             if beyond := self.storm.losses.beyond:
-                verdict, text = "unrecoverable", f"{beyond}; {text}"
+                verdict = "unrecoverable"
+                text = f"{beyond}; {text}"
         history = self.clients.history()
         self._lines.extend(f"{operation}\n" for operation in history)
         self._flush()
         return Ending(
-            verdict, judge, text, dict(sorted(self.storm.seen.items())), self._drawn(for_s), len(history),
-            self.world.events, self.world.now, self._hash.hexdigest(),
-        )  # fmt: skip
+            verdict=verdict,
+            judge=judge,
+            text=text,
+            facts=dict(sorted(self.storm.seen.items())),
+            drawn=self._drawn(for_s),
+            operations=len(history),
+            events=self.world.events,
+            virtual_s=self.world.now,
+            digest=self._hash.hexdigest(),
+        )
 
     def _play(self, for_s: float) -> tuple[Verdict, str, str]:
         """Return the verdict, and the check and the reason unless it's a pass. Raises InvariantViolated."""
@@ -203,7 +222,9 @@ class Run:
 
     def _recover_with_all_survivors(self) -> Block | None:
         """Repair every server that isn't dead, and check that the cluster works. Return an unavoidable block."""
-        world, weather, losses = self.world, self.storm.weather, self.storm.losses
+        world = self.world
+        weather = self.storm.weather
+        losses = self.storm.losses
         final_repair.repair(world, losses.dead, losses.corrupt)
         block = find_block(world, losses)
         if block is not None:
@@ -240,8 +261,12 @@ class Run:
         reach it.
         """
         world, settings = self.world, self.storm.weather.settings
-        odd = ["stuck", "bridged"] if len(world.names) > 3 else ["stuck"]
-        how = self._rng.choice(["dead", "frozen", "alone", *(odd if settings.check_quorum else [])])
+        ways = ["dead", "frozen", "alone"]
+        if settings.check_quorum:
+            ways.append("stuck")
+            if len(world.names) > 3:
+                ways.append("bridged")
+        how = self._rng.choice(ways)
         if how == "stuck":
             world.disk(name).stall()
             return
@@ -279,7 +304,9 @@ class Run:
 
         Return the reason if linearizability couldn't be decided, or else an empty string.
         """
-        history, model, world = self.clients.history(), Map(), self.world
+        history = self.clients.history()
+        model = Map()
+        world = self.world
         violations = [*freshness(history, model), *exactly_once(history, model)]
         if final is not None:
             violations += lost_writes(history, final, world.now, model)
@@ -303,7 +330,7 @@ class Run:
         """
         leader = self.world.leader()
         if self.broken and leader is not None and self._rng.random() < 0.5:
-            self.broken = self.broken - {min(self.broken)} | {leader}
+            self.broken = (self.broken - {min(self.broken)}) | {leader}
         return self.broken
 
     def _drawn(self, for_s: float) -> dict[str, Any]:
@@ -325,7 +352,8 @@ class Run:
 
     def _note(self, event: Event) -> None:
         if event.time != self._time:
-            self._time, self._stamp = event.time, repr(event.time)
+            self._time = event.time
+            self._stamp = repr(event.time)
         self._lines.append(f"{self._stamp} {event.node} {event.kind}\n")
         if len(self._lines) == LINES:
             self._flush()
@@ -341,7 +369,8 @@ class Run:
 
 def _load(rng: Random) -> Load:
     """Random numbers of clients and settings; together they send a few requests a second, or a few dozen."""
-    clients, rate = rng.choice([1, 2, 4, 8]), rng.choice([3, 12, 36])
+    clients = rng.choice([1, 2, 4, 8])
+    rate = rng.choice([3, 12, 36])
     answer_timeout_s, patience_s = rng.choice([(0.05, 0.2), (0.5, 5.0), (2.0, 5.0)])
     # An open loop sends requests even if the cluster cannot answer, which is slow to simulate: not too often.
     open_loop = rng.random() < 0.3

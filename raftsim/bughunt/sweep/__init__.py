@@ -1,9 +1,11 @@
 """Sweeps: run many seeds of a scenario or of the swarm in parallel, and summarize the results.
 
-- `subjects.py`: what a sweep can run, and how soon the swarm finds a planted bug
-- `process_pool.py`: where it runs
-- `seed_result.py`: the result of one seed, and of all together
-- `sweep_output.py`: the files of a sweep
+- `subjects.py`: what a sweep can run
+- `process_pool.py`: runs the seeds in parallel; `named_executors.py`: Dask and custom executors
+- `seed_result.py`: the result of one seed, and the signature that groups failures
+- `tally.py`: the combined results; `saved_state.py`: the files from which a sweep resumes
+- `sweep_output.py`: the final result as JSON or, using `junit_xml.py`, as JUnit XML
+- `mutant_hunt.py`: how many seeds the swarm needs to find a mutant
 
 A result depends on the subject and the seed alone, and the tally does not depend on the order of results. So it does
 not matter where a sweep runs.

@@ -64,17 +64,28 @@ def hunt(mutant: str, seeds: Iterable[int], wanted: int, storm_s: float) -> Hunt
     package = Planted(mutant)
     play = package.module("bughunt.swarm.swarm_run").play
     judges: Counter[str] = Counter()
-    played, first, began = 0, None, process_time()
+    played = 0
+    first = None
+    began = process_time()
     for seed in seeds:
         played += 1
         if judge := _judge(play, seed, storm_s):
-            first = seed if first is None else first
+            if first is None:
+                first = seed
             judges[judge] += 1
         if judges.total() == wanted:
             break
     spent_s = process_time() - began
     package.close()
-    return Hunt(mutant, played, judges.total(), wanted, first, dict(judges.most_common()), spent_s)
+    return Hunt(
+        mutant,
+        seeds=played,
+        finds=judges.total(),
+        wanted=wanted,
+        first=first,
+        judges=dict(judges.most_common()),
+        cpu_s=spent_s,
+    )
 
 
 def _judge(play: Callable[[int, float], Any], seed: int, storm_s: float) -> str:
@@ -103,5 +114,8 @@ def _falls(falling: Callable[[float], float], level: float) -> float:
     low, high = 0.0, 1.0
     for _ in range(_HALVINGS):
         middle = (low + high) / 2
-        low, high = (middle, high) if falling(middle) > level else (low, middle)
+        if falling(middle) > level:
+            low = middle
+        else:
+            high = middle
     return high

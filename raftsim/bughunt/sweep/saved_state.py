@@ -55,7 +55,8 @@ class Folder:
             raise BadState(f"{file}: not the state of a sweep") from None
         if schema != STATE_SCHEMA:
             raise BadState(f"{file}: written by another version of raftsim")
-        if differing := sorted(key for key in {*sweep, *self._identity} if sweep.get(key) != self._identity.get(key)):
+        differing = sorted(key for key in {*sweep, *self._identity} if sweep.get(key) != self._identity.get(key))
+        if differing:
             raise BadState(f"{file}: the state of another sweep, which differs in: {', '.join(differing)}")
         return tally
 

@@ -68,9 +68,16 @@ class Swarm:
         )
         verdict = {"pass": PASS, "violated": FAILED, "blocked": BLOCKED}.get(ending.verdict, VACUOUS)
         return Result(
-            seed, verdict, ending.judge, ending.text, ending.facts, ending.drawn, ending.events, ending.virtual_s,
-            ending.digest,
-        )  # fmt: skip
+            seed,
+            verdict,
+            judge=ending.judge,
+            text=ending.text,
+            facts=ending.facts,
+            drawn=ending.drawn,
+            events=ending.events,
+            virtual_s=ending.virtual_s,
+            digest=ending.digest,
+        )
 
     def replay(self, seed: int) -> str:
         return f"raftsim sweep {SWARM} -seeds={seed}..{seed}{self._flags}"
@@ -123,9 +130,15 @@ class Story:
             judge += f", line {report.line}"
         text = report.reason.removeprefix(f"{_INVARIANT}{report.judge}, ")
         return Result(
-            seed, _VERDICTS.get(report.verdict, VACUOUS), judge, text, dict(sorted(coverage.seen.items())), {},
-            report.events or 0, report.virtual_s or 0.0, report.digest or "",
-        )  # fmt: skip
+            seed,
+            _VERDICTS.get(report.verdict, VACUOUS),
+            judge=judge,
+            text=text,
+            facts=dict(sorted(coverage.seen.items())),
+            events=report.events or 0,
+            virtual_s=report.virtual_s or 0.0,
+            digest=report.digest or "",
+        )
 
     def replay(self, seed: int) -> str:
         return f"raftsim run {shell_word(self.file)} -seed={seed}{flag(self.mutant)}"

@@ -44,7 +44,6 @@ class Tally:
         if result.seed in self.done:
             return
         self.done.add(result.seed)
-        self.passed += result.verdict == PASS
         self.events += result.events
         self.virtual_s += result.virtual_s
         self.work_s += result.wall_s
@@ -52,7 +51,9 @@ class Tally:
             if times:
                 count, first = self.seen.get(fact, (0, result.seed))
                 self.seen[fact] = count + 1, min(first, result.seed)
-        if result.verdict != PASS:
+        if result.verdict == PASS:
+            self.passed += 1
+        else:
             self._group(result)
 
     def _group(self, result: Result) -> None:
@@ -89,8 +90,10 @@ class Tally:
     def from_plain(plain: dict[str, Any]) -> Tally:
         """Raises KeyError, TypeError or ValueError for a value that is no tally."""
         tally = Tally({seed for first, last in plain["done"] for seed in range(first, last + 1)})
-        tally.passed, tally.events = int(plain["passed"]), int(plain["events"])
-        tally.virtual_s, tally.work_s = float(plain["virtual_s"]), float(plain["work_s"])
+        tally.passed = int(plain["passed"])
+        tally.events = int(plain["events"])
+        tally.virtual_s = float(plain["virtual_s"])
+        tally.work_s = float(plain["work_s"])
         tally.groups = {
             name: Group(verdict, judge, text, list(seeds))
             for name, (verdict, judge, text, seeds) in plain["groups"].items()

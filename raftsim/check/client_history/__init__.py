@@ -1,9 +1,13 @@
-"""Checkers of the clients' history: they see operations and their results alone, of any system.
+"""Checkers of the clients' history. They see only operations and their results, so they work for any system.
 
-- `linearizable.py` decides by the stages of `decision_procedures.py`, on the parts that `independent_histories.py`
-  makes of a history, and finds the few operations that show a violation
-- `client_guarantees.py`: checks that need no search
-- `models.py`: registers and maps, and the verdict; `history_files.py`: readers of histories in files
+- `operation.py`, `models.py`, and `verdict.py`: an operation, the data types that it acts on, and the result of a check
+- `linearizable.py`: the linearizability checker. It first tries `claimed_order.py`. It then splits the history
+  (`independent_histories.py`), simplifies each part (`simplify.py`), and tries `zones.py`, `state_sweep.py`, and
+  `depth_first_search.py` in that order.
+- `evidence.py` and `fewest_operations.py`: explain a violation
+- `client_guarantees.py`: weaker guarantees that need no search
+- `jepsen_reader.py` and `porcupine_reader.py`: read history files, using `edn_parser.py` and `history_files.py`
 
-A history that no stage decides is unknown. Limits are counts, never times: a verdict is the same on every machine.
+If no stage decides a history, the result is unknown. All limits are counts rather than times, so the result is the same
+on every machine.
 """

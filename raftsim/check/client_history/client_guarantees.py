@@ -28,24 +28,24 @@ HISTORY_RULES: Final[Mapping[str, str]] = {
     EXACTLY_ONCE: "every write takes effect once, at an index of its own",
 }
 
+Seen = tuple[Fact, Operation]  # a value, and the operation that set or found it
+
 
 def broken_guarantees(history: list[Operation], final: Mapping[str, Value], at: float, model: Model) -> list[Violation]:
     """The violations of all rules in this file. `final`: the values of the keys at time `at`, after all operations."""
     return [*freshness(history, model), *exactly_once(history, model), *lost_writes(history, final, at, model)]
 
 
-# Checks reads as they return, O(1) for each: a weak form of linearizability that needs no search and names the read.
-#
-# A value is over once a newer one was there: another value was written, or found by a read, in an operation that was
-# called after the first value was known. An operation that is called after the *answer* to that one must not find the
-# old value again: neither for the client that wrote or read the newer value (read your writes, monotonic reads) nor for
-# any other. Only values that one operation sets are checked: they cannot come back.
-
-Seen = tuple[Fact, Operation]  # a value, and the operation that set or found it
-
-
 class Freshness:
-    """Give it every operation twice: to `called`, and, complete, to `returned`, both in the order of time."""
+    """Checks each read as it returns, in O(1). This is a weak form of linearizability that identifies the stale read.
+
+    Pass every operation to `called` and, once complete, to `returned`, both in time order.
+
+    A value is obsolete once a newer one has appeared: an operation that was called after the first value was known
+    wrote or read another value. No operation that is called after *that* operation returns may find the old value,
+    whether it comes from the same client (read your writes, monotonic reads) or from any other. Only values that a
+    single operation sets are checked, because they can't come back.
+    """
 
     def __init__(self, model: Model) -> None:
         self._model = model
@@ -67,8 +67,9 @@ class Freshness:
         if operation.returned is None or self._model.keys(operation) != (operation.key,):
             return None
         effect = self._model.effect(operation, (operation.key,))
-        violation = next((self._judge(fact, operation, floor) for fact in effect.finds), None)
-        for fact in (*effect.finds, *([effect.sets] if effect.sets else [])):
+        violation = self._judge(effect.finds[0], operation, floor) if effect.finds else None
+        facts = (*effect.finds, effect.sets) if effect.sets else effect.finds
+        for fact in facts:
             if fact[1] is not None:
                 self._known.setdefault(fact, operation.returned)
                 self._newest[operation.key] = _newest(self._newest.get(operation.key, []), (fact, operation))
@@ -108,7 +109,8 @@ def freshness(history: Iterable[Operation], model: Model) -> list[Violation]:
         events.append((operation.called, 0, number, operation))
         if operation.returned is not None:
             events.append((operation.returned, 1, number, operation))
-    judge, violations = Freshness(model), []
+    judge = Freshness(model)
+    violations = []
     for _, is_return, _, operation in sorted(events, key=lambda event: event[:3]):
         if not is_return:
             judge.called(operation)
@@ -123,7 +125,7 @@ def _newest(seen: list[Seen], new: Seen) -> list[Seen]:
     A read finds at most one of these values, so the other one is there to compare with.
     """
     best: dict[Fact, Seen] = {}
-    for fact, operation in sorted([*seen, new], key=lambda one: one[1].called, reverse=True):
+    for fact, operation in sorted([*seen, new], key=lambda pair: pair[1].called, reverse=True):
         best.setdefault(fact, (fact, operation))
     return list(best.values())[:2]
 
@@ -133,9 +135,6 @@ def _broken(operation: Operation, newer: Operation, model: Model) -> str:
         return FRESH_READS
     writes = model.effect(newer, (newer.key,)).sets is not None
     return READ_YOUR_WRITES if writes else MONOTONIC_READS
-
-
-# No acknowledged write is lost: every write that was answered, or read, is there at the end, or was replaced.
 
 
 @dataclass(slots=True)
@@ -155,8 +154,9 @@ class _Write:
 def lost_writes(history: Iterable[Operation], final: Mapping[str, Value], at: float, model: Model) -> list[Violation]:
     """The writes that are missing in `final`, the values of the keys at time `at`, when no operation was under way.
 
-    For values that one operation sets. A write is missing if the final value of its key cannot have come after it: it
-    was written before the write was called, or it has a lower index.
+    Every write that was acknowledged or read must be there at the end, or have been replaced. This applies to values
+    that a single operation sets. A write is missing if the final value of its key cannot have come after it: it was
+    written before the write was called, or it has a lower index.
     """
     violations = []
     for key, writes in sorted(_writes(checked(history), model).items()):
@@ -189,7 +189,8 @@ def _writes(history: list[Operation], model: Model) -> dict[str, list[_Write]]:
         for write in of_key:
             read = reads.get((key, write.value))
             if write.value is not None and read is not None and (write.known is None or read < write.known):
-                write.known, write.how = read, "read"
+                write.known = read
+                write.how = "read"
     return writes
 
 
@@ -202,13 +203,12 @@ def _lost(key: str, value: Value, write: _Write, at: float) -> Violation:
     return Violation(DURABILITY, at, write.operation.process, sentence)
 
 
-# Exactly once: every write has one place in the system's order, and every place has one write. O(1) for each operation.
-#
-# For values that one operation alone sets, and operations that report the index of the value that they set or read.
-
-
 def exactly_once(history: Iterable[Operation], model: Model) -> list[Violation]:
-    """The writes that took effect twice, or that share a place. Give the operations in the order of their returns."""
+    """Return the writes that took effect twice, or that share a place in the system's order. O(1) per operation.
+
+    Pass the operations in the order of their returns. This applies to values that a single operation sets, and to
+    operations that report the index of the value they set or read.
+    """
     places: dict[Fact, tuple[int, Operation]] = {}
     facts: dict[int, tuple[Fact, Operation]] = {}
     takers: dict[Fact, Operation] = {}  # the check-and-set that replaced a value

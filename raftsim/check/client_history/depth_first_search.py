@@ -62,7 +62,7 @@ class Search:
                 return [_place(base, bits, used, after)]  # it changes nothing: to do it now excludes no order
             if self._may_leave(state, step, position, base, bits):
                 later.append((step.returned, _place(base, bits, used, after)))
-        later.sort(key=lambda one: one[0], reverse=True)
+        later.sort(key=lambda pair: pair[0], reverse=True)
         return [*self._by_open(place, horizon), *(after for _, after in later)]
 
     def _by_open(self, place: Place, horizon: float) -> Iterator[Place]:

@@ -77,7 +77,8 @@ class _Reader:
         return _text(token) if token.startswith('"') and "\\" in token else token
 
     def _collection(self, token: str, depth: int) -> Form:
-        items, opened = [], self.line
+        items = []
+        opened = self.line
         while (next_token := self.token()) != _CLOSED_BY[token]:
             if next_token == "":
                 raise BadHistory(opened, f'"{token}" is never closed')

@@ -24,7 +24,11 @@ class Evidence:
 
     def __init__(self, parts: Parts, keys: tuple[str, ...], violated: Callable[[Partition], bool]) -> None:
         self._operations = [parts.history[number] for number in parts.operations(keys)]
-        self._returns = sorted((o.returned, n) for n, o in enumerate(self._operations) if o.returned is not None)
+        self._returns = sorted(
+            (operation.returned, number)
+            for number, operation in enumerate(self._operations)
+            if operation.returned is not None
+        )
         self._parts = parts
         self._keys = keys
         self._violated = violated
@@ -49,13 +53,18 @@ class Evidence:
         sweep = Sweep(tidy(self._part(self._operations)), LIMITS, foresee=False)
         with suppress(GaveUp):
             sweep.run()
-        legal, stride = sweep.returns, 1
+        legal = sweep.returns
+        stride = 1
         while legal + stride < len(self._returns) and not self._is_illegal(legal + stride):
-            legal, stride = legal + stride, 2 * stride
+            legal += stride
+            stride *= 2
         illegal = min(legal + stride, len(self._returns))
         while illegal - legal > 1:
             middle = (legal + illegal) // 2
-            legal, illegal = (legal, middle) if self._is_illegal(middle) else (middle, illegal)
+            if self._is_illegal(middle):
+                illegal = middle
+            else:
+                legal = middle
         return illegal
 
     def _is_illegal(self, count: int) -> bool:
@@ -64,7 +73,7 @@ class Evidence:
     def _states(self, count: int, prefix: Sequence[Operation]) -> tuple[Mapping[str, Value], ...] | None:
         """All possible states after `count` returns, if the calls of `prefix` are known."""
         known = {number for _, number in self._returns[:count]}
-        before = [o if n in known else _pending(o) for n, o in enumerate(prefix)]
+        before = [operation if number in known else _pending(operation) for number, operation in enumerate(prefix)]
         part = self._part(before)
         for rename in (False, True):  # first with the names of all values; without them if those are too many
             sweep = Sweep(tidy(part, leave_out=False, rename=rename), LIMITS)

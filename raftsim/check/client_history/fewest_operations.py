@@ -23,8 +23,12 @@ def fewest(counterexample: Counterexample, model: Model) -> list[Operation]:
 
     def shows(part: Sequence[Operation]) -> bool:
         kept = [effects[id(operation)] for operation in (*part, counterexample.last)]
-        needed = written if any(one.misses for one in kept) else written & {fact for one in kept for fact in one.finds}
-        if not needed <= {one.sets for one in kept} | {None}:
+        if any(effect.misses for effect in kept):
+            needed = written
+        else:
+            needed = written & {fact for effect in kept for fact in effect.finds}
+        kept_writes = {effect.sets for effect in kept}
+        if not needed <= kept_writes | {None}:
             return False
         return linearizable([*part, counterexample.last], model).verdict == VIOLATED
 

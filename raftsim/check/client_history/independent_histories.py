@@ -103,7 +103,7 @@ class Parts:
         steps = []
         for number in self.operations(keys):
             operation, effect = self.history[number], self.effects[number]
-            sets = effect.sets and (slots[effect.sets[0]], effect.sets[1])
+            sets = None if effect.sets is None else (slots[effect.sets[0]], effect.sets[1])
             finds = tuple((slots[key], value) for key, value in effect.finds if key in slots)
             misses = tuple((slots[key], value) for key, value in effect.misses if key in slots)
             returned = NEVER if operation.returned is None else operation.returned

@@ -39,8 +39,11 @@ class _Event:
 
 def read_jepsen(text: str) -> History:
     """The history in `text`. Raises BadHistory."""
-    maps = [(line, one) for line, form in forms(text) for one in (form if isinstance(form, list) else [form])]
-    events = [_event(line, place, one) for place, (line, one) in enumerate(maps)]
+    maps: list[tuple[int, Form]] = []
+    for line, form in forms(text):
+        items = form if isinstance(form, list) else [form]  # a file has one vector of maps, or one map after another
+        maps += [(line, item) for item in items]
+    events = [_event(line, place, item) for place, (line, item) in enumerate(maps)]
     events = [event for event in events if not event.process.startswith(":")]  # without the nemesis
     keyed = all(_has_key(event) for event in events)
     operations = [
@@ -91,7 +94,8 @@ def _operation(asked: _Event, answer: _Event | None, *, keyed: bool) -> Operatio
         if not isinstance(value, list) or len(value) != _PAIR:
             raise BadHistory(asked.line, f"the value of :cas is [expected new], got {shown(value):.60}")
         expected, new = map(_found, value)
-        return Operation(process, "cas", key, (expected, new), returned is not None or None, asked.place, returned)
+        succeeded = None if returned is None else True
+        return Operation(process, "cas", key, (expected, new), succeeded, called=asked.place, returned=returned)
     if function not in _READS + _WRITES:
         raise BadHistory(asked.line, f"a register has :read, :write and :cas, got {function:.60}")
     if answer is not None and function in _READS:

@@ -123,4 +123,11 @@ class _Trial:
         counterexample: Counterexample | None = None,
     ) -> Judgement:
         operations = len(self._parts.history)
-        return Judgement(verdict, operations, dict(self._decided_by), counterexample, undecided, self._refuted)
+        return Judgement(
+            verdict,
+            operations,
+            decided_by=dict(self._decided_by),
+            counterexample=counterexample,
+            undecided=undecided,
+            order=self._refuted,
+        )

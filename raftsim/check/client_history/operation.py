@@ -6,6 +6,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+_SILENT = frozenset({"write", "put", "delete"})
+
 
 @dataclass(slots=True)
 class Operation:
@@ -36,9 +38,6 @@ class Operation:
             return f"{self.process}: {self.function}({asked}), asked at {self.called:.6f} s, unknown"
         got = "" if self.output is None and self.function in _SILENT else f" = {shown(self.output)}"
         return f"{self.process}: {self.function}({asked}){got}, {self.called:.6f} to {self.returned:.6f} s"
-
-
-_SILENT = frozenset({"write", "put", "delete"})
 
 
 def shown(value: Any) -> str:

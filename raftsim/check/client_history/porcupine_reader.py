@@ -14,14 +14,16 @@ def read_porcupine(text: str) -> History:
         if not line.strip():
             continue
         try:
-            one = json.loads(line)
-            asked, answer = one["Input"], one["Output"]
+            fields = json.loads(line)
+            asked, answer = fields["Input"], fields["Output"]
             if asked["Op"] not in ("read", "write"):
                 raise BadHistory(number, f"a register has the Op read and write, got {asked['Op']!r:.40}")
             wrote = asked["Op"] == "write"
             value = (asked if wrote else answer)["Value"]
-            called, returned = int(one["Call"]), None if answer["Unknown"] else int(one["Return"])
-            process, key = f"client {int(one['ClientId'])}", str(asked["Key"])
+            called = int(fields["Call"])
+            returned = None if answer["Unknown"] else int(fields["Return"])
+            process = f"client {int(fields['ClientId'])}"
+            key = str(asked["Key"])
         except BadHistory:
             raise
         except KeyError as error:
@@ -32,5 +34,5 @@ def read_porcupine(text: str) -> History:
             raise BadHistory(number, f"Return {returned} is before Call {called}")
         shown = None if value is None else json.dumps(value, ensure_ascii=False, sort_keys=True)
         operations.append(read_or_write(process, key, wrote=wrote, value=shown, called=called, returned=returned))
-    times = {time for one in operations for time in (one.called, one.returned) if time is not None}
+    times = {time for operation in operations for time in (operation.called, operation.returned) if time is not None}
     return History(operations, {time: time / 1e9 for time in times})

@@ -92,7 +92,11 @@ def _without_unseen(steps: list[Step], unique: set[Fact]) -> list[Step]:
 
 
 def finders(part: Partition) -> dict[Fact, list[Step]]:
-    """For every value that cannot come back, the answered steps that found it, in the order of their calls."""
+    """For every value that cannot come back, the answered steps that found it, in the order of their calls.
+
+    A value that is set only once never comes back. So a search can abandon any order that replaces it before all of
+    these steps have happened.
+    """
     steps_by_fact: dict[Fact, list[Step]] = {fact: [] for fact in unique_facts(part)}
     for step in part.steps:
         if not step.open:

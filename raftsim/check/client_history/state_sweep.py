@@ -9,7 +9,7 @@ number of operations that are pending at the same time, not on the length. Three
 - Of two configurations with equal state and the same answered operations done, one that has used a subset of the
   other's open operations makes that one redundant.
 
-And no configuration replaces a value that a remaining operation has found (independent_histories.py).
+And no configuration replaces a value that a remaining operation has found (`finders` in simplify.py).
 """
 
 from __future__ import annotations
@@ -25,6 +25,8 @@ from raftsim.check.client_history.simplify import finders
 _CALL: Final = 0
 _RETURN: Final = 1
 _INFERRED: Final = 2  # comes after the return from which it is inferred
+
+Configuration = tuple[State, int, int]  # the state; bits of the answered, and of the open operations that have happened
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,8 +79,8 @@ class Sweep:
                 self._call(step)
             elif not self._return(step):
                 return False
-            else:
-                self.returns += kind == _RETURN
+            elif kind == _RETURN:
+                self.returns += 1
         return True
 
     def states(self) -> frozenset[State]:
@@ -123,7 +125,8 @@ class Sweep:
 
     def _follow(self, bit: int) -> tuple[Configurations, list[Configuration]]:
         """All configurations that can be reached before the operation `bit`, and those in which it just happened."""
-        seen, done = Configurations(), []
+        seen = Configurations()
+        done = []
         todo = list(self._configurations)
         for configuration in todo:
             seen.add(configuration)
@@ -176,9 +179,6 @@ def _events(part: Partition) -> list[tuple[int, Step]]:
             events.append((step.returned, _INFERRED if step.inferred else _RETURN, step.number, step))
     events.sort(key=lambda event: event[:3])
     return [(kind, step) for _, kind, _, step in events]
-
-
-Configuration = tuple[State, int, int]  # the state; bits of the answered, and of the open operations that have happened
 
 
 class Configurations:

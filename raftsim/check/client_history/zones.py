@@ -30,7 +30,7 @@ def linearizable_by_zones(part: Partition) -> bool | None:
         return None
     if any(zone.first_return < zone.begun for zone in zones):
         return False
-    forward = sorted((z.first_return, z.last_call) for z in zones if z.first_return < z.last_call)
+    forward = sorted((zone.first_return, zone.last_call) for zone in zones if zone.first_return < zone.last_call)
     end = -NEVER
     for first_return, last_call in forward:
         if first_return < end:

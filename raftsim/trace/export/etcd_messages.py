@@ -23,7 +23,8 @@ def converted(message: Mapping[str, Any], sender: str, receiver: str, floor: int
     form = _FORMS.get(message["type"])
     if form is None or message.get("pre") or not message.get("last", True) or not message.get("done", True):
         return None
-    kind, type, fields = form[0], form[1], form[2](message)
+    kind, type, convert = form
+    fields = convert(message)
     if "commit" in fields:
         fields["commit"] = min(max(fields["commit"], floor), fields["index"] + fields["entries"])
     return kind, fields_of(type, raised(message["term"]), sender, receiver, **fields)

@@ -50,7 +50,8 @@ class Durable:
         while self.writes and self.writes[0]["seq"] <= seq:
             write = self.writes.popleft()
             if write["hard"] is not None:
-                self.term, self.vote = raised(write["hard"]["term"]), write["hard"]["vote"]
+                self.term = raised(write["hard"]["term"])
+                self.vote = write["hard"]["vote"]
             if write["entries"]:
                 self.log = write["first_index"] + len(write["entries"]) - 1
             if _ends_snapshot(write):
@@ -90,12 +91,16 @@ class Server:
 
     def start(self, restored: Mapping[str, Any], floor: int) -> None:
         """It has this content of its disk. `floor`: the lowest commit index."""
-        hard, entries, snapshot = restored["hard"], restored["entries"], restored["snapshot"]
-        self.role, self.steps_down = FOLLOWER, False
-        self.to_itself, self.snapshots, self.duplicated = [], [], []
-        self.term, self.vote = raised(hard["term"]), hard["vote"]
+        snapshot = restored["snapshot"]
+        self.role = FOLLOWER
+        self.steps_down = False
+        self.to_itself = []
+        self.snapshots = []
+        self.duplicated = []
+        self.term = raised(restored["hard"]["term"])
+        self.vote = restored["hard"]["vote"]
         self.log = Log(restored["base_index"], [(restored["base_term"], restored["base_index"])])
-        self.log.replace(restored["base_index"] + 1, entries)
+        self.log.replace(restored["base_index"] + 1, restored["entries"])
         self.durable = Durable(self.term, self.vote, self.log.last)
         self.commit = min(self.log.last, floor) if snapshot is None else snapshot["index"]
 

@@ -126,9 +126,14 @@ class _Fold:
             self._floor = 1
         first = server.log.last == 0
         server.start(start, self._floor)
-        config = snapshot["config"] if snapshot is not None else entries[0]["data"] if genesis else None
+        config = None
+        if snapshot is not None:
+            config = snapshot["config"]
+        elif genesis:
+            config = entries[0]["data"]
         if config is not None:
-            server.appended, server.applied = config, (config["voters"], config["outgoing"])
+            server.appended = config
+            server.applied = config["voters"], config["outgoing"]
         yield self._event(server, "InitState")
         if config is not None and first:
             yield self._event(server, "BecomeFollower")
@@ -136,7 +141,8 @@ class _Fold:
         server.acting = False
 
     def _role(self, server: Server, change: Mapping[str, Any]) -> Iterator[Json]:
-        role, term = _ROLES.get(change["role"], FOLLOWER), raised(change["term"])
+        role = _ROLES.get(change["role"], FOLLOWER)
+        term = raised(change["term"])
         if (role, term) == (server.role, server.term):
             return
         if server.role == LEADER and term == server.term:
@@ -152,7 +158,8 @@ class _Fold:
     def _step_down(self, server: Server) -> Iterator[Json]:
         """A leader has stopped leading in its term: after the messages that it sent in this turn."""
         if server.steps_down:
-            server.role, server.steps_down = FOLLOWER, False
+            server.role = FOLLOWER
+            server.steps_down = False
             yield self._event(server, "BecomeFollower")
 
     def _write(self, server: Server, write: Mapping[str, Any]) -> Iterator[Json]:
@@ -211,13 +218,14 @@ class _Fold:
     # configurations
 
     def _applies(self, server: Server, config: Mapping[str, Any]) -> Json:
-        return self._event(server, "ApplyConfChange", None, {"newconf": list(map(self._number, config["voters"]))})
+        return self._event(server, "ApplyConfChange", change={"newconf": list(map(self._number, config["voters"]))})
 
     def _appends(self, server: Server, entry: Mapping[str, Any]) -> Json:
         if type(entry["data"]) is not dict:
             return self._event(server, "Replicate")
-        before, server.appended = server.appended, entry["data"]
-        return self._event(server, "ChangeConf", None, {"changes": self._changes(before, entry["data"])})
+        before = server.appended
+        server.appended = entry["data"]
+        return self._event(server, "ChangeConf", change={"changes": self._changes(before, entry["data"])})
 
     def _changes(self, before: Mapping[str, Any] | None, after: Mapping[str, Any]) -> list[Json]:
         old: Mapping[str, Any] = before or {"voters": [], "learners": [], "servers": []}

@@ -75,7 +75,9 @@ class _History:
         command = str(record.fields[1].get("data", ""))
         operation = self._tried.get(command)
         if operation is None or operation.ended != "unknown":
-            operation = Operation(heappop(self._free) if self._free else next(self._new_processes), *what, record)
+            process = heappop(self._free) if self._free else next(self._new_processes)
+            function, key, value = what
+            operation = Operation(process, function, key, value, called=record)
             self.operations.append(operation)
             if command.startswith(SESSION):
                 self._tried[command] = operation
@@ -104,7 +106,8 @@ class _History:
 
 def _result(outcome: Any) -> tuple[str, Any]:
     """How a request ended, and its value. A write that the machine declined ends as refused."""
-    kind, value = str(outcome["kind"]), outcome["value"]
+    kind = str(outcome["kind"])
+    value = outcome["value"]
     if kind == "ok" and isinstance(value, dict) and "outcome" in value:  # the answer of a session
         value = value.get("value")
         if not isinstance(value, dict):  # the session has expired, so nobody knows whether the command was applied

@@ -22,30 +22,42 @@ def edn(records: Iterable[Record], decode: Decode, key: str = "") -> Iterator[st
     """Invocations and completions in order; with `key`, only those of that variable. Raises NoRegister."""
     history = operations(records, decode)
     if not key:
-        return _history(history, lambda one, value: f":f :{one.function}, :value [{_string(one.key)} {value}]")
-    chosen = [one for one in history if one.key == key]
+        return _history(history, _as_keyed_register)
+    chosen = [operation for operation in history if operation.key == key]
     if not chosen:
-        near = get_close_matches(key, {one.key for one in history}, n=1, cutoff=0)
-        raise NoRegister(f"no client read or wrote {key!r}" + "".join(f" (did you mean {other!r}?)" for other in near))
-    return _history(chosen, lambda one, value: f":f :{one.function}, :value {value}")
+        near = get_close_matches(key, {operation.key for operation in history}, n=1, cutoff=0)
+        hint = f" (did you mean {near[0]!r}?)" if near else ""
+        raise NoRegister(f"no client read or wrote {key!r}{hint}")
+    return _history(chosen, _as_single_register)
 
 
 def transactions(records: Iterable[Record], decode: Decode) -> Iterator[str]:
     """Invocations and completions in order. Raises NoRegister, also for values that are not unique for their key."""
     history = operations(records, decode)
     written = set()
-    for one in history:
-        value = one.key, _value(one)
-        if one.function == WRITE and (one.value is None or value in written):
-            raise NoRegister(
-                f"event {one.called.seq} deletes {one.key}, or writes a value again: Elle needs unique ones"
-            )
+    for operation in history:
+        value = operation.key, _value(operation)
+        if operation.function == WRITE and (operation.value is None or value in written):
+            seq = operation.called.seq
+            raise NoRegister(f"event {seq} deletes {operation.key}, or writes a value again: Elle needs unique ones")
         written.add(value)
-    return _history(history, lambda one, value: f":f :txn, :value [[:{one.function[0]} {_string(one.key)} {value}]]")
+    return _history(history, _as_transaction)
+
+
+def _as_keyed_register(operation: Operation, value: str) -> str:
+    return f":f :{operation.function}, :value [{_string(operation.key)} {value}]"
+
+
+def _as_single_register(operation: Operation, value: str) -> str:
+    return f":f :{operation.function}, :value {value}"
+
+
+def _as_transaction(operation: Operation, value: str) -> str:
+    return f":f :txn, :value [[:{operation.function[0]} {_string(operation.key)} {value}]]"
 
 
 def _history(calls: Iterable[Operation], describe: Callable[[Operation, str], str]) -> Iterator[str]:
-    """`told` gives the function and the value of an operation."""
+    """Yield the lines of a history. `describe` formats the function and the value of an operation."""
     history: list[tuple[int, Operation, str]] = []
     for operation in calls:
         history.append((operation.called.seq, operation, ":invoke"))

@@ -26,7 +26,8 @@ def porcupine(records: Iterable[Record], decode: Decode) -> Iterator[str]:
     times: dict[int, int] = {}
     last = -1
     for seq, time in sorted(moments.items()):
-        last = times[seq] = max(last + 1, round(time * 1e9))
+        last = max(last + 1, round(time * 1e9))
+        times[seq] = last
     for operation in history:
         known = operation.ended == "ok" and operation.returned is not None
         wrote = operation.value if operation.function == "write" else None
