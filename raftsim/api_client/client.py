@@ -127,7 +127,8 @@ class Client:
 
     def ask(self, path: str, document: object = None, **query: str) -> Answer:
         """GET `path`, or POST a document to a call that only reads; the answer of any status."""
-        method, body = ("GET", b"") if document is None else ("POST", json.dumps(document).encode())
+        method = "GET" if document is None else "POST"
+        body = b"" if document is None else json.dumps(document).encode()
         with self._connected() as connection:
             answer = connection.request(method, self._target(path, query), self.headers, body)
             return Answer(answer.status, _body(answer), answer.header("Raftsim") == "1", answer.header("Location"))

@@ -135,7 +135,8 @@ class HttpResponse:
 
     def __init__(self, reader: BufferedReader, method: str) -> None:
         self._reader = reader
-        version, self.status = "", 0
+        version = ""
+        self.status = 0
         while self.status < _OK:  # lower ones belong to interim responses, which the real one follows
             version, self.status, self.reason = self._status_line()
             self.headers = self._fields()
@@ -143,7 +144,8 @@ class HttpResponse:
         self._length = int(length) if length.isdecimal() else None  # None: the body ends with the connection
         self._chunked = self.header("Transfer-Encoding").lower() == "chunked"
         if method == "HEAD" or self.status in _WITHOUT_BODY:
-            self._length, self._chunked = 0, False
+            self._length = 0
+            self._chunked = False
         endless = self._length is None and not self._chunked
         self.closes = endless or version == "HTTP/1.0" or "close" in self.header("Connection").lower()
 

@@ -157,9 +157,12 @@ class _Go(click.Command):
                 continue
             entry = declared.get(name) or _unknown_option(ctx, name, declared)
             if entry.boolean:
-                if not equals and not takes_arguments and queue[:1] in (["true"], ["false"]):
-                    equals, value = "=", queue.pop(0)  # as Nomad's `set-config -cleanup-dead-servers false`
-                value = _bool(ctx, name, value if equals else "true")
+                if equals:
+                    value = _bool(ctx, name, value)
+                elif not takes_arguments and queue[:1] in (["true"], ["false"]):
+                    value = queue.pop(0)  # as in Nomad's `set-config -cleanup-dead-servers false`
+                else:
+                    value = "true"
             elif not equals:
                 value = queue.pop(0) if queue else ctx.fail(f"flag needs an argument: -{name}")
             elif value.startswith("~") and str(entry.metavar).strip("<>").lower() in _PATHS:

@@ -42,7 +42,8 @@ def seeds_of(text: str) -> range:
     fail = click.get_current_context().fail
     if match is None:
         fail(f"-seeds: expected A..B, such as 0..999, got {text!r}")
-    first, last = int(match[1]), int(match[2] or match[1])
+    first = int(match[1])
+    last = int(match[2] or match[1])
     if not first <= last <= MAX_SEED:
         fail(f"-seeds: the last must not be less than the first, nor more than {MAX_SEED}, got {text}")
     if last - first >= MAX_SEEDS:

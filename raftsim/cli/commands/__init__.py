@@ -1,4 +1,5 @@
-"""The commands. `raftsim NAME` is in `NAME.py`, and the commands of a large group in files that begin with its name.
+"""The commands. `raftsim NAME` is in `NAME.py`, and a large group continues in files that start with its name.
 
-So `raftsim operator raft list-peers` is in `operator_raft.py`. Commands load only what they need, to start fast.
+For example, `raftsim operator raft list-peers` is in `operator_raft.py`. To start quickly, each command imports only
+what it needs.
 """

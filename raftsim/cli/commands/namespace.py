@@ -64,7 +64,7 @@ def inspect(client: Client, *, name: str) -> None:
 @with_client("Error applying namespace", writes=True)
 def apply(client: Client, *, name: str, description: str | None) -> None:
     """Describe a namespace. Its other fields stay as they are."""
-    [known] = [one for one in records(client.read("/v1/namespaces")) if one.get("Name") == name] or [{}]
+    [known] = [entry for entry in records(client.read("/v1/namespaces")) if entry.get("Name") == name] or [{}]
     text = known.get("Description", "") if description is None else description
     client.write("PUT", _PATH, {**known, "Name": name, "Description": text})
     print(f'Successfully applied namespace "{name}"!')

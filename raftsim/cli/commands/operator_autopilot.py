@@ -14,12 +14,29 @@ from raftsim.cli.printing.tables import format_list, go_text
 _CONFIGURATION = "/v1/operator/autopilot/configuration"
 _HEALTH = "/v1/operator/autopilot/health"
 _KEYS = (
-    *("CleanupDeadServers", "LastContactThreshold", "MaxTrailingLogs", "MinQuorum", "ServerStabilizationTime"),
-    *("EnableRedundancyZones", "DisableUpgradeMigration", "EnableCustomUpgrades"),  # without effect
+    "CleanupDeadServers",
+    "LastContactThreshold",
+    "MaxTrailingLogs",
+    "MinQuorum",
+    "ServerStabilizationTime",
+    # The remaining keys have no effect.
+    "EnableRedundancyZones",
+    "DisableUpgradeMigration",
+    "EnableCustomUpgrades",
 )
 _COLUMNS = (
-    *("ID", "Name", "Address", "SerfStatus", "Version", "Leader", "Voter"),
-    *("Healthy", "LastContact", "LastTerm", "LastIndex", "StableSince"),
+    "ID",
+    "Name",
+    "Address",
+    "SerfStatus",
+    "Version",
+    "Leader",
+    "Voter",
+    "Healthy",
+    "LastContact",
+    "LastTerm",
+    "LastIndex",
+    "StableSince",
 )
 
 autopilot = GoGroup(

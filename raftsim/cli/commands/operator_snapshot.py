@@ -210,5 +210,7 @@ def _bytes(size: int) -> str:
     if size < 10:
         return f"{size} B"
     power = min((size.bit_length() - 1) // 10, len(_UNITS) - 1)
-    value = (size * 10 + (1 << 10 * power) // 2) // (1 << 10 * power) / 10
-    return f"{value:.{0 if value >= 10 else 1}f} {_UNITS[power]}"
+    unit = 1 << (10 * power)
+    value = (size * 10 + unit // 2) // unit / 10  # rounded half up to one decimal
+    decimals = 0 if value >= 10 else 1
+    return f"{value:.{decimals}f} {_UNITS[power]}"

@@ -105,7 +105,8 @@ def plan(
         safe = assessment.first_problem is None
         suggestion = None if safe else suggest_order(chosen, play, MOST_ADDED if suggest else 0)
         failure = None if safe else example_scenarios.shortest_failure(assessment)
-    file, seed = ("", 0) if failure is None else (_write(failure, out), failure.seed)
+    file = "" if failure is None else _write(failure, out)
+    seed = 0 if failure is None else failure.seed
     if as_json:
         book = {"runbook": plan_output.plain_runbook(assessment, suggestion)} if runbook else {}
         show_json({**plan_output.plain(assessment, suggestion), **book, "scenario": file, "seed": seed})

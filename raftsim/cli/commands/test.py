@@ -166,12 +166,11 @@ def _write_template(file: str) -> int:
     from raftsim import grader
 
     templates = Path(grader.__file__).parent / "templates"
-    suffix, stem = Path(file).suffix, Path(file).stem
-    template = templates / f"raft{suffix}"
+    template = templates / f"raft{Path(file).suffix}"
     if not template.is_file():
         known = sorted(path.suffix for path in templates.glob("raft.*"))  # pip adds a folder __pycache__
         raise Failure(f"-new: the file's name must end in {', '.join(known)}, got {file!r}", code=BAD_INPUT)
-    text = template.read_text(encoding="utf-8").replace("my_raft", stem)
+    text = template.read_text(encoding="utf-8").replace("my_raft", Path(file).stem)
     write_new(file, text)
     judge = next(line for line in text.splitlines() if "-only=elections" in line)
     print(f"Wrote {file}\nJudge it: {judge.lstrip('/').strip()}")

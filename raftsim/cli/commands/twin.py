@@ -54,7 +54,11 @@ def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str) -> None:
     """
     from raftsim.scenario.language.load import parse
 
-    outputs, source = ([_read(name) for name in file], ", ".join(file)) if file else _ask(clients)
+    if file:
+        outputs = [_read(name) for name in file]
+        source = ", ".join(file)
+    else:
+        outputs, source = _ask(clients)
     with failing(Unreadable, source, code=BAD_INPUT):
         cluster = merge(outputs)
         text = twin_of(cluster, _name(out), source)

@@ -40,7 +40,8 @@ def ui(*, files: tuple[str, ...], port: int) -> None:
     if files and are_logs(files):
         from raftsim.ops.logs.page import page
 
-        document, files = page(*explain_logs(files)), ()
+        document = page(*explain_logs(files))
+        files = ()
     if len(files) > 2:
         click.get_current_context().fail("the page compares two traces, not more")
     for path in files:

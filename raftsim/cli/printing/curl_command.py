@@ -72,5 +72,6 @@ def _tls(tls: TlsOptions) -> Iterator[str]:
 def _named(base: str, name: str) -> tuple[str, str]:
     """The URL with the name that the certificate must have, and the option that connects to the real host."""
     parts = urlsplit(base)
-    host, port = parts.netloc.removesuffix(f":{parts.port}"), parts.port or 443
+    host = parts.netloc.removesuffix(f":{parts.port}")
+    port = parts.port or 443
     return f"https://{name}:{port}{parts.path}", f"--connect-to {shlex.quote(f'{name}:{port}:{host}:{port}')}"

@@ -125,7 +125,8 @@ class _Parser:
 
     def actions(self) -> tuple[Action, str]:
         """All up to the end of the template or the enclosing branch, and the word there: `end`, `else` or ""."""
-        actions, end = list[Action](), ""
+        actions: list[Action] = []
+        end = ""
         while not end and (token := self._take()).kind != "end":
             if token.kind == "text":
                 actions.append(self._text(token.text))
@@ -179,11 +180,14 @@ class _Parser:
         if len(self._scopes) > MAX_DEPTH:
             self.fail(f"more than {MAX_DEPTH} actions within each other")
         self._scopes.append({})
-        line, (value, variables) = self._next.line, self._pipe(pair=word == "range")
+        line = self._next.line
+        value, variables = self._pipe(pair=word == "range")
         self._close()
-        self._loops += word == "range"
+        enclosing_loops = self._loops
+        if word == "range":
+            self._loops += 1
         body, end = self.actions()
-        self._loops -= word == "range"
+        self._loops = enclosing_loops
         otherwise = self._otherwise(word, end)
         self._scopes.pop()
 
@@ -233,7 +237,8 @@ class _Parser:
         assigns = False
         if self._next.kind == "set" and (pair or "," not in self._next.text):
             written = self._take().text
-            names, assigns = re.findall(r"\$\w*", written), ":" not in written
+            names = re.findall(r"\$\w*", written)
+            assigns = ":" not in written
         variables = [self._known(name) if assigns else _Variable() for name in names]
         value = self._command(None)
         while self._next.text == "|":
@@ -268,7 +273,8 @@ class _Parser:
     def _call(self, name: _Token, piped: Value | None = None, *, alone: bool = False) -> Value:
         if name.text not in FUNCTIONS:
             self.fail(f'function "{name.text}" not defined')
-        function, arguments = FUNCTIONS[name.text], list[Value]()
+        function = FUNCTIONS[name.text]
+        arguments: list[Value] = []
         while not (alone or self._ends()):
             arguments.append(self._operand())
 

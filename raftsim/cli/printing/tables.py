@@ -16,10 +16,11 @@ def columnize(rows: Sequence[Sequence[str]], *, glue: str = "  ", empty: str = "
     table = [[escaped(cell.strip(" ")) or empty for cell in row] for row in rows]
     columns = max((len(row) for row in table), default=0)
     widths = [max(len(row[i]) for row in table if i < len(row)) for i in range(columns)]
-    return "\n".join(
-        glue.join([*(f"{cell:<{width}}" for cell, width in zip(row[:-1], widths, strict=False)), *row[-1:]])
-        for row in table
-    )
+    lines = []
+    for row in table:
+        padded = [cell.ljust(width) for cell, width in zip(row[:-1], widths, strict=False)]
+        lines.append(glue.join([*padded, *row[-1:]]))
+    return "\n".join(lines)
 
 
 def escaped(text: str, *, keep: str = "") -> str:

@@ -59,7 +59,8 @@ def _in_nomads_order(variable: dict[str, Any]) -> dict[str, Any]:
 
 
 def _table(variable: dict[str, Any]) -> str:
-    created, modified = local_time(variable, "CreateTime"), local_time(variable)
+    created = local_time(variable, "CreateTime")
+    modified = local_time(variable)
     rows = [
         ("Namespace", str(variable.get("Namespace", ""))),
         ("Path", str(variable.get("Path", ""))),

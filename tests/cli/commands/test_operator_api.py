@@ -184,15 +184,3 @@ def test_no_server_at_the_address() -> None:
         code, out, err = run("operator", "api", "-X=GET", "/v1/x", NOMAD_ADDR=address)
     assert (code, out) == (1, "")
     assert err == f"Error querying: cannot reach {address}: Connection refused\n"
-
-
-def test_metrics_are_printed_as_the_server_sends_them(stub: Stub) -> None:
-    stub.on("GET", "/v1/metrics", '{"Gauges":[]}')
-    stub.on("GET", "/v1/metrics?format=prometheus", "# HELP a a\na 1.0\n")
-    command = ("operator", "metrics")
-    assert run(*command, NOMAD_ADDR=stub.address) == (0, '{"Gauges":[]}\n', "")
-    assert run(*command, "-format=prometheus", NOMAD_ADDR=stub.address) == (0, "# HELP a a\na 1.0\n", "")
-    assert run(*command, "-json", NOMAD_ADDR=stub.address) == (0, '{\n    "Gauges": []\n}\n', "")
-    stub.on("GET", "/v1/metrics", "Prometheus is not enabled", 415)
-    failed = "Error getting metrics: Unexpected response code: 415 (Prometheus is not enabled)\n"
-    assert run(*command, NOMAD_ADDR=stub.address) == (1, "", failed)

@@ -1,4 +1,4 @@
-""""""
+"""Tables and key-value blocks."""
 
 from __future__ import annotations
 
