@@ -128,7 +128,8 @@ def measured(status: dict[str, Any]) -> Measured:
         slowest = max(enough, key=lambda times: times["p99"])
         tail = long_tail(slowest["median"] / 2, slowest["p99"] / 2)
         latency = replace(tail, fast_s=slowest["min"] / 2)
-    write_s, kinds = (0.0, 0.0), trips
+    write_s = (0.0, 0.0)
+    kinds = trips
     if status["measured"]["syncs"]["count"]:
         syncs = _seconds(status["measured"]["syncs"])
         write_s = syncs["min"], 2 * syncs["median"] - syncs["min"]  # around the median

@@ -56,13 +56,16 @@ class Comparison:
 
     def medians(self, figure: str) -> tuple[float, float]:
         """The medians of the simulated and of the live runs. `figure` is a field of Figures."""
-        simulated, live = ([getattr(figures, figure) for figures in world] for world in (self.simulated, self.live))
+        simulated = [getattr(figures, figure) for figures in self.simulated]
+        live = [getattr(figures, figure) for figures in self.live]
         return median(simulated), median(live)
 
     def ratio(self, figure: str) -> float:
         """The greater median divided by the smaller one."""
         least, most = sorted(self.medians(figure))
-        return most / least if least else 1.0 if most == least else float("inf")
+        if least:
+            return most / least
+        return 1.0 if most == least else float("inf")
 
 
 class NotCompared(Exception):
@@ -127,7 +130,8 @@ def _simulated(scenario: Scenario, seed: int) -> tuple[Report, int]:
 
     def count(event: Event) -> None:
         nonlocal messages
-        messages += event.kind == DELIVER and isinstance(event.subject, Message)
+        if event.kind == DELIVER and isinstance(event.subject, Message):
+            messages += 1
 
     return play_simulated(scenario, seed, lambda _: None, [count]), messages
 

@@ -49,7 +49,9 @@ def courses(scenario: Scenario, seed: int, slack: float) -> tuple[Course, Course
     """The simulated and the real run of a scenario on its product. Clients write all the time."""
     scenario = replace(drawn(scenario, seed), varies={}, on=scenario.on)
     checks = [check for condition in scenario.expect for check in condition.final_checks]
-    durable = Condition("{acked: present}", 0, (), final_checks=(Durable(),))
+    expect = scenario.expect
+    if not any(isinstance(check, Durable) for check in checks):
+        expect = (*expect, Condition("{acked: present}", 0, (), final_checks=(Durable(),)))
     # A pause counts between two answers, so the clients get some before the first step and after the last.
     answered = Condition("{the clients have answers}", 0, (Acked(GROUP, NumberComparison(">=", 3), GROUP),))
     served = Step(0, GROUP, Until(answered, DEFAULT_WITHIN_S, None))
@@ -57,9 +59,10 @@ def courses(scenario: Scenario, seed: int, slack: float) -> tuple[Course, Course
         scenario,
         steps=(served, *(replace(step, action=_whole_for_converged(step.action)) for step in scenario.steps), served),
         clients=(*scenario.clients, FEW_CLIENTS),
-        expect=(*scenario.expect, *[durable] * (not any(isinstance(check, Durable) for check in checks))),
+        expect=expect,
     )
-    target = SimTarget(model := as_simulated(alike), seed, digested=False)
+    model = as_simulated(alike)
+    target = SimTarget(model, seed, digested=False)
     target.slack = slack * slack_of(scenario.on)
     return _course(partial(run, model, target, seed)), _course(partial(play_live, alike, seed, slack))
 
@@ -79,6 +82,10 @@ def _course(play: Callable[[Tell, Look], Report]) -> Course:
             leaders.append(leader)
 
     report = play(lambda _: None, look)
-    lost = True if report.judge == DURABILITY else False if report.verdict == PASS else None
+    lost = None
+    if report.judge == DURABILITY:
+        lost = True
+    elif report.verdict == PASS:
+        lost = False
     pause_s = longest_outage(report.histories.get(GROUP, []))
     return Course(report.verdict, report.problem, tuple(leaders), pause_s, lost)

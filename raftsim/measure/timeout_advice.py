@@ -25,7 +25,8 @@ SPLIT: Final = 0.2  # the largest acceptable share of split votes
 TIMES_LATENCY: Final = 10
 HEARTBEATS: Final = 5  # in the shortest election timeout
 SHORTEST: Final = 3  # times the time it takes to hear of a candidate: with less, elections may split for ever
-BEFORE, AFTER = 4, 2  # rows beside the recommended one
+BEFORE: Final = 4  # rows before the recommended one
+AFTER: Final = 2  # rows after it
 AGREES: Final = 0.1  # the tolerated difference from the closed form, beside chance
 SIGMAS: Final = 3.5
 STEPS_S: Final = tuple(step * 10.0**power for power in range(-3, 4) for step in (1, 1.5, 2, 3, 5, 7))
@@ -60,8 +61,15 @@ class Row:
 
 
 def timing(wanted: Wanted, timeout_s: float) -> Timing:
-    mean_s = wanted.latency.mean_s
-    return Timing(wanted.servers, wanted.failed, timeout_s, 2 * timeout_s, mean_s, fmean(wanted.write_s), pre_vote=True)
+    return Timing(
+        servers=wanted.servers,
+        failed=wanted.failed,
+        timeout_min_s=timeout_s,
+        timeout_max_s=2 * timeout_s,
+        latency_s=wanted.latency.mean_s,
+        write_s=fmean(wanted.write_s),
+        pre_vote=True,
+    )
 
 
 def pause_s(wanted: Wanted, timeout_s: float) -> float:

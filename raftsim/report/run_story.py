@@ -11,8 +11,8 @@ from raftsim.report.read_roles import LEADER, Roles
 from raftsim.report.report_model import Election, Span, Trace, Traffic
 from raftsim.report.story import summary
 from raftsim.scenario.model.observed_state import View
-from raftsim.scenario.model.target import Status
 from raftsim.scenario.steps.run_report import Report
+from raftsim.server.status_types import ServerStatus
 from raftsim.trace import events
 from raftsim.trace.event_json import plain
 from raftsim.trace.events import Event
@@ -28,7 +28,7 @@ _NOTED: Final = frozenset(
 )
 
 
-def _has_majority(leader: Status | None) -> bool:
+def _has_majority(leader: ServerStatus | None) -> bool:
     """Whether a majority of the voters has answered this leader lately. Without it, the leader commits nothing."""
     if leader is None:
         return False

@@ -25,4 +25,4 @@ def __getattr__(name: str) -> Any:
     from raftsim.scenario.python_api import Cluster
     from raftsim.scenario.steps.run_context import Ended
 
-    return {one.__name__: one for one in (BadScenario, Cluster, Ended, InvariantBroken)}[name]
+    return {exported.__name__: exported for exported in (BadScenario, Cluster, Ended, InvariantBroken)}[name]

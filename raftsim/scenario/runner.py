@@ -44,7 +44,8 @@ def run(
 
 async def play(scenario: Scenario, context: RunContext, before_step: Callable[[], None] = lambda: None) -> Report:
     """Run in a new context, which can be used further after the end. Returns the report of the context."""
-    report, target = context.report, context.target
+    report = context.report
+    target = context.target
     started = perf_counter()
     try:
         await run_phases.begin(context, scenario)
@@ -152,7 +153,8 @@ def play_simulated(
     scenario = drawn(scenario, seed)
     target = SimTarget(scenario, seed, observers, digested=digested)
     report = run(scenario, target, seed, tell, look, until_s)
-    report.virtual_s, report.judged = target.now(), target.judged
+    report.virtual_s = target.now()
+    report.judged = target.judged
     return report
 
 

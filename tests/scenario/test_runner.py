@@ -9,13 +9,14 @@ from raftsim.check.violation import Violation
 from raftsim.scenario import runner
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.simulated_only import only_simulated
-from raftsim.scenario.model.target import InvariantBroken, Status, TargetError, Ticket
+from raftsim.scenario.model.target import InvariantBroken, TargetError, Ticket
 from raftsim.scenario.model.variable_requests import Ask, ReadVariable
 from raftsim.scenario.runner import play_live, play_simulated
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import DURABILITY, INVALID, PASS, UNREACHABLE, VACUOUS, VIOLATED
 from raftsim.server.requests import OK, Outcome
+from raftsim.server.status_types import ServerStatus
 from tests.scenario.steps.test_fault_actions import HEAD, ends
 
 
@@ -122,7 +123,7 @@ def test_an_acknowledged_write_that_is_lost_is_a_violation() -> None:
 class Broken(SimTarget):
     """A cluster whose checkers report a violation as soon as there is a leader."""
 
-    def statuses(self) -> Mapping[str, Status | None]:
+    def statuses(self) -> Mapping[str, ServerStatus | None]:
         if self.now() > 2:
             raise InvariantBroken(Violation("election safety", 2.0, "n1", "two leaders in term 1", 7))
         return super().statuses()
@@ -133,9 +134,20 @@ def test_a_broken_invariant_is_a_violation() -> None:
     report = runner.run(scenario, Broken(scenario, 1), 1, lambda _: None)
     assert (report.verdict, report.line, report.judge) == (VIOLATED, 5, "election safety")
     assert report.reason == "invariant election safety, at 2.000000 s: two leaders in term 1"
+    assert (report.detail, report.state) == ("at 2.000000 s: two leaders in term 1", "")
     assert report.violation is not None
     assert report.violation.shown == 7
     assert [line for line, _ in report.taken] == [3, 5]
+
+
+def test_a_report_separates_the_problem_from_the_cluster_state() -> None:
+    report = play_simulated(parse(HEAD + "  - check: {leader: none}\n", "x.yaml"), 1, lambda _: None)
+    assert report.violation is None
+    assert report.detail == report.problem
+    assert "n1" in report.state
+    assert "n1" not in report.problem
+    assert report.reason.startswith(report.problem)
+    assert report.reason.endswith(report.state)
 
 
 def test_a_cluster_that_does_not_start(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -160,6 +172,8 @@ def test_the_account_names_the_selected_servers() -> None:
     assert f"heal all = {old}" in told
     assert [line.time_s for line in lines] == sorted(line.time_s for line in lines)
     assert report.elections == 2
+    assert [(line.verb, line.servers) for line in lines if line.servers] == [("isolate", (old,)), ("heal", (old,))]
+    assert [line.role for line in lines].count("leader") == 2
 
 
 def test_scenarios_that_need_the_simulator() -> None:

@@ -10,11 +10,17 @@ from typing import Final
 
 from raftsim.measure.published.experiment_result import Axis, Point, Report
 
-COLUMNS, ROWS = 64, 10
+COLUMNS: Final = 64
+ROWS: Final = 10
 MARGIN: Final = 7  # columns of the labels
 _BOTH: Final = {" ": "o", "*": "@"}
 COLOURS: Final = ("#1b6ca8", "#b5541c", "#2e7d32", "#7b3fa0", "#a8201a", "#00796b", "#8a6d00", "#455a64")
-WIDTH, HEIGHT, LEFT, TOP, RIGHT, BOTTOM = 800, 420, 64, 40, 190, 48
+WIDTH: Final = 800
+HEIGHT: Final = 420
+LEFT: Final = 64
+TOP: Final = 40
+RIGHT: Final = 190
+BOTTOM: Final = 48
 STEPS: Final = 201  # points of a line in an SVG, if the line can have any number of them
 
 
@@ -44,13 +50,15 @@ class _Scale:
 
 def _scales(report: Report, lines: Iterable[list[Point]]) -> tuple[_Scale, _Scale]:
     points = [point for line in lines for point in line]
-    columns, rows = [x for x, _ in points], [y for _, y in points]
+    columns = [x for x, _ in points]
+    rows = [y for _, y in points]
     return _Scale(report.chart.x, min(columns), max(columns)), _Scale(report.chart.y, min(rows), max(rows))
 
 
 def text(report: Report, series: str) -> list[str]:
     """One series as text: `*` simulated, `o` published or expected."""
-    ours, theirs = report.simulated[series].drawn(ROWS), report.published[series].drawn(ROWS)
+    ours = report.simulated[series].drawn(ROWS)
+    theirs = report.published[series].drawn(ROWS)
     x, y = _scales(report, [ours, theirs])
     grid = [[" "] * COLUMNS for _ in range(ROWS)]
     for line, marks in ((ours, {" ": "*"}), (theirs, _BOTH)):

@@ -52,6 +52,7 @@ class Timing:
         """
         up = self.servers - self.failed
         first_s = self.timeout_min_s + (self.timeout_max_s - self.timeout_min_s) / (up + 1)
-        asked_s = first_s + 2 * self.latency_s * self.pre_vote + self.window_s
+        pre_vote_s = 2 * self.latency_s if self.pre_vote else 0.0
+        asked_s = first_s + pre_vote_s + self.window_s
         split = self.split
         return asked_s / (1 - split) + self.write_s + self.latency_s if split < 1 else float("inf")

@@ -70,6 +70,11 @@ def elect(election: Election, seed: int) -> Elected:
         stickiness=election.pre_vote,
         fast_failover=False,
     )
+
+    def initial_log(name: str, config: Config) -> Restored:
+        extra_entries = names.index(name) if election.unequal else 0
+        return _log(config, 1 + extra_entries)
+
     world = World(
         names,
         seed=seed,
@@ -78,7 +83,7 @@ def elect(election: Election, seed: int) -> Elected:
         disk=DiskModel(election.write_min_s, election.write_max_s),
         judges=False,
         down=names,
-        held=lambda name, config: _log(config, 1 + names.index(name) * election.unequal),
+        held=initial_log,
     )
     for arrival_s, name in _arrivals(election, up, Random(f"{seed}/last heartbeat")):
         world.run(arrival_s - world.now)

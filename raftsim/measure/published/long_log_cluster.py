@@ -128,8 +128,8 @@ class Cluster:
         return name if name is not None and self.raft(name).ready else None
 
     def _observe(self, event: Event) -> None:
-        if event.kind == SEND and isinstance(event.subject, AppendReply):
-            self.refused += not event.subject.ok
+        if event.kind == SEND and isinstance(event.subject, AppendReply) and not event.subject.ok:
+            self.refused += 1
 
     def _thin(self, new: str) -> None:
         for name in self.world.names:

@@ -56,7 +56,8 @@ def vote_when_caught_up(new: tuple[str, ...], failing: bool, seed: int) -> Measu
     if failing:
         cluster.world.crash(next(name for name in cluster.world.names if name != leader))
     refused = cluster.change(VOTER, new[0]).reason == LAGGING
-    world, slowest_s = cluster.world, 0.0
+    world = cluster.world
+    slowest_s = 0.0
     for _ in range(WRITES):
         began = world.now
         committed = world.ask(leader, PUT).kind == OK

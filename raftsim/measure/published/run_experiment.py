@@ -36,7 +36,8 @@ def run(name: str, trials: int | None, seed: int, executor: Executor, progress: 
     experiment = EXPERIMENTS[name]
     count = trials or experiment.trials
     report = Report(name, count, chart=experiment.chart)
-    done, total = 0, count * len(experiment.series)
+    done = 0
+    total = count * len(experiment.series)
     batches = [
         (series, executor.map(partial(_batch, name, series), _seeds(seed + place * SEEDS, count)))
         for place, series in enumerate(experiment.series)
@@ -63,9 +64,13 @@ def _batch(name: str, series: str, seeds: Iterable[int]) -> list[Any]:
 
 def _judge_figure16(report: Report, series: str, outcomes: list[float]) -> None:
     ours, theirs = _curves(report, series, outcomes)
-    pairs = {"p10": (ours.at(0.1), theirs.at(0.1)), "median": (ours.at(0.5), theirs.at(0.5))}
-    pairs["mean"] = ours.mean_ms, theirs.mean_ms
-    report.figures += [Figure(series, name, *pair, 0.1 * pair[1]) for name, pair in pairs.items()]
+    pairs = {
+        "p10": (ours.at(0.1), theirs.at(0.1)),
+        "median": (ours.at(0.5), theirs.at(0.5)),
+        "mean": (ours.mean_ms, theirs.mean_ms),
+    }
+    for name, (simulated, expected) in pairs.items():
+        report.figures.append(Figure(series, name, simulated, expected, within=0.1 * expected))
     report.figures.append(Figure(series, "p90", ours.at(0.9), theirs.at(0.9), None))
 
 
@@ -78,7 +83,8 @@ def _judge_availsim(report: Report, series: str, outcomes: list[float]) -> None:
 
 
 def _curves(report: Report, series: str, outcomes: list[float]) -> tuple[Curve, Curve]:
-    ours, theirs = experiment_result.curve(outcomes), published_data.published(report.experiment)
+    ours = experiment_result.curve(outcomes)
+    theirs = published_data.published(report.experiment)
     report.published = theirs
     report.simulated[series] = ours
     return ours, theirs[series]

@@ -55,7 +55,8 @@ def _cluster(servers: int, seed: int, jitter: float) -> tuple[World, str]:
     def around(mean_s: float) -> tuple[float, float]:
         return mean_s * (1 - jitter), mean_s * (1 + jitter)
 
-    network, disk = NetworkModel(Uniform(*around(ONE_WAY_S))), DiskModel(*around(WRITE_S))
+    network = NetworkModel(Uniform(*around(ONE_WAY_S)))
+    disk = DiskModel(*around(WRITE_S))
     world = World(servers, seed=seed, network=network, disk=disk, judges=False)
     world.run_until(lambda: any(_ready(world, name) for name in world.names), 60)
     leader = world.leader()
@@ -73,7 +74,8 @@ class _Clients:
 
     def __init__(self, world: World, leader: str, count: int) -> None:
         self.done = 0
-        self._world, self._leader = world, leader
+        self._world = world
+        self._leader = leader
         for place in range(count):
             world.after(CLIENT_S * place / count, self._ask)
 

@@ -78,7 +78,8 @@ class LiveInteractiveSteps:
             self._target = LiveTarget(self._cluster, self._faults, 0, SLACK)
             spec = self._cluster.plan.spec
             self._steps = InteractiveSteps(self._target, self._head, acl=spec.acl, on=spec.program)
-        links, table = link_faults(self._cluster), self._steps.fault_table
+        links = link_faults(self._cluster)
+        table = self._steps.fault_table
         if not links:
             table.end(table.of("links"))  # others have repaired them
         now = seen(self._cluster, links)

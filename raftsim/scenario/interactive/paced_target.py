@@ -50,7 +50,8 @@ class PacedTarget(SimTarget):
     @contextmanager
     def owned(self) -> Iterator[None]:
         """Within this context calls to servers need no token."""
-        acl, self._acl = self._acl, False
+        acl = self._acl
+        self._acl = False
         try:
             yield
         finally:

@@ -51,7 +51,9 @@ class RecordedSteps:
         elif leader is not None and leadership != self._leadership:
             self._leadership = leadership
             if leader != self._handed_to:
-                self.steps += [ONE_LEADER] * (self.steps[-1] != ONE_LEADER) + hand_to(leader)
+                if self.steps[-1] != ONE_LEADER:
+                    self.steps.append(ONE_LEADER)
+                self.steps += hand_to(leader)
             self._handed_to = ""
         self.steps += steps
         self.deeds += 1
@@ -61,7 +63,10 @@ class RecordedSteps:
         """Add a pause as long as the time since the last step, in tenths of a second. It is never shorter: a step may
         depend on the effect of the last one, such as the promotion of a server that has just joined.
         """
-        if self._last_s is not None and (passed_ms := round(1000 * min(now_s - self._last_s, MAX_PAUSE_S))) > 0:
+        if self._last_s is None:
+            return
+        passed_ms = round(1000 * min(now_s - self._last_s, MAX_PAUSE_S))
+        if passed_ms > 0:
             self.steps.append({"run": duration(ceil(passed_ms / 100) / 10)})
 
 

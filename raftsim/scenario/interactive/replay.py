@@ -25,7 +25,9 @@ class Replay:
         return self._is_there or self._is_due
 
     def until(self, now: float) -> float | None:  # noqa: ARG002 - of the protocol
-        return None if self.still else self._entries[0].place.time if self._entries else inf
+        if self.still:
+            return None
+        return self._entries[0].place.time if self._entries else inf
 
     def passed(self, seconds: float) -> None:
         """Ignored: the replay has no speed limit."""
@@ -48,7 +50,8 @@ class Replay:
     def _is_due(self) -> bool:
         if not self._entries:
             return False
-        due, place = self._entries[0].place, self._cluster.input_log.place
+        due = self._entries[0].place
+        place = self._cluster.input_log.place
         assert place <= due, f"this run is at {place}, and the one before was at {due}"
         return place == due
 

@@ -66,7 +66,8 @@ class SimulatedSteps:
 
     @property
     def holds(self) -> dict[str, Step]:
-        holds, caught = self._desk.holds, self._caught
+        holds = self._desk.holds
+        caught = self._caught
         return {name: {**wish, CATCH: caught[name]} if name in caught else wish for name, wish in holds.items()}
 
     def do(self, step: Step, *, follows: bool = False) -> Future[str]:
@@ -132,7 +133,9 @@ class SimulatedSteps:
 
     async def _catch(self, step: Step) -> str:
         """Take the message that has all these fields out of the network, by steps that the desk records."""
-        world, wanted, fate = self._target.world, step[CATCH], step.get("fate", "hold")
+        world = self._target.world
+        wanted = step[CATCH]
+        fate = step.get("fate", "hold")
         if not isinstance(wanted, dict) or not isinstance(fate, str) or fate not in FATES:
             raise Refused(f"a message is caught by what it says, then there is {', '.join(FATES)}")
         by_ms = step.get("by_ms", 0)
@@ -173,7 +176,8 @@ def _says(message: Message, wanted: dict[str, Any]) -> bool:
 
 def _cluster(scenario: Scenario) -> Document:
     """The `cluster` section of a scenario with these servers."""
-    names, zones = scenario.cluster.names, scenario.cluster.zone_of
+    names = scenario.cluster.names
+    zones = scenario.cluster.zone_of
     settings = scenario.cluster.settings
     election_s = settings.election_timeout_min_s, settings.election_timeout_max_s
     cluster = cluster_section(len(names), settings.heartbeat_interval_s, election_s, scenario.cluster.raft_protocol)

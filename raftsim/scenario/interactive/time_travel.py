@@ -127,8 +127,10 @@ class RewindableCluster:
         if wish.otherwise:
             self._others += 1
             present.redraw(f"{present.target.world.seed}/{self._others}")
-        now, undone = present.target.now(), deeds - sum(entry.deed for entry in present.input_log.entries)
-        acts = f" and {undone} act{'s' * (undone > 1)}" if undone else ""
+        now = present.target.now()
+        undone = deeds - sum(entry.deed for entry in present.input_log.entries)
+        noun = "acts" if undone > 1 else "act"
+        acts = f" and {undone} {noun}" if undone else ""
         reply = f"it is {now:.3f} s again, and time stands still: {end_s - now:.3f} s{acts} are undone"
         self._tell(Line(now, reply))
         wish.told.set_result(reply)

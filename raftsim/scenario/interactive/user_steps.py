@@ -99,7 +99,8 @@ class InteractiveSteps:
         if not self._script.deeds:
             return ""
         comment = (*COMMENT, FULL) if self._script.is_full else COMMENT
-        head, steps = self._head, [*self._script.steps, SEEN]
+        head = self._head
+        steps = [*self._script.steps, SEEN]
         if any("link" in step for step in steps):  # a link between two followers may carry no other messages
             head = {**head, "cluster": {**head.get("cluster", {}), "pings": True}}
         return write({**head, "steps": steps}, comment)
@@ -120,13 +121,15 @@ class InteractiveSteps:
     async def take(self, step: Step) -> str:
         """As `do`, for a caller that does other work while the step takes time."""
         view = self._context.view()
-        leader, now = view.leader(), self._now()
-        leadership = int((view.statuses[leader] or {})["term"]) if leader is not None else 0
+        leader = view.leader()
+        now = self._now()
+        status = view.leader_status()
+        leadership = 0 if status is None else status["term"]
         self._lines.clear()
         try:
             reply, deed = await self._take(step)
         except BadScenario as bad:
-            raise Refused("; ".join(problem.text for problem in bad.problems)) from None
+            raise Refused(bad.told()) from None
         except Ended as end:
             raise Refused(end.problem) from None
         except TargetError as error:
@@ -146,37 +149,51 @@ class InteractiveSteps:
         """Take a step. Returns the reply for the page, and the steps that repeat it."""
         if "hold" in words:  # it gets a name, so that later steps can release it
             hold = f"m{len(self._hold_arguments) + 1}"
-            self._hold_arguments[hold], words = words["hold"], {**words, "as": hold}
-        context, step = self._context, self._cluster.read(words)
+            self._hold_arguments[hold] = words["hold"]
+            words = {**words, "as": hold}
+        context = self._context
+        step = self._cluster.read(words)
         if step.verb not in STEPS:
             raise Refused(f"{step.verb!r} is nothing to do by hand: there is {', '.join(STEPS)}")
         if isinstance(step.action, Operator):
-            if self._acl and ("?" in step.action.target or not step.action.target.startswith(VARIABLES)):
-                raise Refused("this request needs a token: with ACLs, the page only reads and writes variables")
-            name, reply = await ask(context, step.action)
-            if not reply.status:
-                raise Refused(f"{name} does not answer")
-            words = _without_values(words, step.action) if self._acl else words
-            recorded = words if reply.status < 300 else {**words, "status": reply.status}
-            return _answer(name, step.action, reply, secret=self._acl), [recorded]
+            return await self._send(words, step.action)
         before: list[Step] = []
         if isinstance(step.action, Release) and context.holds[step.action.hold].held:
             before = [{"until": {"held": step.action.hold}}]  # messages may take longer in a later run
-        idle, felt = len(context.vacuous), (len(context.report.faults), len(context.fault_table.rows))
+        vacuous_before = len(context.vacuous)
+        faults_before = self._fault_counts()
         await run_phases.take(context, step)
-        nothing_new = (len(context.report.faults), len(context.fault_table.rows)) == felt
-        if len(context.vacuous) > idle and nothing_new and not isinstance(step.action, Release):
-            raise Refused(context.vacuous[-1])  # the step had no effect
-        account = [line.text for line in self._lines]
-        meant = next((text.partition(" = ")[2] for text in account if text.startswith(f"{step.verb} ")), "")
+        had_no_effect = len(context.vacuous) > vacuous_before and self._fault_counts() == faults_before
+        if had_no_effect and not isinstance(step.action, Release):
+            raise Refused(context.vacuous[-1])
+        announced = next((line for line in self._lines if line.verb == step.verb), Line(0.0, ""))
         if isinstance(step.action, Disk):
-            mended = step.action.fault == "mend"
-            (self._broken_disks.difference_update if mended else self._broken_disks.update)(meant.split(", "))
-        if step.verb == "transfer":  # the API answers before the transfer is complete
-            handed = hand_to(meant)
-            await run_phases.take(context, self._cluster.read(handed[1]))
-            return f"{meant} leads", handed
-        return STEPS[step.verb].format(meant) or account[-1], [*before, words]
+            if step.action.fault == "mend":
+                self._broken_disks.difference_update(announced.servers)
+            else:
+                self._broken_disks.update(announced.servers)
+        reply = STEPS[step.verb].format(announced.subject) or self._lines[-1].text
+        if step.verb == "transfer":  # the API responds before the transfer is complete
+            transfer, until_leader = hand_to(announced.servers[0])
+            await run_phases.take(context, self._cluster.read(until_leader))
+            return reply, [transfer, until_leader]
+        return reply, [*before, words]
+
+    async def _send(self, words: Step, action: Operator) -> tuple[str, list[Step]]:
+        """Take an `operator` step. Returns the same as `_take`."""
+        if self._acl and ("?" in action.target or not action.target.startswith(VARIABLES)):
+            raise Refused("this request needs a token: with ACLs, the page only reads and writes variables")
+        name, reply = await ask(self._context, action)
+        if not reply.status:
+            raise Refused(f"{name} does not answer")
+        if self._acl:
+            words = _without_values(words, action)
+        recorded = words if reply.status < 300 else {**words, "status": reply.status}
+        return _answer(name, action, reply, secret=self._acl), [recorded]
+
+    def _fault_counts(self) -> tuple[int, int]:
+        """Return the number of reported faults and the number of active faults."""
+        return len(self._context.report.faults), len(self.fault_table.rows)
 
 
 def _without_values(words: Step, action: Operator) -> Step:

@@ -132,9 +132,10 @@ class VirtualCluster:
             replay.take()
             if not replay.ended:
                 return
-            self.replay, self.target.course = None, self.pace
-        for broken in self.target.world.violations[:1]:
-            self._stand_still(broken)
+            self.replay = None
+            self.target.course = self.pace
+        if violations := self.target.world.violations:
+            self._stand_still(violations[0])
         self._follow_servers()
         self._between()
         self.desk.take()

@@ -61,14 +61,12 @@ def parse(text: str, file: str, seed: int | None = None) -> Scenario:
     """
     if file.endswith(PROGRAM):
         return program(text, file)
-    noted, root = Notes(), None
+    noted = Notes()
+    root = None
     try:
         root = _document(text, noted)
-        scenario = (
-            read_scenario(root, file, text)
-            if (choices := _choices(root)) is None
-            else _varied(root, choices, file, text, seed)
-        )
+        choices = _choices(root)
+        scenario = read_scenario(root, file, text) if choices is None else _varied(root, choices, file, text, seed)
     except Mistake as mistake:
         raise BadScenario(file, _first_ones([*_misread(root), *noted, mistake.problem])) from None
     if noted:

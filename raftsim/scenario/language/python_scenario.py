@@ -25,7 +25,8 @@ def program(text: str, file: str) -> Scenario:
         raise BadScenario(file, [Problem(error.lineno or 1, error.offset or 1, f"not Python: {error.msg}")]) from None
     except (Exception, SystemExit) as error:  # noqa: BLE001 - whatever a program does
         raise BadScenario(file, [Problem(line_in(file, error), 1, error_text(error))]) from None
-    play, head = module.get("scenario"), module.get("HEAD", {})
+    play = module.get("scenario")
+    head = module.get("HEAD", {})
     if not callable(play):
         raise BadScenario(file, [Problem(1, 1, "a program needs a function 'scenario', which is given the cluster")])
     if isgeneratorfunction(play) or iscoroutinefunction(play) or isasyncgenfunction(play):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import Any, Final
 
 from raftsim.scenario.language import schema as are
@@ -24,7 +25,7 @@ def background(field: Field, names: Names) -> Background:
     if not on_menu:
         raise field.problem(f"'background' needs a fault at least: {', '.join(MENU)}")
     picked = block.get("pick", lambda value: tuple(item.choice(on_menu) for item in value.one_or_more()), on_menu)
-    menu = [block.get(kind, lambda value, kind=kind: _chance(kind, value, names), None) for kind in picked]  # type: ignore[misc]
+    menu = [block.get(kind, partial(_chance, kind, names=names), None) for kind in picked]
     return Background(
         every=block.need("every", delay, USUALLY),
         menu=tuple(chance for chance in menu if chance is not None),
@@ -39,12 +40,20 @@ def background(field: Field, names: Names) -> Background:
 def _chance(kind: str, field: Field, names: Names) -> Chance:
     block = field.block(f"{kind!r}", BACKGROUND_KEYS[kind]["properties"])
     block.get("unit", lambda value: value.choice(("election",)), "")  # the unit of `2x`; elections are the only one
-    server, for_s, extra = block.get("node", names.selector, ANY), block.need("for", delay, USUALLY), MENU[kind]
-    return Chance(kind, server, for_s, block.need(extra[0], extra[1], None) if extra else None)
+    server = block.get("node", names.selector, ANY)
+    for_s = block.need("for", delay, USUALLY)
+    argument = MENU[kind]
+    if argument is None:
+        return Chance(kind, server, for_s, value=None)
+    key, read, _ = argument
+    return Chance(kind, server, for_s, value=block.need(key, read, None))
 
 
 def _chance_schema(kind: str) -> Schema:
-    own = {extra[0]: extra[2]} if (extra := MENU[kind]) else {}
+    own = {}
+    if argument := MENU[kind]:
+        key, _, schema = argument
+        own[key] = schema
     return an_object({"node": are.SELECTOR, "for": are.DELAY, "unit": words(("election",)), **own}, ("for", *own))
 
 

@@ -111,7 +111,8 @@ def _unavailable(field: Field, names: Names) -> Clause:
     client = block.need("client", names.client, "")
     if "min" not in block and "max" not in block:
         field.note("'unavailable' needs 'min' or 'max', such as {client: app, max: 1s}")
-    least, greatest = block.get("min", Field.duration_s, 0.0), block.get("max", Field.duration_s, inf)
+    least = block.get("min", Field.duration_s, 0.0)
+    greatest = block.get("max", Field.duration_s, inf)
     return Unavailable(client, least, greatest, block.get("since", names.mark, None))
 
 
@@ -120,8 +121,11 @@ def _latency(field: Field, names: Names) -> Clause:
     given = [key for key in SHARES if key in block]
     if len(given) != 1:
         raise field.problem(f"'latency' has one of {', '.join(SHARES)}, got {field.show()}")
-    client, since = block.need("client", names.client, ""), block.get("since", names.mark, None)
-    return Latency(client, given[0], SHARES[given[0]], *block.need(given[0], _limits, (0.0, 1.0)), since)
+    client = block.need("client", names.client, "")
+    since = block.get("since", names.mark, None)
+    (name,) = given
+    min_s, max_s = block.need(name, _limits, (0.0, 1.0))
+    return Latency(client=client, name=name, share=SHARES[name], min_s=min_s, max_s=max_s, since=since)
 
 
 def _limits(field: Field) -> tuple[float, float]:

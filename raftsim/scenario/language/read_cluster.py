@@ -98,21 +98,21 @@ def read_cluster(field: Field, of_twin: Mapping[str, str]) -> Cluster:
         dead_after_s = product.removes_dead_s or NEVER_S
         node_settings = replace(node_settings, autopilot=True, dead_after_s=dead_after_s, first_autopilot=first)
     return Cluster(
-        tuple(node.name for node in nodes),
-        {node.name: node.zone for node in nodes if node.zone is not None},
-        protocol,
-        times,
-        node_settings,
-        tuple(setting for key, settings in GIVEN.items() if key in block for setting in settings),
-        block.get("acl", Field.boolean, default=False),
-        block.get("peer_protocol", peer_protocol, PEER_PROTOCOL),
-        block.get("pings", Field.boolean, default=False),
-        {node.name: node.identity for node in nodes if node.identity != Identity()},
-        tuple(node.name for node in nodes if not node.voter),
-        tuple(node.name for node in nodes if not node.up),
-        block.get("leader", lambda value: _leader(value, nodes), ""),
-        product,
-        block.get("retry_join", Field.boolean, default=True),
+        names=tuple(node.name for node in nodes),
+        zone_of={node.name: node.zone for node in nodes if node.zone is not None},
+        raft_protocol=protocol,
+        settings=times,
+        node_settings=node_settings,
+        settings_given=tuple(setting for key, settings in GIVEN.items() if key in block for setting in settings),
+        acl=block.get("acl", Field.boolean, default=False),
+        peer_protocol=block.get("peer_protocol", peer_protocol, PEER_PROTOCOL),
+        pings=block.get("pings", Field.boolean, default=False),
+        identities={node.name: node.identity for node in nodes if node.identity != Identity()},
+        non_voters=tuple(node.name for node in nodes if not node.voter),
+        down=tuple(node.name for node in nodes if not node.up),
+        leader=block.get("leader", lambda value: _leader(value, nodes), ""),
+        product=product,
+        retry_join=block.get("retry_join", Field.boolean, default=True),
     )
 
 
@@ -131,7 +131,8 @@ def peer_protocol(field: Field) -> int:
 
 def _snapshot(field: Field) -> NodeSettings:
     """`{threshold: 200, trailing: 50}`: entries between two snapshots, and entries kept before a snapshot."""
-    block, usual = field.block("'snapshot'", _SNAPSHOT_KEYS), NodeSettings()
+    block = field.block("'snapshot'", _SNAPSHOT_KEYS)
+    usual = NodeSettings()
     threshold = block.get("threshold", lambda value: value.integer(1, MAX_NUMBER), usual.snapshot_threshold_entries)
     trailing = block.get("trailing", lambda value: value.integer(0, MAX_NUMBER), usual.trailing_entries)
     return NodeSettings(snapshot_threshold_entries=threshold, trailing_entries=trailing)
@@ -149,11 +150,11 @@ def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:
     for item in items:
         block = item.block("a server", NODE_KEYS)
         node = _Node(
-            block.need("id", _server, ""),
-            block.get("zone", _zone, None),
-            Identity(block.get("raft_id", _raft_id, ""), block.get("address", _address, "")),
-            block.get("voter", Field.boolean, default=True),
-            block.get("up", _is_up, default=True),
+            name=block.need("id", _server, ""),
+            zone=block.get("zone", _zone, None),
+            identity=Identity(block.get("raft_id", _raft_id, ""), block.get("address", _address, "")),
+            voter=block.get("voter", Field.boolean, default=True),
+            up=block.get("up", _is_up, default=True),
         )
         if node.identity.id and raft_protocol == 2:
             block.entries["raft_id"][1].note("'raft_id' needs 'raft_protocol: 3': in 2 the id is the address")

@@ -53,8 +53,9 @@ def conditions(field: Field, names: Names, *, final: bool = False, unchanged: bo
 def condition(field: Field, names: Names, *, final: bool = False, unchanged: bool = False) -> Condition:
     """One mapping, whose keys must all hold."""
     block = field.block("a condition", (*KEYS, *FINAL_CHECK_KEYS), ALIASES)
-    for key in () if final else sorted(set(FINAL_CHECK_KEYS) & set(block.entries)):
-        block.entries[key][0].note(f"{key!r} belongs to 'check' and 'expect'")
+    if not final:
+        for key in sorted(set(FINAL_CHECK_KEYS) & set(block.entries)):
+            block.entries[key][0].note(f"{key!r} belongs to 'check' and 'expect'")
     server = block.get("node", names.steady, None)
     clauses = [*_leader(block, names), *_role(block, server), *_converged(block), *_held(block, names)]
     clauses += client_clauses(block, names)

@@ -72,13 +72,15 @@ def _release(verb: str) -> Callable[[Block, Field, Names], fault_actions.Release
 
 def _link(_block: Block, field: Field, names: Names) -> fault_actions.Link:
     wish = field.block("'link'", _LINK)
-    src, dst = (wish.need(key, names.selector, ALL) for key in ("from", "to"))
+    src = wish.need("from", names.selector, ALL)
+    dst = wish.need("to", names.selector, ALL)
     changed = changes(wish)
     cut = wish.get("cut", _true, default=False)
     clog_s = wish.get("clog", Field.duration_s, None)
-    if bool(changed) + cut + (clog_s is not None) != 1 and not field.noted:
+    given = [bool(changed), cut, clog_s is not None]
+    if given.count(True) != 1 and not field.noted:
         raise field.problem(f"'link' is either 'cut', or 'clog', or what it is like{did_you_mean('', LINK)}")
-    return fault_actions.Link(src, dst, field.render(), changed, cut, clog_s)
+    return fault_actions.Link(src, dst, text=field.render(), changes=changed, cut=cut, clog_s=clog_s)
 
 
 def _partition(_block: Block, field: Field, names: Names) -> fault_actions.Partition:

@@ -64,8 +64,11 @@ def _planned(pairs: Iterable[str], zones: set[str]) -> set[str]:
 
 def delay(field: Field) -> Delay:
     """`5ms`, `[1ms, 5ms]`, or a distribution with its parameters."""
+    if field.is_sequence:
+        return Uniform(*field.durations())
     if not field.is_mapping:
-        return Uniform(*(field.durations() if field.is_sequence else (field.duration_s(), field.duration_s())))
+        delay_s = field.duration_s()
+        return Uniform(delay_s, delay_s)
     block = field.block("'delay'", DISTRIBUTIONS)
     if len(block.entries) != 1:
         raise field.problem(f"'delay' has one distribution{did_you_mean('', DISTRIBUTIONS)}, got {field.show()}")

@@ -88,7 +88,9 @@ def _transfer(block: Block, field: Field, names: Names) -> operator_actions.Tran
 def _join(block: Block, field: Field, names: Names) -> operator_actions.Join:
     """`2`, or `{ids: [b1, b2], zones: [us, ap], voter: false}`."""
     zones: tuple[str, ...] = ()
-    member, voter, protocol = True, True, None
+    member = True
+    voter = True
+    protocol = None
     if field.is_mapping:
         wish = field.block("'join'", _JOIN)
         if ("count" in wish) == ("ids" in wish):
@@ -107,8 +109,17 @@ def _join(block: Block, field: Field, names: Names) -> operator_actions.Join:
         protocol = wish.get("raft_protocol", lambda value: value.integer(2, 3), None)
         bind = names.bind(wish) or names.bind(block)
     else:
-        servers, bind = names.new_servers(_count(field)), names.bind(block)
-    return operator_actions.Join(servers, zones, member, voter, protocol, _retry_policy(block, names), bind)
+        servers = names.new_servers(_count(field))
+        bind = names.bind(block)
+    return operator_actions.Join(
+        names=servers,
+        zones=zones,
+        member=member,
+        voter=voter,
+        raft_protocol=protocol,
+        retry_policy=_retry_policy(block, names),
+        bind=bind,
+    )
 
 
 def _save(block: Block, field: Field, names: Names) -> operator_actions.SaveSnapshot:

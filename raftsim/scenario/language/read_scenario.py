@@ -64,6 +64,7 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
     root.noted.election_s = cluster.settings.election_timeout_min_s
     zones = {*cluster.zone_of.values(), *block.get("steps", _zones_of_joining, ())}
     known = Names(cluster.names, zones, cluster)
+    need_unless_program = block.need if program is None else block.get
     return Scenario(
         file=file,
         text=text,
@@ -78,7 +79,7 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
         clients=block.get("clients", lambda field: read_clients.clients(field, known), ()),
         clocks=block.get("clock", lambda field: read_clocks.clocks(field, known), ()),
         background=block.get("background", lambda field: read_background.background(field, known), None),
-        steps=(block.need if program is None else block.get)("steps", lambda field: steps(field, known), ()),
+        steps=need_unless_program("steps", lambda field: steps(field, known), ()),
         program=program,
         # Read last, when every name is bound.
         always=block.get("always", lambda field: conditions(field, known), ()),
@@ -132,13 +133,22 @@ def _machine(field: Field, file: str) -> NamedMachine:
 
 def _zones_of_joining(field: Field) -> set[str]:
     """The zones that `join` steps define. Mistakes in these steps are reported when the steps are read."""
-    joining: set[str] = set()
-    for node in field.node.value if field.is_sequence else ():
-        for verb, what in node.value if node.id == "mapping" else ():
-            if verb.value == "join" and what.id == "mapping":
-                zones = next((value for key, value in what.value if key.value == "zones"), None)
-                joining.update(str(zone.value) for zone in (zones.value if zones and zones.id == "sequence" else ()))
-    return joining
+    zones: set[str] = set()
+    if not field.is_sequence:
+        return zones
+    for step in field.node.value:
+        for join in _values_of(step, "join"):
+            zone_lists = _values_of(join, "zones")
+            if zone_lists and zone_lists[0].id == "sequence":
+                zones.update(str(zone.value) for zone in zone_lists[0].value)
+    return zones
+
+
+def _values_of(node: Any, key: str) -> list[Any]:
+    """Return the values of `key` in a YAML node, or an empty list if the node isn't a mapping."""
+    if node.id != "mapping":
+        return []
+    return [value for name, value in node.value if name.value == key]
 
 
 def _name(field: Field) -> str:

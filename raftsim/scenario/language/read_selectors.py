@@ -31,8 +31,8 @@ def read_selector(field: Field, servers: frozenset[str], bound: frozenset[str]) 
         return selectors.WORDS[text]
     if text in known:
         return selectors.named(text)
-    if one := member_of(text, bound):
-        return one
+    if member := member_of(text, bound):
+        return member
     if not text:
         raise field.problem(f"expected a server (known: {', '.join(sorted({*selectors.WORDS, *known}))})")
     if "," in text:
@@ -43,11 +43,9 @@ def read_selector(field: Field, servers: frozenset[str], bound: frozenset[str]) 
 def member_of(name: str, bound: Collection[str]) -> Selector | None:
     """The selector for one of the servers that a step named, as in `old.1`; None if `name` is no such name."""
     group, dot, number = name.partition(".")
-    return (
-        selectors.member(group, int(number))
-        if dot and group in bound and re.fullmatch(r"\d{1,2}", number, re.ASCII)
-        else None
-    )
+    if dot and group in bound and re.fullmatch(r"\d{1,2}", number, re.ASCII):
+        return selectors.member(group, int(number))
+    return None
 
 
 def _by_key(field: Field, servers: frozenset[str], bound: frozenset[str]) -> Selector:

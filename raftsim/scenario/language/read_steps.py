@@ -79,6 +79,8 @@ def read_step(field: Field, names: Names) -> Step:
 
 def _assume_names(field: Field, names: Names) -> None:
     """Take the name that a broken step binds for bound, so that later steps with that name are no mistakes."""
-    for key, value in field.node.value if field.is_mapping else ():
+    if not field.is_mapping:
+        return
+    for key, value in field.node.value:
         if key.value == "as":
             names.assume(Field(value, field.noted).word)

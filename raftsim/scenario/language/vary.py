@@ -78,7 +78,9 @@ def _uniform(field: Field, ends: list[Field]) -> Choice:
     low, high = amounts if len(amounts) == 2 else (None, None)
     if low is None or high is None or (low[2] != high[2] and float(low[1]) and float(high[1])):
         raise field.problem(f"expected two amounts of one unit, such as [1ms, 5ms], got {field.show()}")
-    least, most, unit = float(low[1]), float(high[1]), high[2] or low[2]
+    least = float(low[1])
+    most = float(high[1])
+    unit = high[2] or low[2]
     if least > most:
         raise field.problem(f"the first must not be more than the second, got {field.show()}")
     whole = not unit and all(end.is_integer for end in ends)

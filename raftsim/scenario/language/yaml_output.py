@@ -71,10 +71,15 @@ def flow(value: Any) -> str:
 
 def _quoted(text: str) -> str:
     """Text in double quotes. YAML refuses some control characters, and reads others as line ends."""
-    return "".join(
-        char if char.isprintable() else f"\\u{ord(char):04x}" if char < "\U00010000" else f"\\U{ord(char):08x}"
-        for char in json.dumps(text, ensure_ascii=False)
-    )
+    return "".join(_escaped(char) for char in json.dumps(text, ensure_ascii=False))
+
+
+def _escaped(char: str) -> str:
+    if char.isprintable():
+        return char
+    if ord(char) <= 0xFFFF:
+        return f"\\u{ord(char):04x}"
+    return f"\\U{ord(char):08x}"
 
 
 def duration(seconds: float) -> str:
@@ -109,10 +114,12 @@ def with_steps(document: Document, steps: Iterable[Step]) -> Document:
     bound: set[str] = set()
     kept = []
     for step in steps:
-        used = {word for word in scalars({key: value for key, value in step.items() if key != "as"}) if word in named}
+        without_binding = {key: value for key, value in step.items() if key != "as"}
+        used = {word for word in scalars(without_binding) if word in named}
         if used <= bound:
             kept.append(step)
-            bound |= {step["as"]} if "as" in step else set()
+            if "as" in step:
+                bound.add(step["as"])
     lost = named - bound
     shorter = {**document, "steps": kept}
     expect = document.get("expect", [])

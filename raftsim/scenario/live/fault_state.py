@@ -105,14 +105,17 @@ class LiveFaultState:
 
     def starts(self, name: str) -> None:
         """Call this before a server that is down starts again."""
-        self._fallen[name] += name not in self._ended
+        if name not in self._ended:
+            self._fallen[name] += 1
         self._ended.discard(name)
         self._late.pop(name, None)
         self._past += _counts(name, self._reports.pop(name, {}))
 
     def fallen(self, name: str) -> int:
         """How often this server has ended by itself."""
-        return self._fallen[name] + (name not in self._ended and self._cluster.nodes[name].state() == DEAD)
+        if name not in self._ended and self._cluster.nodes[name].state() == DEAD:
+            return self._fallen[name] + 1
+        return self._fallen[name]
 
     # effects
 

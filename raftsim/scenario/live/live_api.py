@@ -13,8 +13,8 @@ from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import FAILURES, Answer, ProductNode
 from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.scenario.model.operator_calls import OUTCOME, Call, Reply, outcome_of
-from raftsim.scenario.model.target import Status
 from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, UNREACHABLE
+from raftsim.server.status_types import ServerStatus
 
 STATUS_TIMEOUT_S = 10.0  # on a busy machine a server may not respond for some seconds
 REQUEST_TIMEOUT_S = 40.0  # longer than the server's own limit, so that the server decides the outcome
@@ -26,16 +26,16 @@ class StatusReader:
     def __init__(self, port: int, credentials: Credentials) -> None:
         self._connection = credentials.connection(port, STATUS_TIMEOUT_S)
 
-    def read(self) -> Status | None:
+    def read(self) -> ServerStatus | None:
         """The status, None if the server does not respond."""
         return self._try() or self._try()  # the old connection may belong to a process that has ended
 
-    def _try(self) -> Status | None:
+    def _try(self) -> ServerStatus | None:
         try:
             self._connection.request("GET", "/v1/raftsim/status")
             response = self._connection.getresponse()
             body = response.read()
-            status: Status | None = json.loads(body) if response.status == 200 else None
+            status: ServerStatus | None = json.loads(body) if response.status == 200 else None
         except (OSError, HTTPException, ValueError):
             self.close()
             return None
@@ -50,7 +50,8 @@ def call(node: ClusterNode, call: Call, credentials: Credentials) -> Reply:
     """Send a request to the operator API and wait for the answer. Never raises."""
     try:
         if isinstance(node, ProductNode) and (answers := _as_product(node, call)):
-            (status, content), outcome = max(answers), None
+            (status, content) = max(answers)
+            outcome = None
         else:
             status, content, said = node.send(
                 call.method, call.target, call.body or None, credentials, REQUEST_TIMEOUT_S
@@ -67,7 +68,7 @@ def _as_product(node: ProductNode, call: Call) -> list[Answer]:
     """Make a request of a step in the product's own way. []: there is no such way, and nothing was sent."""
     path, _, query = call.target.partition("?")
     id = dict(parse_qsl(query)).get("id", "")
-    is_known = any(one.plan.id == id for one in (node, *node.peers))
+    is_known = any(server.plan.id == id for server in (node, *node.peers))
     if is_known and (call.method, path) == ("DELETE", "/v1/operator/raft/peer"):
         return [node.remove(id)]
     if is_known and path == "/v1/operator/raft/transfer-leadership":
@@ -75,6 +76,6 @@ def _as_product(node: ProductNode, call: Call) -> list[Answer]:
     if path == "/v1/raftsim/members":
         ways: dict[str, Callable[[str], Answer]]
         ways = {"remove": node.remove, "voter": node.promote, "non-voter": partial(node.await_member, voter=False)}
-        return [ways[one["op"]](one["id"]) for one in json.loads(call.body)["changes"]]
+        return [ways[change["op"]](change["id"]) for change in json.loads(call.body)["changes"]]
     others = [node.id_at(address) for _, address in parse_qsl(query) if path == "/v1/agent/join"]
     return [node.join(node.node_of(other).plan) for other in others if other]

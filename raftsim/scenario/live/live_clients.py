@@ -133,12 +133,14 @@ def ask_product(node: ProductNode, request: Command | Query) -> Outcome:
     No error of a product promises that nothing happened. Its versions are no places in one log, so there is no index.
     """
     verb, _, key, *more = request.query if isinstance(request, Query) else decode_command(request.data)
-    value, version = None, 0
+    value = None
+    version = 0
     try:
         if verb == "get":
             value, version = node.get(key)
         elif verb == "put":
-            value, version = more[0][ITEM], node.put(key, more[0][ITEM], more[1])
+            value = more[0][ITEM]
+            version = node.put(key, more[0][ITEM], more[1])
         elif verb == "delete":
             node.delete(key)
         else:
@@ -148,7 +150,8 @@ def ask_product(node: ProductNode, request: Command | Query) -> Outcome:
     except FAILURES as error:
         return Outcome(UNKNOWN, reason=str(error))
     variable = {"Items": {ITEM: value}, "ModifyIndex": version} if version else None
-    return Outcome(OK, {"variable": variable, "index": 0, "result": "ok" if version or verb != "put" else "conflict"})
+    result = "conflict" if verb == "put" and not version else "ok"
+    return Outcome(OK, {"variable": variable, "index": 0, "result": result})
 
 
 class LiveTicket:

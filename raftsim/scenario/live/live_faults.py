@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import fields, replace
 from typing import Any, Final
 
+from raftsim.agent.peers_json import PEERS_JSON
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.network.addresses import endpoint
@@ -16,7 +18,7 @@ from raftsim.scenario.live.live_api import call
 from raftsim.scenario.live.live_hold import LiveHold
 from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.model.target import EffectCount, Pairs, ServerFault
+from raftsim.scenario.model.target import EffectCount, Pairs
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.fault_json import plain_delay
 from raftsim.server.faults.file_faults import MUTATING
@@ -63,22 +65,33 @@ class LiveFaults:
         """A link that was clogged for longer stays so."""
         until = time.monotonic() + min(for_s, FOREVER_S)
         for src, dst in pairs:
-            clogs, link = self._desired[dst].clogs, self._link(src, dst)
+            clogs = self._desired[dst].clogs
+            link = self._link(src, dst)
             clogs[link] = max(until, clogs.get(link, until))
         self.fault_state.tell({dst for _, dst in pairs}, "links")
 
     def link_effects(self, pairs: Pairs, effects: Sequence[str]) -> list[int]:
-        counts, links = self.fault_state.counts(), [self._link(src, dst) for src, dst in pairs]
+        counts = self.fault_state.counts()
+        links = [self._link(src, dst) for src, dst in pairs]
         return [sum(counts["link", *link, effect] for link in links) for effect in effects]
 
     def hold(self, kinds: Any, src: Any, dst: Any, term: Any, index: Any, limit: int | None) -> LiveHold:
         """`src` and `dst` are names, `term` and `index` comparisons. None matches every message."""
-        match: dict[str, Any] = {} if kinds is None else {"kinds": list(kinds)}
-        match |= {key: [self._id(name) for name in names] for key, names in (("src", src), ("dst", dst)) if names}
-        match |= {key: str(wish) for key, wish in (("term", term), ("index", index)) if wish is not None}
+        match: dict[str, Any] = {}
+        if kinds is not None:
+            match["kinds"] = list(kinds)
+        if src:
+            match["src"] = [self._id(name) for name in src]
+        if dst:
+            match["dst"] = [self._id(name) for name in dst]
+        if term is not None:
+            match["term"] = str(term)
+        if index is not None:
+            match["index"] = str(index)
+        limits = {} if limit is None else {"limit": limit}
         held = LiveHold(f"hold-{len(self.holds) + 1}", self.fault_state)
         for name in dst or self._desired:
-            self._desired[name].holds[held.name] = {"match": match} | ({} if limit is None else {"limit": limit})
+            self._desired[name].holds[held.name] = {"match": match, **limits}
         self.holds.append(held)
         self.fault_state.tell(dst or self._desired, "holds")
         return held
@@ -87,12 +100,14 @@ class LiveFaults:
 
     def disk(self, name: str, fault: str, value: Any) -> EffectCount:
         """`fault` is a key of the step `disk`. Raises ValueError if this disk cannot have the fault."""
-        fallen, what = self.fault_state.fallen(name), ("disk", name, fault)
+        fallen = self.fault_state.fallen(name)
+        what = ("disk", name, fault)
         if fault == "rot":
             self._rot(name, value)
             return lambda: self.fault_state.fallen(name) > fallen  # the next start fails on the damaged log
         before = self.fault_state.counts()[what]
-        sync, wish = self._disk or DiskModel(), self._desired[name].disk
+        sync = self._disk or DiskModel()
+        wish = self._desired[name].disk
         match fault:
             case "stall":  # a disk that was stalled for longer stays so
                 wish["stalled_until"] = max(time.monotonic() + min(value, FOREVER_S), wish.get("stalled_until", 0))
@@ -171,8 +186,28 @@ class LiveFaults:
             where = "&".join(f"address={plan.rpc_address}" for plan in others)
             call(self.cluster.nodes[name], Call("PUT", f"/v1/agent/join?{where}"), self.cluster.credentials)
 
-    def cause(self, fault: ServerFault, name: str) -> EffectCount:
-        return fault.live(self, name)
+    def slow_apply(self, name: str, apply_s: float) -> EffectCount:
+        before = self.fault_state.counts()["slow", name]
+        self._desired[name].apply_s = apply_s
+        self.fault_state.tell([name], "apply_s")
+        return lambda: self.fault_state.counts()["slow", name] > before
+
+    def write_peers_json(self, name: str, members: Mapping[str, bool]) -> EffectCount:
+        """Raises ValueError while any server is up: it would stay in the old cluster, and there would be two."""
+        nodes = self.cluster.nodes
+        up = [other for other, node in nodes.items() if node.state() != DEAD]
+        if up:
+            raise ValueError(f"{', '.join(up)} must be stopped first, or there would be two clusters")
+        plans = [(nodes[member].plan, is_voter) for member, is_voter in members.items()]
+        path = nodes[name].raft_dir / PEERS_JSON
+        if self.cluster.plan.spec.raft_protocol == 2:
+            path.write_text(json.dumps([plan.rpc_address for plan, _ in plans]))
+        else:
+            entries = [
+                {"id": plan.id, "address": plan.rpc_address, "non_voter": not is_voter} for plan, is_voter in plans
+            ]
+            path.write_text(json.dumps(entries))
+        return lambda: not path.exists()
 
     def _expect(self, name: str) -> None:
         """Write the first faults of a server that is about to start, and update those of the others."""

@@ -49,7 +49,8 @@ class LiveHold:
 
     def _end(self) -> None:
         """Let the servers hold no more messages."""
-        self._caught, self.over = self.caught, True
+        self._caught = self.caught
+        self.over = True
         for desired in self._fault_state.desired.values():
             desired.holds.pop(self.name, None)
         self._fault_state.tell(self._fault_state.desired, "holds")

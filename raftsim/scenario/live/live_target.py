@@ -11,6 +11,7 @@ from dataclasses import replace
 from pathlib import Path
 from subprocess import DEVNULL, PIPE, Popen
 from tempfile import TemporaryDirectory
+from typing import cast
 
 from raftsim.agent.config_values import MAX_SERVERS
 from raftsim.agent.import_state_machine import NamedMachine, absolute, import_state_machine
@@ -27,8 +28,9 @@ from raftsim.scenario.live.on_product import slack_of
 from raftsim.scenario.model.client_group import MAX_CLIENTS, ClientGroup
 from raftsim.scenario.model.operator_calls import Call, Reply
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.model.target import ClientRun, Pairs, Status, TargetError
+from raftsim.scenario.model.target import ClientRun, Pairs, TargetError
 from raftsim.scenario.model.variable_requests import Ask, request_of
+from raftsim.server.status_types import ServerStatus
 from raftsim.sim.sample_requests import Samples
 
 POLL_S = 0.02
@@ -75,7 +77,7 @@ class LiveTarget:
         self._readers: dict[str, StatusReader] = {}
         self._requests = ThreadPoolExecutor(MAX_CLIENTS + 1)
         self._polls = ThreadPoolExecutor(MAX_SERVERS)
-        self._statuses: dict[str, Status | None] = {}
+        self._statuses: dict[str, ServerStatus | None] = {}
         self._polled = 0.0  # the time of the last status requests
         self._started = time.monotonic()
         self._live_clients = LiveClients(cluster, self.now, self)
@@ -104,13 +106,13 @@ class LiveTarget:
     def now(self) -> float:
         return time.monotonic() - self._started
 
-    def statuses(self) -> Mapping[str, Status | None]:
+    def statuses(self) -> Mapping[str, ServerStatus | None]:
         if time.monotonic() - self._polled > self._poll_s:  # a longer call may have changed every status
             self._poll()
         statuses = {name: self._statuses.get(name) for name in self.names}
         if not self._cluster.plan.spec.program:
             return statuses
-        cuts = {link for one in self.faults.fault_state.desired.values() for link in one.cuts}
+        cuts = {link for desired in self.faults.fault_state.desired.values() for link in desired.cuts}
         return _with_followers(statuses, cuts)
 
     def wait(self, predicate: Callable[[], bool], limit_s: float) -> bool:
@@ -155,7 +157,9 @@ class LiveTarget:
         return self._live_clients.begin(group, name, f"{self._seed}/{name}", self.samples)
 
     def leader(self) -> str | None:
-        leaders = [(one["term"], name) for name, one in self._statuses.items() if one and one["role"] == LEADER]
+        leaders = [
+            (status["term"], name) for name, status in self._statuses.items() if status and status["role"] == LEADER
+        ]
         return max(leaders, default=(0, None))[1]
 
     def zone_of(self, name: str) -> str | None:
@@ -185,11 +189,12 @@ class LiveTarget:
             self.faults.fault_state.look()
         self._polled = time.monotonic()
 
-    def _status(self, name: str) -> Status | None:
+    def _status(self, name: str) -> ServerStatus | None:
         if self._cluster.nodes[name].state() != RUNNING:
             return None  # a paused server would not respond
         if isinstance(node := self._cluster.nodes[name], ProductNode):
-            return node.status(self._cluster.credentials, STATUS_TIMEOUT_S)
+            # A product's status has only the keys that scenarios read.
+            return cast("ServerStatus | None", node.status(self._cluster.credentials, STATUS_TIMEOUT_S))
         if name not in self._readers:
             self._readers[name] = StatusReader(node.plan.http_port, self._cluster.credentials)
         return self._readers[name].read()
@@ -244,16 +249,25 @@ def removed_after_kill(directory: str) -> Iterator[None]:
             remover.kill()
 
 
-def _with_followers(statuses: Mapping[str, Status | None], cuts: Pairs) -> dict[str, Status | None]:
+def _with_followers(statuses: Mapping[str, ServerStatus | None], cuts: Pairs) -> dict[str, ServerStatus | None]:
     """A leader of a product does not tell the progress of its followers, so their own accounts stand for it."""
 
-    def followers(id: str) -> Iterator[dict[str, object]]:
-        for one in filter(None, statuses.values()):
-            if one["id"] != id == one["leader"] and (id, one["id"]) not in cuts and (one["id"], id) not in cuts:
-                yield {"id": one["id"], "match_index": one["last_log_index"], "last_contact_s": 0.0}
+    def followers_of(leader: str) -> list[dict[str, object]]:
+        followers: list[dict[str, object]] = []
+        for status in statuses.values():
+            if status is None or status["id"] == leader or status["leader"] != leader:
+                continue
+            follower = status["id"]
+            if (leader, follower) not in cuts and (follower, leader) not in cuts:
+                followers.append({"id": follower, "match_index": status["last_log_index"], "last_contact_s": 0.0})
+        return followers
 
-    return {name: one and {**one, "followers": [*followers(one["id"])]} for name, one in statuses.items()}
+    completed = dict(statuses)
+    for name, status in statuses.items():
+        if status is not None:
+            completed[name] = cast("ServerStatus", {**status, "followers": followers_of(status["id"])})
+    return completed
 
 
-def _ready_leaders(statuses: Mapping[str, Status | None]) -> set[tuple[str, int]]:
+def _ready_leaders(statuses: Mapping[str, ServerStatus | None]) -> set[tuple[str, int]]:
     return {(name, status["term"]) for name, status in statuses.items() if status is not None and status["ready"]}

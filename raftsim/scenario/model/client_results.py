@@ -54,7 +54,9 @@ class ClientGroupResults:
 
     def history(self) -> list[Operation]:
         """Every operation that happened or may have happened, sorted by the time of its call."""
-        return sorted((operation for run in self._runs for operation in run.history()), key=lambda one: one.called)
+        return sorted(
+            (operation for run in self._runs for operation in run.history()), key=lambda operation: operation.called
+        )
 
     def acked(self, since: float) -> int:
         """The number of acknowledged operations that were called after `since`."""
@@ -73,11 +75,13 @@ class ClientGroupResults:
         """
         gaps = [0.0]
         for number, (run, (began, until)) in enumerate(zip(self._runs, self._times, strict=True)):
-            begin, end = max(began, since), min(until, self._now())
+            begin = max(began, since)
+            end = min(until, self._now())
             ended = (operation.returned for operation in run.operations if operation.returned is not None)
             answers = sorted(time for time in ended if begin <= time <= end)
-            if begin < end and (answers or number or since > began):
-                first = [begin] if number or since > began else []
+            was_serving = number > 0 or since > began
+            if begin < end and (answers or was_serving):
+                first = [begin] if was_serving else []
                 gaps += [after - before for before, after in pairwise([*first, *answers, end])]
         return max(gaps)
 
@@ -86,9 +90,15 @@ class ClientGroupResults:
 
         One without an answer lasts until the group gets its next answer, or stops.
         """
-        ended = [(one.called, one.returned) for run in self._runs for one in run.operations if one.returned is not None]
+        ended = [
+            (operation.called, operation.returned)
+            for run in self._runs
+            for operation in run.operations
+            if operation.returned is not None
+        ]
         durations = [returned - called for called, returned in ended if called >= since]
-        answers, now = sorted(returned for _, returned in ended), self._now()
+        answers = sorted(returned for _, returned in ended)
+        now = self._now()
         for run, (_, stopped) in zip(self._runs, self._times, strict=True):
             for called, given_up in run.unanswered():
                 if called >= since:

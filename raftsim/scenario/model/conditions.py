@@ -13,8 +13,9 @@ from typing import Any, Protocol, runtime_checkable
 from raftsim.raft.roles import FOLLOWER, PRE_CANDIDATE
 from raftsim.scenario.model.observed_state import View
 from raftsim.scenario.model.selectors import Selector
-from raftsim.scenario.model.target import Action, Status
+from raftsim.scenario.model.target import Action
 from raftsim.server.faults.message_match import Comparison
+from raftsim.server.status_types import ServerStatus
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +36,9 @@ class Condition:
 
     def measured(self, view: View) -> str:
         """The measured values of the clauses that do not hold, for the end of a message; "" if nothing was measured."""
-        values = [one.measured(view) for one in self.clauses if isinstance(one, Measured) and not one.holds(view)]
+        values = [
+            clause.measured(view) for clause in self.clauses if isinstance(clause, Measured) and not clause.holds(view)
+        ]
         return f": {', '.join(values)}" if values else ""
 
     def leader(self, view: View) -> str:
@@ -64,14 +67,14 @@ class Measured(Clause, Protocol):
     def measured(self, view: View) -> str: ...
 
 
-def _voters(status: Status) -> int | None:
+def _voters(status: ServerStatus) -> int | None:
     configuration = status["configuration"]
     if not configuration["committed"]:
         return None
     return sum(1 for server in configuration["servers"] if server["voter"])
 
 
-NUMBERS: dict[str, Callable[[Status], int | None]] = {
+NUMBERS: dict[str, Callable[[ServerStatus], int | None]] = {
     "term": lambda status: int(status["term"]),
     "committed": lambda status: int(status["commit_index"]),
     "applied": lambda status: int(status["applied_index"]),
@@ -91,7 +94,10 @@ class OneLeader:
 
     def holds(self, view: View) -> bool:
         leaders = self.leaders(view)
-        return len(leaders) == 1 and bool((view.statuses[leaders[0]] or {})["ready"])
+        if len(leaders) != 1:
+            return False
+        status = view.statuses[leaders[0]]
+        return status is not None and status["ready"]
 
     def leaders(self, view: View) -> list[str]:
         return view.leaders(tuple(name for selector in self.without for name in selector.find(view)))
@@ -123,11 +129,12 @@ class Role:
 
     def holds(self, view: View) -> bool:
         servers = self.server.find(view)
-        return bool(servers) and all(
-            (status := view.statuses[name]) and self._plays(status["role"]) for name in servers
-        )
+        return bool(servers) and all(self._has_role(view.statuses[name]) for name in servers)
 
-    def _plays(self, role: str) -> bool:
+    def _has_role(self, status: ServerStatus | None) -> bool:
+        if status is None:
+            return False
+        role = status["role"]
         return role in self.roles or (role == PRE_CANDIDATE and FOLLOWER in self.roles)
 
 
@@ -158,7 +165,9 @@ class Number:
     def holds(self, view: View) -> bool:
         wish = self.comparison.at(view) if isinstance(self.comparison, Relative) else self.comparison
         values = _values(view, self.server, self.field)
-        return wish is not None and bool(values) and all(one is not None and wish.holds(one) for one in values.values())
+        if wish is None or not values:
+            return False
+        return all(value is not None and wish.holds(value) for value in values.values())
 
 
 @dataclass(frozen=True, slots=True)
@@ -175,7 +184,7 @@ class Unchanged:
             if value is None:
                 return None
             # Without a selector the number is that of the present leader, also after an election.
-            where = None if self.server is None else Selector(name, lambda _, name=name: (name,))  # type: ignore[misc]
+            where = None if self.server is None else _exactly(name)
             clauses.append(Number(where, self.field, Comparison("==", value)))
         return clauses or None
 
@@ -201,14 +210,17 @@ class Held:
         return self.comparison.holds(view.server_groups.held[self.hold])
 
 
-def _progress(status: Status | None) -> tuple[int, ...] | None:
+def _exactly(name: str) -> Selector:
+    return Selector(name, lambda _: (name,))
+
+
+def _progress(status: ServerStatus | None) -> tuple[int, ...] | None:
     if status is None:
         return None
-    keys = ("last_log_term", "last_log_index", "commit_index", "applied_index")
-    return tuple(status[key] for key in keys)
+    return status["last_log_term"], status["last_log_index"], status["commit_index"], status["applied_index"]
 
 
-def _settled(status: Status | None) -> bool:
+def _settled(status: ServerStatus | None) -> bool:
     return status is not None and status["last_log_index"] == status["commit_index"] == status["applied_index"]
 
 

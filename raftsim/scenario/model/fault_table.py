@@ -49,7 +49,8 @@ class Fault:
 
     def tell(self) -> None:
         """Report the effects, once."""
-        report, self.report = self.report, None
+        report = self.report
+        self.report = None
         if report is not None:
             report(self.text, int(self.felt()), self.unfelt)
 
@@ -73,10 +74,12 @@ class FaultTable:
         before = self._in_force(fault)
         self.rows.append(fault)
         after = self._in_force(fault)
-        for replaced in (one for one in before if one not in after):
-            replaced.felt = partial(int, replaced.felt())
+        for earlier in before:
+            if earlier not in after:
+                earlier.felt = partial(int, earlier.felt())  # freeze its count
         if fault.changes is not None and fault.links != set() and fault not in after:
-            fault.felt, fault.unfelt = lambda: 0, "it changes nothing"
+            fault.felt = lambda: 0
+            fault.unfelt = "it changes nothing"
         elif fault.links is not None and fault.changes is not None:
             new = after.get(fault, [])
             # Reordering and the end of a loss have no count of their own: every message feels them.
@@ -93,15 +96,16 @@ class FaultTable:
 
         Only faults with the kind and the `report` of this one count: others can end at any time.
         """
-        rows = [one for one in self.of(like.kind) if one.report == like.report]
-        cut = {link for one in rows if one.changes is None for link in one.links or ()}
+        rows = [row for row in self.of(like.kind) if row.report == like.report]
+        cut = {link for row in rows if row.changes is None for link in row.links or ()}
         setters: dict[tuple[Any, str], tuple[Fault, Any]] = {}
-        for one in rows:
-            places: Iterable[Any] = [one.server] if one.links is None else set(one.links) - cut
-            for place, (name, value) in product(places, (one.changes or {}).items()):
-                usual = None if one.links is None else getattr(self.target.faults.usual_link(*place), name)
-                if setters.get((place, name), (None, usual))[1] != value:
-                    setters[place, name] = one, value
+        for row in rows:
+            places: Iterable[Any] = [row.server] if row.links is None else set(row.links) - cut
+            for place, (name, value) in product(places, (row.changes or {}).items()):
+                usual = None if row.links is None else getattr(self.target.faults.usual_link(*place), name)
+                _, current = setters.get((place, name), (None, usual))
+                if current != value:
+                    setters[place, name] = row, value
         in_force: dict[Fault, list[tuple[Any, str]]] = {}
         for key, (setter, _) in setters.items():
             in_force.setdefault(setter, []).append(key)
@@ -112,10 +116,10 @@ class FaultTable:
 
         A server can be isolated after all others: it then stays cut off from servers that join.
         """
-        earlier = [one for one in self.of("links") if one.changes is None and one.report == fault.report]
+        earlier = [row for row in self.of("links") if row.changes is None and row.report == fault.report]
         if fault.server:
-            earlier = [one for one in earlier if one.server in ("", fault.server)]
-        cut = {link for one in earlier for link in one.links or ()}
+            earlier = [row for row in earlier if row.server in ("", fault.server)]
+        cut = {link for row in earlier for link in row.links or ()}
         return fault.changes is None and bool(fault.links) and cut.issuperset(fault.links or ())
 
     def joined(self, name: str) -> None:
@@ -129,7 +133,8 @@ class FaultTable:
     def end(self, faults: Iterable[Fault]) -> None:
         """End these faults, and nothing that another fault causes too."""
         ended = self.forget(faults)
-        for kind, server in dict.fromkeys((one.kind, "" if one.kind == "links" else one.server) for one in ended):
+        places = [(fault.kind, "" if fault.kind == "links" else fault.server) for fault in ended]
+        for kind, server in dict.fromkeys(places):
             self._restore(kind, server)
 
     def forget(self, faults: Iterable[Fault]) -> list[Fault]:
@@ -146,12 +151,13 @@ class FaultTable:
     def observe(self, kind: Kind, servers: Collection[str]) -> None:
         """Note that these servers have such a fault now, and no others: other commands change the cluster too."""
         known = {fault.server for fault in self.of(kind)}
-        self.rows[:] = [one for one in self.rows if one.kind != kind or one.server in ("", *servers)]
+        self.rows[:] = [row for row in self.rows if row.kind != kind or row.server in ("", *servers)]
         self.rows.extend(Fault(kind, server) for server in sorted(set(servers) - known))
 
     def effects_on(self, links: Pairs, effects: Collection[str]) -> EffectCount:
         """Counts these effects on the links from now on. It returns 0 unless each of them has occurred."""
-        faults, signs = self.target.faults, sorted(effects)
+        faults = self.target.faults
+        signs = sorted(effects)
         before = faults.link_effects(links, signs)
 
         def felt() -> int:
@@ -165,7 +171,8 @@ class FaultTable:
 
     def _restore(self, kind: Kind, server: str) -> None:
         """Give a server, or all links, the state that the rows describe."""
-        left, faults = self.of(kind, server), self.target.faults
+        left = self.of(kind, server)
+        faults = self.target.faults
         if kind == "links":
             cuts: set[tuple[str, str]] = set()
             changes: dict[tuple[str, str], dict[str, Any]] = {}

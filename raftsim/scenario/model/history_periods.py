@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from raftsim.check import Operation
 
@@ -28,27 +28,40 @@ def periods(history: list[Operation], restores: Iterable[Restore]) -> Iterator[l
         yield _known(past[-1][1], restore.began, restore.ended)
         saved = next(known for since, known in reversed(past) if since <= restore.save_began)
         # Operations that ran during the restore may follow it.
-        running = [one for one in _known(history, restore.began, restore.ended) if one.returned is None]
-        kept = [*running, *_known(saved, restore.save_began, restore.save_ended)]
-        values = {(write.key, write.argument) for one in kept for write in _write_of(one)}
-        later = [
-            replace(one, index=0) if (one.key, one.output) in values else one
-            for one in history
-            # A restore gives all saved variables a new index, and a check-and-set with the old one fails.
-            if one.called >= restore.ended
-            and not (one.function == "cas" and one.output is False and (one.key, one.argument[0]) in values)
+        running = [
+            operation for operation in _known(history, restore.began, restore.ended) if operation.returned is None
         ]
-        once = {(one.process, one.called): one for one in kept}
-        past.append((restore.ended, sorted([*once.values(), *later], key=lambda one: one.called)))
+        kept = [*running, *_known(saved, restore.save_began, restore.save_ended)]
+        values = {(write.key, write.argument) for operation in kept for write in _write_of(operation)}
+        later = _after_restore(history, restore, values)
+        once = {(operation.process, operation.called): operation for operation in kept}
+        past.append((restore.ended, sorted([*once.values(), *later], key=lambda operation: operation.called)))
     yield past[-1][1]
+
+
+def _after_restore(history: list[Operation], restore: Restore, restored: set[tuple[str, Any]]) -> list[Operation]:
+    """Return the operations that were called after a restore. `restored` holds the saved keys with their values.
+
+    A restore gives all saved variables a new index, so a check-and-set with the old index fails.
+    """
+    later = []
+    for operation in history:
+        if operation.called < restore.ended:
+            continue
+        is_failed_cas = operation.function == "cas" and operation.output is False
+        if is_failed_cas and (operation.key, operation.argument[0]) in restored:
+            continue
+        saw_restored_value = (operation.key, operation.output) in restored
+        later.append(replace(operation, index=0) if saw_restored_value else operation)
+    return later
 
 
 def _known(history: list[Operation], began: float, ended: float) -> list[Operation]:
     """The operations that a request with these times can have met. Only those that had ended before it are certain."""
     return [
-        one if one.returned is not None and one.returned <= began else as_open(one)
-        for one in history
-        if one.called < ended
+        operation if operation.returned is not None and operation.returned <= began else as_open(operation)
+        for operation in history
+        if operation.called < ended
     ]
 
 
@@ -57,11 +70,10 @@ def judged_since(since: float, history: list[Operation], known_index: float = -1
 
     Those after `known_index` may be lost: they are open, if their values were seen later.
     """
-    judged = [one for one in history if one.called >= since]
-    seen = {(one.key, one.output) for one in judged} | {
-        (one.key, one.argument[0]) for one in judged if one.function == "cas"
-    }
-    writes = [write for one in history if one.called < since for write in _write_of(one)]
+    judged = [operation for operation in history if operation.called >= since]
+    seen = {(operation.key, operation.output) for operation in judged}
+    seen |= {(operation.key, operation.argument[0]) for operation in judged if operation.function == "cas"}
+    writes = [write for operation in history if operation.called < since for write in _write_of(operation)]
     kept = [write for write in writes if write.returned is not None and write.index <= known_index]
     lost = [as_open(write) for write in writes if write not in kept and (write.key, write.argument) in seen]
     return kept + lost + judged

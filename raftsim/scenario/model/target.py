@@ -12,8 +12,8 @@ from raftsim.scenario.model.operator_calls import Call, Reply
 from raftsim.scenario.model.variable_requests import Ask
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import Outcome
+from raftsim.server.status_types import ServerStatus
 from raftsim.sim.sample_requests import Samples
-from raftsim.sim.world import World
 
 EffectCount = Callable[[], int]  # how often a fault had an effect since; True where effects are not counted
 Pairs = Collection[tuple[str, str]]  # links in one direction, by the names of servers: (src, dst)
@@ -47,7 +47,7 @@ class Target(Protocol):
     def now(self) -> float:
         """Seconds of scenario time since the start."""
 
-    def statuses(self) -> Mapping[str, Status | None]:
+    def statuses(self) -> Mapping[str, ServerStatus | None]:
         """The status of every server, None for one that does not answer.
 
         A status may show later changes, so read it at once. It may stay the same object while the server keeps its
@@ -151,11 +151,14 @@ class Faults(Protocol):
         `told`: it learns the present addresses of the others, which may have moved too.
         """
 
-    def cause(self, fault: ServerFault, name: str) -> EffectCount:
-        """Cause a fault that only one step has."""
+    def slow_apply(self, name: str, apply_s: float) -> EffectCount:
+        """Make a server spend `apply_s` on every entry that it applies."""
 
+    def write_peers_json(self, name: str, members: Mapping[str, bool]) -> EffectCount:
+        """Write a peers.json for a server that is down. The effect is a start that uses the file.
 
-Status = Mapping[str, Any]  # as in `NodeView.status` and GET /v1/raftsim/status
+        `members` maps each name to whether that server is a voter. Raises ValueError if the file can't be written now.
+        """
 
 
 class InvariantBroken(Exception):
@@ -221,15 +224,6 @@ class Held(Protocol):
     def deliver(self, count: int | None = None, *, newest: bool = False) -> int: ...
     def drop(self, count: int | None = None, *, newest: bool = False) -> int: ...
     def duplicate(self, count: int | None = None, *, newest: bool = False) -> int: ...
-
-
-class ServerFault(Protocol):
-    """A fault of one server that knows how each world causes it."""
-
-    def simulated(self, world: World, name: str) -> EffectCount: ...
-
-    def live(self, faults: Any, name: str) -> EffectCount:
-        """`faults`: the `LiveFaults`, with the processes and the faults that each of them simulates."""
 
 
 class Action(Protocol):

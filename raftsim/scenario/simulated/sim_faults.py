@@ -10,7 +10,6 @@ from typing import Any
 from raftsim.scenario.model.target import (
     EffectCount,
     Pairs,
-    ServerFault,
 )
 from raftsim.server.faults.link_model import Link, NetworkModel, zoned
 from raftsim.server.faults.message_match import Match
@@ -43,36 +42,44 @@ class SimFaults:
             change = changes.get((src, dst))
             if change != self._changes.get((src, dst)):
                 world.link(src, dst, None if change is None else replace(self.usual_link(src, dst), **change))
-        self._cuts, self._changes = cuts, changes
+        self._cuts = cuts
+        self._changes = changes
 
     def usual_link(self, src: str, dst: str) -> NetworkModel:
         return self._world.network.usual.get(self._link(src, dst), self._world.network.model)
 
     def clog(self, pairs: Pairs, for_s: float) -> None:
         """A link that was clogged for longer stays so."""
-        clogs, now = self._world.network.clogs, self._world.now
+        clogs = self._world.network.clogs
+        now = self._world.now
         for src, dst in sorted(pairs):
             self._world.clog(src, dst, max(for_s, clogs.get(self._link(src, dst), now) - now))
 
     def link_effects(self, pairs: Pairs, effects: Sequence[str]) -> list[int]:
-        felt, links = self._world.network.effect_counts, [self._link(src, dst) for src, dst in pairs]
+        felt = self._world.network.effect_counts
+        links = [self._link(src, dst) for src, dst in pairs]
         return [sum(felt[link, effect] for link in links) for effect in effects]
 
     def disk(self, name: str, fault: str, value: Any) -> EffectCount:
         """`fault` is a key of the step `disk`. Raises ValueError if the disk has no such byte."""
-        disk, host = self._world.disk(name), self._world.hosts[name]
+        disk = self._world.disk(name)
+        host = self._world.hosts[name]
         if fault == "rot":
             disk.rot_log(value)
             life = host.life, host.halted  # the next start reads the damaged log
             return lambda: (host.life, host.halted) != life
         before = disk.felt(fault)
         act = getattr(disk, fault)
-        act() if value is True else act(value)
+        if value is True:
+            act()
+        else:
+            act(value)
         return lambda: disk.felt(fault) - before
 
     def clock(self, name: str, rate: float, jump_s: float) -> EffectCount:
         self._world.set_clock(name, rate=rate, jump_s=jump_s)
-        host, since = self._world.hosts[name], self._world.now
+        host = self._world.hosts[name]
+        since = self._world.now
         return lambda: host.node is not None and self._world.now > since
 
     def wipe(self, name: str) -> EffectCount:
@@ -98,7 +105,8 @@ class SimFaults:
         self._world.stop(name)
 
     def add(self, name: str, zone: str | None, raft_protocol: int | None) -> None:
-        network, before = self._world.network, set(self._world.names)
+        network = self._world.network
+        before = set(self._world.names)
         if zone is not None:
             self.zone_of[name] = zone
         self._world.add(name, raft_protocol)
@@ -112,8 +120,16 @@ class SimFaults:
     def readdress(self, name: str, address: str, *, told: bool) -> None:
         self._world.readdress(name, address, told=told)
 
-    def cause(self, fault: ServerFault, name: str) -> EffectCount:
-        return fault.simulated(self._world, name)
+    def slow_apply(self, name: str, apply_s: float) -> EffectCount:
+        self._world.slow_apply(name, apply_s)
+        slow = self._world.hosts[name].slow
+        return lambda: slow is not None and slow.applied > 0
+
+    def write_peers_json(self, name: str, members: Mapping[str, bool]) -> EffectCount:
+        self._world.write_peers_json(name, members)
+        host = self._world.hosts[name]
+        life = host.life
+        return lambda: host.life > life
 
     def _link(self, src: str, dst: str) -> Link:
         return self._world.ids[src], self._world.ids[dst]

@@ -7,19 +7,28 @@ from __future__ import annotations
 
 from collections.abc import Callable, ItemsView, Iterator, Mapping
 from operator import attrgetter
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from raftsim.server.node import Node
 from raftsim.server.raft_status import configuration
+from raftsim.server.status_types import ServerStatus
 
 _KEYS: Final[Mapping[str, Callable[[Node], Any]]] = {
-    **{key: attrgetter(f"raft.{key}") for key in ("role", "term", "leader", "ready")},
+    "role": attrgetter("raft.role"),
+    "term": attrgetter("raft.term"),
+    "leader": attrgetter("raft.leader"),
+    "ready": attrgetter("raft.ready"),
     "commit_index": attrgetter("raft.commit"),
     "applied_index": attrgetter("applied_index"),
     "last_log_index": attrgetter("raft.log.last_index"),
     "last_log_term": attrgetter("raft.log.last_term"),
     "configuration": lambda node: configuration(node.raft),
 }
+
+
+def lazy_status(node: Node) -> ServerStatus:
+    """Return a read-only status that computes each key on demand."""
+    return cast("ServerStatus", PresentStatus(node))
 
 
 class PresentStatus(Mapping[str, Any]):
@@ -30,10 +39,10 @@ class PresentStatus(Mapping[str, Any]):
 
     def __getitem__(self, key: str) -> Any:
         read = _KEYS.get(key)
-        return read(self._node) if read else self._node.view.status(measured=False)[key]
+        return read(self._node) if read else self._full_status()[key]
 
     def items(self) -> ItemsView[str, Any]:
-        return self._node.view.status(measured=False).items()
+        return self._full_status().items()
 
     def __iter__(self) -> Iterator[str]:
         return (key for key, _ in self.items())
@@ -43,3 +52,6 @@ class PresentStatus(Mapping[str, Any]):
 
     def __bool__(self) -> bool:
         return True
+
+    def _full_status(self) -> Mapping[str, Any]:
+        return self._node.view.status(measured=False)

@@ -43,7 +43,8 @@ class BackgroundFaults:
         return any(fault.kind == "links" for fault in self._present)
 
     def _count(self, _text: str, felt: int, _unfelt: str) -> None:
-        self._felt += bool(felt)
+        if felt:
+            self._felt += 1
 
     def _later(self) -> None:
         context = self._context
@@ -72,7 +73,8 @@ class BackgroundFaults:
 
     def _victim(self, chance: Chance) -> str | None:
         """A server that may have a fault now."""
-        context, now = self._context, self._context.target.now()
+        context = self._context
+        now = self._context.target.now()
         victims = [name for name in chance.server.find(context.view()) if self._hit.get(name, 0.0) <= now]
         name = victims[0] if victims else None
         if name is None or name in self._out | context.server_groups.paused or not context.target.is_up(name):
@@ -91,8 +93,11 @@ class BackgroundFaults:
 
     def _cause(self, chance: Chance) -> Fault | None:
         """Cause this fault, if the rules allow it now."""
-        context, background, kind = self._context, self._background, chance.kind
-        faults, names = context.target.faults, context.target.names
+        context = self._context
+        background = self._background
+        kind = chance.kind
+        faults = context.target.faults
+        names = context.target.names
         name = ""
         if kind in ("isolate", "partition", "duplicate", "loss") and self._troubled:
             return None
@@ -118,7 +123,8 @@ class BackgroundFaults:
             case "partition":
                 if len(names) < 2 or (background.keep_quorum and self._out):
                     return None
-                shape, dealt = self._rng.choice(chance.value), self._rng.sample(names, len(names))
+                shape = self._rng.choice(chance.value)
+                dealt = self._rng.sample(names, len(names))
                 fault = Fault("links", text=f"{shape} = {' '.join(dealt)}", links=SHAPES[shape](dealt))
             case "slow_disk":
                 servers = chance.server.find(context.view())
@@ -129,14 +135,16 @@ class BackgroundFaults:
                 felt = faults.disk(servers[0], "slow", slowness)
                 fault = Fault("disk", servers[0], f"{servers[0]}, {sync_s * 1000:.0f} ms a sync", felt, level=slowness)
             case _:  # lose or duplicate more messages
-                links, changes = set(permutations(names, 2)), {kind: chance.value}
+                links = set(permutations(names, 2))
+                changes = {kind: chance.value}
                 fault = Fault("links", text=f"{chance.value:.0%}", links=links, changes=changes)
         return context.fault_table.begin(fault)
 
 
 def wander(context: RunContext, clock: ClockDrift) -> None:
     """Let a clock run fast until it is wrong by `max_error_s`, then slow, and so on."""
-    table, name = context.fault_table, clock.server
+    table = context.fault_table
+    name = clock.server
     before = [fault for fault in table.of("clock", name) if not fault.text]
     drift = before[0] if before else table.begin(Fault("clock", name))
     drift.level = 1 + clock.drift

@@ -42,7 +42,7 @@ class Until:
             # Not simply the highest term: the condition may exclude servers that still claim to lead.
             leader = self.condition.leader(context.view())
             named = f": {leader}" + context.bind(self.bind, (leader,))
-        context.say(f"until {self.condition.text}  ok{named}")
+        context.say(f"until {self.condition.text}  ok{named}", verb="until")
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +58,7 @@ class Run:
             if pinned is None:
                 raise Ended(INVALID, f"throughout {condition.text} has nothing to begin with", state=view.describe())
             throughout.append(pinned)
-        context.say(f"run {self.for_s:g} s")
+        context.say(f"run {self.for_s:g} s", verb="run")
         broken: list[Condition] = []
 
         def breaks(view: View) -> bool:
@@ -71,7 +71,7 @@ class Run:
             )
         context.report.expectations += len(throughout)
         for condition in throughout:
-            context.say(f"throughout {condition.text}  ok")
+            context.say(f"throughout {condition.text}  ok", verb="throughout")
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +91,7 @@ async def expect(context: RunContext, conditions: tuple[Condition, ...], word: s
         for final_check in condition.final_checks:
             await final_check.take(context)
         context.report.expectations += 1
-        context.say(f"{word} {condition.text}  ok")
+        context.say(f"{word} {condition.text}  ok", verb=word)
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,27 +123,30 @@ class Restart:
             context.target.restart(name)
             if self.starts:
                 context.fault_table.forget(context.fault_table.of("down", name))
-        if not self.starts and not await context.wait(
-            lambda _: not any(map(context.target.is_up, servers)), self.within_s
-        ):
+
+        def all_exited(_: View) -> bool:
+            return not any(context.target.is_up(name) for name in servers)
+
+        if not self.starts and not await context.wait(all_exited, self.within_s):
             raise context.violated(f"restart {self.server.text}: it starts, and must not")
         version = "" if self.peer_protocol is None else f", with peer protocol {self.peer_protocol}"
-        context.say(
-            f"restart {self.server.text} = {', '.join(servers)}{version}{'' if self.starts else ', which ends'}"
-        )
+        ending = "" if self.starts else ", which ends"
+        context.announce("restart", self.server.text, servers, version + ending)
         if not self.starts:
             context.report.expectations += 1
             return
         if not await context.wait(lambda view: all(view.statuses[name] for name in servers), self.within_s):
             why = "".join(f" ({name}: {reason})" for name in servers if (reason := context.target.halted(name)))
             raise context.violated(f"restart {self.server.text}: no answer within {self.within_s:g} s{why}", LIVENESS)
-        for name in servers if context.product.adds_again else ():
-            await _add_again(context, name, self.within_s)
+        if context.product.adds_again:
+            for name in servers:
+                await _add_again(context, name, self.within_s)
 
 
 async def _add_again(context: RunContext, name: str, within_s: float) -> None:
     """Add a removed server that runs again, without a vote, as a leader does when the gossip finds it."""
-    id, leader = context.target.ids[name], context.view().leader()
+    id = context.target.ids[name]
+    leader = context.view().leader()
     if leader is not None and context.view().membership(id) == REMOVE:
         context.target.call(leader, change_members([(LEARNER, id, context.target.address(name))]))
         if await context.wait(lambda view: view.membership(id) == LEARNER, within_s):
@@ -160,11 +163,13 @@ class Isolate(ServerStep):
 @dataclass(frozen=True, slots=True)
 class Heal:
     async def take(self, context: RunContext) -> None:
-        faults, isolated = context.fault_table.of("links"), sorted(context.server_groups.isolated)
+        faults = context.fault_table.of("links")
+        isolated = sorted(context.server_groups.isolated)
         if not faults:
             context.vacuous.append("heal all: no server was isolated")
         context.fault_table.end(faults)
-        context.say(f"heal all = {', '.join(isolated) or ('links' if faults else 'nobody')}")
+        without_isolation = "links" if faults else "nobody"
+        context.announce("heal", "all", tuple(isolated), subject=", ".join(isolated) or without_isolation)
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,7 +193,7 @@ class Caption:
         for name, servers in context.server_groups.bound.items():
             text = text.replace(f"{{{name}}}", ", ".join(servers))
         context.target.caption(self.kind, text)
-        context.say(f"{self.kind}: {text}")
+        context.say(f"{self.kind}: {text}", verb=self.kind)
 
 
 def _sender(context: RunContext, via: Selector) -> Callable[[Ask], Ticket | None]:
@@ -225,7 +230,7 @@ class Put:
         if not self.wait:
             if self.only:
                 batch.pump()  # a caption may follow, before time passes
-            context.say(f"put {self._what} by {self.clients} clients, in the background")
+            context.say(f"put {self._what} by {self.clients} clients, in the background", verb="put")
             return
         if not await context.wait(lambda _: batch.done, self.within_s):
             batch.give_up()
@@ -234,7 +239,7 @@ class Put:
         if not self.acked.holds(counts[OK]):
             raise context.violated(f"put {self._what}: {tell(counts)}{why}, but acked must be {self.acked}")
         context.report.expectations += 1
-        context.say(f"put {self._what} via {self.via.text}  {tell(counts)}{why}")
+        context.say(f"put {self._what} via {self.via.text}  {tell(counts)}{why}", verb="put")
 
     @property
     def _what(self) -> str:
@@ -265,7 +270,7 @@ class Get:
         context.reads.append(reads)
         what = self.count if self.path == PATH else self.path
         if not self.wait:
-            context.say(f"get {what}, one every {self.every_s:g} s, in the background")
+            context.say(f"get {what}, one every {self.every_s:g} s, in the background", verb="get")
             return
         await context.wait(lambda _: reads.done, self.within_s)
         if not self.acked.holds(reads.acked):
@@ -275,7 +280,7 @@ class Get:
             raise context.violated(f"get {what}: it is {wrong[0] or 'missing'}, but must be {self.value}")
         context.report.expectations += 1
         values = "" if self.path == PATH else "".join(f": {value or 'missing'}" for value in reads.values)
-        context.say(f"get {what} via {self.via.text}  {reads.acked} answered{values}")
+        context.say(f"get {what} via {self.via.text}  {reads.acked} answered{values}", verb="get")
 
 
 @dataclass(frozen=True, slots=True)
@@ -288,7 +293,10 @@ class ControlClients:
     async def take(self, context: RunContext) -> None:
         for name in self.clients:
             results = context.server_groups.history.client_results[name]
-            (results.start if self.works else results.stop)()
+            if self.works:
+                results.start()
+            else:
+                results.stop()
         context.say(f"clients {', '.join(self.clients)} {'work again' if self.works else 'stop'}")
 
 
@@ -299,11 +307,13 @@ class EndFaults:
     async def take(self, context: RunContext) -> None:
         """End the background faults and repair everything, also what steps have broken."""
         context.timed_actions.clear()
-        table, target = context.fault_table, context.target
+        table = context.fault_table
+        target = context.target
         for kind in ENDED_BY_CALM:
             table.end(sorted(table.of(kind), key=lambda fault: fault.server))
         down = [name for name in target.names if not target.is_up(name)]
         table.forget(table.of("down"))
         for name in down:  # some may have stopped by themselves
             target.restart(name)
-        context.say(f"calm{': started ' + ', '.join(down) if down else ''}")
+        started = f": started {', '.join(down)}" if down else ""
+        context.say(f"calm{started}", verb="calm")

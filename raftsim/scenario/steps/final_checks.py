@@ -9,6 +9,7 @@ from typing import Final
 from raftsim.check import UNKNOWN, VIOLATED, Judgement, Map, Operation, linearizable
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, lost_writes
 from raftsim.scenario.model.history_periods import as_open, judged_since, periods
+from raftsim.scenario.model.observed_state import View
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.variable_requests import ITEM, ReadVariable, WriteVariable
 from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, Ended, RunContext
@@ -46,7 +47,7 @@ class Durable:
                 lost = f"the acknowledged write {path} = {values[0]} is lost: it reads {held or 'nothing'}"
                 raise context.violated(lost, DURABILITY)
         if with_index is not None:
-            history = [as_open(one) if one.index > with_index else one for one in history]
+            history = [as_open(operation) if operation.index > with_index else operation for operation in history]
         final = {key: await _read(context, key) for key in sorted({operation.key for operation in history})}
         for violation in lost_writes(history, final, context.target.now(), Map()):
             raise context.violated(violation.sentence, DURABILITY)
@@ -142,14 +143,15 @@ class Undisturbed:
 
     async def take(self, context: RunContext) -> None:
         names = context.find(self.server)
-        leader = context.view().leader()
-        status = context.view().statuses[leader] if leader is not None else None
+        status = context.view().leader_status()
         if status is None:
             raise context.violated(f"{', '.join(names)} could disturb nobody: there is no leader", LIVENESS)
         term = status["term"]
-        if await context.spend(
-            lambda view: any(one is not None and one["term"] > term for one in view.statuses.values()), self.for_s
-        ):
+
+        def has_new_term(view: View) -> bool:
+            return any(other is not None and other["term"] > term for other in view.statuses.values())
+
+        if await context.spend(has_new_term, self.for_s):
             raise context.violated(f"{', '.join(names)} disturbs the others: a new term has begun")
 
 
@@ -178,7 +180,8 @@ def _histories(context: RunContext) -> list[list[Operation]]:
     """The operations of all groups in each of the `periods`. Raises Ended if there never was one."""
     client_results = context.server_groups.history.client_results.values()
     operations = sorted(
-        (one for results in client_results for one in results.history()), key=lambda operation: operation.called
+        (operation for results in client_results for operation in results.history()),
+        key=lambda operation: operation.called,
     )
     if not operations:
         raise Ended(INVALID, "there is no history to judge: no client has done anything")

@@ -50,7 +50,7 @@ class Remove:
     async def take(self, context: RunContext) -> None:
         servers = await _select(context, self.server, self.retry_policy)
         named = context.bind(self.bind, servers)
-        context.say(f"remove {self.server.text} = {', '.join(servers)}{named}")
+        context.announce("remove", self.server.text, servers, named)
         for name in servers:
             _check_product(context, ((REMOVE, name),))
             await _remove(context, name, self.retry_policy)
@@ -82,7 +82,7 @@ class Leave:
             await hand_over(context, name)
             await _remove(context, name, self.retry_policy)
             await end(context, name)
-        context.say(f"leave {self.server.text} = {', '.join(servers)}{named}")
+        context.announce("leave", self.server.text, servers, named)
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,14 +100,14 @@ class Change:
         what = f"change {self.text}" + context.bind(self.bind, tuple(name for _, name in changes))
         _check_product(context, changes)
         if self.wait:
-            context.say(what)
+            context.say(what, verb="change")
             await _change(context, what, changes, self.retry_policy)
             context.report.expectations += 1
             context.say("done")
         else:
             via = context.find(self.retry_policy.via)[0]
             context.target.call(via, _members(context, changes))
-            context.say(f"{what} via {via}")
+            context.say(f"{what} via {via}", verb="change")
 
 
 @dataclass(frozen=True, slots=True)
@@ -135,7 +135,8 @@ class Join:
                 context.target.faults.add(name, zone, self.raft_protocol)
                 context.joined(name)
         named = context.bind(self.bind, names)
-        context.say(f"{'join' if self.member else 'start'} {', '.join(names)}{named}")
+        verb = "join" if self.member else "start"
+        context.say(f"{verb} {', '.join(names)}{named}", verb=verb)
         if not self.member:
             return
         await _change(context, f"join {', '.join(names)}", tuple((LEARNER, name) for name in names), self.retry_policy)
@@ -173,8 +174,9 @@ class SaveSnapshot:
     retry_policy: RetryPolicy
 
     async def take(self, context: RunContext) -> None:
-        writes, began = context.expected_values(), context.target.now()
-        archive = await _ask_about_snapshot(context, f"save {self.name}", self.retry_policy, "GET")
+        writes = context.expected_values()
+        began = context.target.now()
+        archive = await _ask_about_snapshot(context, "save", self.name, self.retry_policy, "GET")
         context.snapshots[self.name] = SavedState(archive, writes, began, context.target.now())
 
 
@@ -186,9 +188,10 @@ class RestoreSnapshot:
     retry_policy: RetryPolicy
 
     async def take(self, context: RunContext) -> None:
-        saved, before = context.snapshots[self.name], [batch.ended() for batch in context.batches]
+        saved = context.snapshots[self.name]
+        before = [batch.ended() for batch in context.batches]
         sent_s = context.target.now()
-        await _ask_about_snapshot(context, f"restore {self.name}", self.retry_policy, "PUT", saved.archive)
+        await _ask_about_snapshot(context, "restore", self.name, self.retry_policy, "PUT", saved.archive)
         for batch, ended in zip(context.batches, before, strict=True):
             batch.restored(ended)
         context.restored = saved.writes
@@ -197,14 +200,15 @@ class RestoreSnapshot:
 
 
 async def _ask_about_snapshot(
-    context: RunContext, what: str, retry_policy: RetryPolicy, method: str, archive: bytes = b""
+    context: RunContext, verb: str, snapshot: str, retry_policy: RetryPolicy, method: str, archive: bytes = b""
 ) -> bytes:
     """The content of the response. Raises Ended unless the request succeeds."""
+    what = f"{verb} {snapshot}"
     call = Call(method, "/v1/operator/snapshot", archive)
     via, reply = await _repeat_until_done(context, what, retry_policy, call, lambda *_: True)
     if reply.outcome != OK:
         raise context.violated(f"{what} via {via}: {shown_reply(reply)}")
-    context.say(f"{what} via {via}  {shown_reply(reply)}")
+    context.say(f"{what} via {via}  {shown_reply(reply)}", verb=verb)
     return reply.content
 
 
@@ -224,11 +228,14 @@ class Promote:
         if self.after_stable_s:
             await _wait_stable(context, servers, self)
         ids = [context.target.ids[name] for name in servers]
-        if not context.product.has_autopilot or not await context.wait(
-            lambda view: all(view.membership(id) == VOTER for id in ids), AUTOPILOT_S
-        ):
+
+        def all_vote(view: View) -> bool:
+            return all(view.membership(id) == VOTER for id in ids)
+
+        by_autopilot = context.product.has_autopilot and await context.wait(all_vote, AUTOPILOT_S)
+        if not by_autopilot:
             await _promote(context, servers, self.retry_policy)
-        context.say(f"promote {self.server.text} = {', '.join(servers)}{named}")
+        context.announce("promote", self.server.text, servers, named)
 
 
 async def _promote(context: RunContext, servers: tuple[str, ...], retry_policy: RetryPolicy) -> None:
@@ -260,7 +267,7 @@ class Transfer:
 
     async def take(self, context: RunContext) -> None:
         name = (await _select(context, self.server, self.retry_policy))[0]
-        what = f"transfer {self.server.text} = {name}{context.bind(self.bind, (name,))}"
+        named = context.bind(self.bind, (name,))
         if not context.product.commands["transfer"]:
             raise context.violated(f"{context.product.name} has no command that transfers the leadership")
         call = transfer_leadership(context.target.ids[name])
@@ -271,9 +278,10 @@ class Transfer:
         if not self.wait:
             via = context.find(self.retry_policy.via)[0]
             context.target.call(via, call)
-            context.say(f"{what}, via {via}")
+            context.announce("transfer", self.server.text, (name,), f"{named}, via {via}")
             return
-        context.say(what)
+        context.announce("transfer", self.server.text, (name,), named)
+        what = f"transfer {self.server.text} = {name}{named}"
         await _repeat_until_done(context, what, self.retry_policy, call, done)
         context.report.expectations += 1
         context.say("done")
@@ -302,7 +310,7 @@ class Operator:
             name, reply = await ask(context, self)
             wrong = mismatch(reply, self.status, filled_in(self.body, context))
             wrong = wrong or self._keep(context, reply)
-            context.say(f"operator {self.text} = {name}  {shown_reply(reply)}")
+            context.say(f"operator {self.text} = {name}  {shown_reply(reply)}", verb="operator")
             if not wrong:
                 context.report.expectations += 1
                 return
@@ -339,10 +347,13 @@ def _check_product(context: RunContext, changes: tuple[tuple[str, str], ...], *,
 
 def _membership(context: RunContext) -> Membership:
     """The members in the leader's configuration."""
-    view, ids = context.view(), context.target.ids
+    view = context.view()
+    ids = context.target.ids
     names = context.target.names
-    voters, non_voters = (frozenset(one for one in names if view.membership(ids[one]) == op) for op in (VOTER, LEARNER))
-    return Membership(voters, non_voters, frozenset(one for one in names if not context.target.is_up(one)))
+    voters = frozenset(name for name in names if view.membership(ids[name]) == VOTER)
+    non_voters = frozenset(name for name in names if view.membership(ids[name]) == LEARNER)
+    down = frozenset(name for name in names if not context.target.is_up(name))
+    return Membership(voters, non_voters, down)
 
 
 async def _change(
@@ -394,4 +405,6 @@ async def _try(
         reply = ticket.reply
         return reply is not None and (reply.outcome == REFUSED or done(view, reply))
 
-    return servers[0], ticket.reply if await context.wait(over, retry_policy.within_s) else None
+    in_time = await context.wait(over, retry_policy.within_s)
+    reply = ticket.reply if in_time else None
+    return servers[0], reply

@@ -104,7 +104,8 @@ class Batch:
             unknown = [value for value, kind in ended if kind == UNKNOWN or value in self._amid]
             before = values.get(path, [])
             if acked:
-                values[path] = [acked[-1], *unknown, *(one for one in before if (path, one) not in self._replaced)]
+                still_possible = [value for value in before if (path, value) not in self._replaced]
+                values[path] = [acked[-1], *unknown, *still_possible]
             elif before:
                 values[path] = [*before, *unknown]
 
@@ -133,7 +134,8 @@ def tell(counts: Counter[str]) -> str:
     words = ((OK, "acknowledged"), (REFUSED, "refused"), (UNKNOWN, "unknown"), (NOT_SENT, "not sent"))
     parts = [f"{counts[kind]} {word}" for kind, word in words if counts[kind]]
     total = counts.total()
-    return f"{total} write{'s' * (total > 1)}: {', '.join(parts)}" if parts else "no writes"
+    noun = "writes" if total > 1 else "write"
+    return f"{total} {noun}: {', '.join(parts)}" if parts else "no writes"
 
 
 class Reads:
@@ -141,7 +143,8 @@ class Reads:
 
     def __init__(self, count: int, every_s: float, now: float, send: SendRead, path: str = PATH) -> None:
         self.next_at = now
-        self._count, self._every_s = count, every_s
+        self._count = count
+        self._every_s = every_s
         self._send = send
         self._path = path
         self._asked = 0

@@ -26,7 +26,8 @@ def filled(text: str, context: RunContext, encode: Callable[[str], str] = str) -
             return encode(context.kept[reference[1]])
         group, _, number = reference[1].partition(".")
         servers = context.server_groups.bound.get(group, (group,))
-        name = servers[int(number or 0) if int(number or 0) < len(servers) else 0]
+        index = int(number or 0)
+        name = servers[index] if index < len(servers) else servers[0]
         if name not in context.target.ids:
             return reference[0]  # text of the user that only looks like a reference
         if reference[2] == "address":
@@ -61,7 +62,8 @@ def mismatch(reply: Reply, status: int | None, body: Any) -> str:
 
     Without a `status`, every status below 300 is right.
     """
-    if (reply.status != status) if status is not None else not 200 <= reply.status < 300:
+    is_expected = 200 <= reply.status < 300 if status is None else reply.status == status
+    if not is_expected:
         return f"expected status {status or '2xx'}, got {shown_reply(reply)}"
     if isinstance(body, str):
         return "" if body in reply.body else f"{body!r} is not in the answer: {shown_reply(reply)}"

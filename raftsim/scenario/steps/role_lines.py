@@ -19,12 +19,16 @@ class RoleLines:
         if role == LEADER or (name, role) not in self._told:
             self._told.add((name, role))
             return True
-        self._elections[name] += before == FOLLOWER
+        if before == FOLLOWER:
+            self._elections[name] += 1
         return False
 
     def sum_up(self) -> str:
         """The elections without lines since the last call, "" if there were none. Call it before any other line."""
-        counts = [(name, count, "s" * (count > 1)) for name, count in sorted(self._elections.items()) if count]
+        sentences = []
+        for name, count in sorted(self._elections.items()):
+            times = "times" if count > 1 else "time"
+            sentences.append(f"{name} stands for election {count} more {times}")
         self._told.clear()
         self._elections.clear()
-        return "; ".join(f"{name} stands for election {count} more time{end}" for name, count, end in counts)
+        return "; ".join(sentences)

@@ -17,19 +17,22 @@ from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.fault_table import Fault, FaultTable
 from raftsim.scenario.model.observed_state import ServerGroups, View
 from raftsim.scenario.model.selectors import Selector
-from raftsim.scenario.model.target import EffectCount, Held, Status, Target
+from raftsim.scenario.model.target import EffectCount, Held, Target
 from raftsim.scenario.steps.put_and_get import Batch, Reads
 from raftsim.scenario.steps.role_lines import RoleLines
 from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, STOPPED, VIOLATED, Report, with_state
 from raftsim.scenario.steps.timed_actions import TimedActions
+from raftsim.server.status_types import ServerStatus
 
 DEFAULT_WITHIN_S: Final = 10.0  # the limit of a wait without `within`
 Look = Callable[[float, int, View], None]  # called with every observation: the time, the line of the file, the state
 
 
 class RunContext:
-    """`until_s`: the time at which the run is stopped, at any step. `fault_table`: that of an earlier context for the
-    same cluster.
+    """The state that all steps of one run share.
+
+    The run stops at `until_s`, in the middle of a step if necessary. Pass `fault_table` to share the faults of an
+    earlier context for the same cluster.
     """
 
     def __init__(
@@ -76,9 +79,20 @@ class RunContext:
         for of, rng in self._chances.items():
             rng.seed(f"{seed}/{of}")
 
-    def say(self, text: str) -> None:
+    def say(self, text: str, *, verb: str = "") -> None:
+        """Output a line. Pass `verb` if the line announces a step."""
         self.sum_up_elections()
-        self._tell(Line(self.target.now(), text, self.report.line))
+        self._tell(Line(self.target.now(), text, self.report.line, verb=verb))
+
+    def announce(self, verb: str, value: str, servers: tuple[str, ...], suffix: str = "", *, subject: str = "") -> None:
+        """Output the line for a step that acts on servers, such as `crash leader = n2`.
+
+        `value` is the step's value as written. `subject` replaces the plain list of servers, and `suffix` follows it.
+        """
+        subject = (subject or ", ".join(servers)) + suffix
+        text = f"{verb} {value} = {subject}"
+        self.sum_up_elections()
+        self._tell(Line(self.target.now(), text, self.report.line, verb=verb, servers=servers, subject=subject))
 
     def sum_up_elections(self) -> None:
         """Tell how many elections were left out since the last line."""
@@ -87,14 +101,15 @@ class RunContext:
 
     def view(self) -> View:
         """Observe the cluster as it is now."""
-        statuses, before = self.target.statuses(), self._view.statuses
+        statuses = self.target.statuses()
+        before = self._view.statuses
         if statuses is not before:
             for name in self.target.names[len(self.server_groups.names) :]:  # a user of the page may have added servers
                 self.joined(name)
             self._view = View(statuses, self._names_by_id, self.server_groups)
             for name, status in statuses.items():
                 if status is not None and status is not before.get(name):
-                    self._note_role(name, str(status["role"]), int(status["term"]))
+                    self._note_role(name, status["role"], status["term"])
                     self._note_members(status)
         for name, hold in self.holds.items():
             self.server_groups.held[name] = len(hold.held)
@@ -157,7 +172,8 @@ class RunContext:
         """Report how often a fault had an effect. A run with a fault without effect proves nothing."""
         self.report.faults.append((fault, felt))
         if felt:
-            self.say(f"felt: {fault}{f', {felt:,} times' * (felt > 1)}")
+            times = f", {felt:,} times" if felt > 1 else ""
+            self.say(f"felt: {fault}{times}")
         else:
             self.vacuous.append(f"{fault}: {unfelt}")
 
@@ -190,7 +206,8 @@ class RunContext:
             self.server_groups.history.client_results[group.name] = ClientGroupResults(
                 group.name, begin, self.target.now
             )
-            self.say(f"{group.count} client{'s' * (group.count > 1)} {group.name}: {group.rate:g} calls a second")
+            noun = "clients" if group.count > 1 else "client"
+            self.say(f"{group.count} {noun} {group.name}: {group.rate:g} calls a second")
 
     def goes_down(self, name: str) -> Fault:
         """Call this before a server is crashed or stopped. Returns the row of this fault."""
@@ -221,7 +238,7 @@ class RunContext:
     def violated(self, reason: str, judge: str = EXPECTATION) -> Ended:
         return Ended(VIOLATED, reason, judge, state=self.view().describe())
 
-    def _note_members(self, status: Status) -> None:
+    def _note_members(self, status: ServerStatus) -> None:
         """Note which servers the committed configuration of this server has added or removed, by any request.
 
         The autopilot removes servers without a step.
@@ -237,8 +254,9 @@ class RunContext:
         self.server_groups.removed -= members - before
         self.server_groups.removed |= before - members
         wishes = status["autopilot"]["wishes"] if status["autopilot"] else ()
-        for name in [self._names_by_id.get(wish["id"], "") for wish in wishes if wish["does"] == "remove"]:
-            if name in before - members:
+        for wish in wishes:
+            name = self._names_by_id.get(wish["id"], "")
+            if wish["does"] == "remove" and name in before - members:
                 self.say(f"the autopilot has removed {name}")
 
     def _note_role(self, name: str, role: str, term: int) -> None:
@@ -254,7 +272,7 @@ class RunContext:
         if role != old and self._role_lines.tells(name, role, old):
             if role == LEADER:
                 self.sum_up_elections()
-            self._tell(Line(self.target.now(), f"{name} {role.upper()} term {term}", self.report.line))
+            self._tell(Line(self.target.now(), f"{name} {role.upper()} term {term}", self.report.line, role=role))
 
 
 class Ended(Exception):
@@ -274,11 +292,22 @@ class Ended(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """One line of the account of a run. `step`: the line of the current step in the file."""
+    """One line of a run's output. `text` is for users; code should read the other fields instead of parsing it.
+
+    - `step`: the line of the current step in the file.
+    - `verb`: the scenario keyword of the step or check that this line announces. Empty for all other lines.
+    - `servers`: the servers that the announced step selected, if it has a selector.
+    - `subject`: what the announced step acted on, as `text` shows it, such as `n1, n2` or `n1 -> n2`.
+    - `role`: the new role of a server, if this line reports a role change.
+    """
 
     time_s: float
     text: str
     step: int = 0
+    verb: str = ""
+    servers: tuple[str, ...] = ()
+    subject: str = ""
+    role: str = ""
 
 
 @dataclass(frozen=True, slots=True)

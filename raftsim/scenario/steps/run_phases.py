@@ -28,7 +28,7 @@ async def begin(context: RunContext, scenario: Scenario) -> None:
         wander(context, clock)
     if scenario.background is not None:
         weather = BackgroundFaults(context, scenario.background)
-        context.watch(Fault("background", "", "background", weather.seen, "none of its faults was felt"))
+        context.watch(Fault("background", text="background", felt=weather.seen, unfelt="none of its faults was felt"))
 
 
 async def take(context: RunContext, step: Step) -> None:

@@ -4,13 +4,10 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import Any
 
 from raftsim.check import Judgement, Operation
 from raftsim.check.violation import Violation
-
-if TYPE_CHECKING:
-    from raftsim.report.report_model import Run
 
 PASS = "pass"
 VIOLATED = "violated"  # an invariant or a condition does not hold, a wait timed out, or an acknowledged write is lost
@@ -63,7 +60,7 @@ class Report:
     judged: dict[str, float] = field(default_factory=dict)  # the time at which each invariant was first checked
     wall_s: float = 0.0
     story: str = ""  # a sentence on the times without a leader and without a write, if the caller observed the run
-    page: Run | None = None  # the data for the HTML report, if one was requested
+    page: Any = None  # set by callers that write an HTML report; this package never reads it
 
     @property
     def reason(self) -> str:

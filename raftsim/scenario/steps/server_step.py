@@ -24,7 +24,7 @@ class ServerStep(ABC):
         named = context.bind(self.bind, servers)
         for name in servers:
             await self.take_for(context, name)
-        context.say(f"{type(self).__name__.lower()} {self.server.text} = {', '.join(servers)}{named}")
+        context.announce(type(self).__name__.lower(), self.server.text, servers, named)
 
     def find(self, context: RunContext) -> tuple[str, ...]:
         return context.find(self.server)

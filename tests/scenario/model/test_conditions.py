@@ -10,13 +10,13 @@ import pytest
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.model.fault_table import Fault
 from raftsim.scenario.model.observed_state import ServerGroups, View
-from raftsim.scenario.model.target import Status
 from raftsim.scenario.steps.basic_actions import Check, Crash, Run
+from raftsim.server.status_types import ServerStatus
 
 NAMES = ("n1", "n2", "n3")
 
 
-def status(name: str, role: str = "follower", **changes: Any) -> Status:
+def status(name: str, role: str = "follower", **changes: Any) -> ServerStatus:
     """The status of a server in a healthy cluster with the leader n1."""
     servers = [{"id": f"id-{each}", "address": each, "voter": True} for each in NAMES]
     return {
@@ -34,10 +34,10 @@ def status(name: str, role: str = "follower", **changes: Any) -> Status:
     }
 
 
-HEALTHY: dict[str, Status | None] = {"n1": status("n1", "leader"), "n2": status("n2"), "n3": status("n3")}
+HEALTHY: dict[str, ServerStatus | None] = {"n1": status("n1", "leader"), "n2": status("n2"), "n3": status("n3")}
 
 
-def view(**changes: Status | None) -> View:
+def view(**changes: ServerStatus | None) -> View:
     cast = ServerGroups(NAMES, Random(1), bound={"old": ("n1",), "pair": ("n2", "n3")})
     return View({**HEALTHY, **changes}, {f"id-{name}": name for name in NAMES}, cast)
 
@@ -87,7 +87,9 @@ NEWBORN = status("n2", "leader", term=3, ready=False)
             NAMES, ("leader", "follower", "follower"), strict=True)}, False),
     ],
 )  # fmt: skip
-def test_a_condition_sees_status_documents(condition: str, changes: dict[str, Status | None], holds: bool) -> None:
+def test_a_condition_sees_status_documents(
+    condition: str, changes: dict[str, ServerStatus | None], holds: bool
+) -> None:
     text = (
         "name: x\nsteps:\n  - crash: n1\n    as: old\n  - crash: n1\n    as: pair\n"
         f"  - check: {condition}\n  - run: 1s\n    throughout: {condition}\n"
@@ -112,7 +114,9 @@ def test_a_condition_sees_status_documents(condition: str, changes: dict[str, St
         ("{node: n3, committed: unchanged}", {"n3": None}, False),
     ],
 )
-def test_unchanged_compares_with_the_beginning(condition: str, changes: dict[str, Status | None], holds: bool) -> None:
+def test_unchanged_compares_with_the_beginning(
+    condition: str, changes: dict[str, ServerStatus | None], holds: bool
+) -> None:
     (step,) = parse(f"name: x\nsteps:\n  - run: 1s\n    throughout: {condition}\n", "x").steps
     assert isinstance(step.action, Run)
     pinned = step.action.throughout[0].pinned(view())
@@ -138,7 +142,9 @@ def test_unchanged_compares_with_the_beginning(condition: str, changes: dict[str
         ("{others: leader}", {"n1": None}, []),
     ],
 )
-def test_a_selector_finds_servers_by_role(selector: str, changes: dict[str, Status | None], found: list[str]) -> None:
+def test_a_selector_finds_servers_by_role(
+    selector: str, changes: dict[str, ServerStatus | None], found: list[str]
+) -> None:
     (step,) = parse(f"name: x\nsteps:\n  - crash: {selector}\n", "x").steps
     assert isinstance(step.action, Crash)
     assert list(step.action.server.find(view(**changes))) == found
