@@ -7,7 +7,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, TypeVar
 
-from raftsim.bughunt.play_scenario import play
+from raftsim.bughunt.play.play_scenario import play
 from raftsim.check import Map, Operation, linearizable
 from raftsim.report.client_results import clients
 from raftsim.report.report_model import Clients, Run, Trace

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Sequence
 
-from raftsim.bughunt.play_scenario import play
+from raftsim.bughunt.play.play_scenario import play
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.model.scenario_model import Scenario

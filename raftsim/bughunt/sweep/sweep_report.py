@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftsim.bughunt.mutants.mutant import flag
 from raftsim.bughunt.mutants.run_with_mutant import package
-from raftsim.bughunt.play_scenario import play
+from raftsim.bughunt.play.play_scenario import play
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.bughunt.sweep.subjects import EXCEPTION, Story, Swarm, machine_in
 from raftsim.machine.variable_commands import decode_command

@@ -7,7 +7,7 @@ from dataclasses import asdict
 from itertools import groupby
 from operator import itemgetter
 
-from raftsim.bughunt import play_scenario
+from raftsim.bughunt.play import play_scenario
 from raftsim.ops.plan.assessment import Assessment, Row
 from raftsim.ops.plan.example_scenarios import Example, whole_plan
 from raftsim.ops.plan.plan import WAITING, words

@@ -11,8 +11,8 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from raftsim.base.errors import BAD_INPUT, Failure
-from raftsim.report.run_story import RunStory
-from raftsim.report.scenario_report import page_of
+from raftsim.bughunt.play.run_story import RunStory
+from raftsim.bughunt.play.scenario_report import page_of
 from raftsim.scenario.model.observed_state import View
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.record_replay import play_traced
