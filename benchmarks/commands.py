@@ -115,16 +115,19 @@ def _in_turns(checkouts: Sequence[Checkout], words: Sequence[str]) -> list[float
     return [mean(times) for times in taken.values()]
 
 
+def _server_pids(checkout: Checkout) -> list[int]:
+    return [int(file.read_text().split()[0]) for file in checkout.folder.glob("clusters/*/*/pid")]
+
+
 def _idle_demos(checkouts: Sequence[Checkout]) -> list[float]:
     """The CPU time of each demo and its servers in a minute. They run at the same time. Raises BenchmarkError."""
     with ExitStack() as stack:
-        demos = [stack.enter_context(one.start(["demo", "-http-port=0", "-rpc-port=0"])) for one in checkouts]
+        arguments = ["demo", "-http-port=0", "-rpc-port=0"]
+        demos = [stack.enter_context(checkout.start(arguments)) for checkout in checkouts]
         for demo in demos:
             stack.callback(demo.send_signal, signal.SIGINT)
         time.sleep(IDLE_S)
-        servers = [
-            [int(file.read_text().split()[0]) for file in one.folder.glob("clusters/*/*/pid")] for one in checkouts
-        ]
+        servers = [_server_pids(checkout) for checkout in checkouts]
         if not all(servers):
             raise BenchmarkError("a demo has not started")
         pids = [[demo.pid, *some] for demo, some in zip(demos, servers, strict=True)]

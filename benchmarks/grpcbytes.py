@@ -13,8 +13,17 @@ from collections.abc import Iterable, Sequence
 MAX_CALLS = 64  # concurrent calls; with 300 bytes each they fit into the first flow-control window
 
 _PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
-_DATA, _HEADERS, _RST_STREAM, _SETTINGS, _PING, _GOAWAY, _WINDOW_UPDATE = 0, 1, 3, 4, 6, 7, 8  # RFC 9113, section 6
-_END_STREAM, _ACK, _END_HEADERS = 1, 1, 4
+# frame types and flags: RFC 9113, section 6
+_DATA = 0
+_HEADERS = 1
+_RST_STREAM = 3
+_SETTINGS = 4
+_PING = 6
+_GOAWAY = 7
+_WINDOW_UPDATE = 8
+_END_STREAM = 1
+_ACK = 1
+_END_HEADERS = 4
 _HEAD_BYTES = 9
 _FIRST_WINDOW_BYTES = 65_535
 _MAX_WINDOW_BYTES = (1 << 31) - 1

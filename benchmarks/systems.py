@@ -15,7 +15,9 @@ T = TypeVar("T")
 ROOT = Path(__file__).parent.parent  # the working directory for `python -m benchmarks...`
 SERVERS = 3
 VALUE_BYTES = 256
-HTTP, FRAMES, GRPC = "http", "frames", "grpc"
+HTTP = "http"
+FRAMES = "frames"
+GRPC = "grpc"
 ETCD_PUT = "/etcdserverpb.KV/Put"  # the method that GRPC clients call
 START_TIMEOUT_S = 30.0
 

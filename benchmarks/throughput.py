@@ -72,7 +72,8 @@ def _line(row: Row) -> str:
     if "error" in row:
         return f"{place}{row['error']}"
     figures = f"{row['per_s']:>8,.0f}/s  p50 {row['p50_ms']:.2f} ms  p99 {row['p99_ms']:.2f} ms"
-    return f"{place}{figures}" + f"  {row['errors']} failed" * bool(row["errors"])
+    failed = f"  {row['errors']} failed" if row["errors"] else ""
+    return f"{place}{figures}{failed}"
 
 
 def _tables(rows: Sequence[Row], sizes: Sequence[int], clients: Sequence[int]) -> list[Cells]:
