@@ -91,7 +91,7 @@ def raftsim_cluster(
 
 def _on_product(spec: ClusterSpec, on: str, *, in_process: bool) -> ClusterSpec:
     from raftsim.local_cluster.state_folder import ClusterError
-    from raftsim.products import find_program
+    from raftsim.products.programs import find_program
 
     if spec.machine or in_process:
         pytest.skip(f"{'an own machine' if spec.machine else 'in_process'} needs raftsim's own servers, not {on}")

@@ -35,10 +35,10 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan, load
 from raftsim.local_cluster.cluster_status import FREE_PORTS, NodeStatus, ask_all, explain_start
 from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, Certificates, Credentials, read_secret, write_secret
 from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.local_cluster.product_node import ProductNode
 from raftsim.local_cluster.server_starters import CAN_FORK, ForkingProcess, execute
 from raftsim.local_cluster.state_folder import ClusterError, other_folder, unwritable
 from raftsim.machine.acl_records import digest
-from raftsim.products import ProductNode, adapter_of
 
 READY_TIMEOUT_S = 30.0
 STOP_TIMEOUT_S = 5.0
@@ -47,20 +47,31 @@ _NOT_UTF_8 = re.compile(r"[\udc80-\udcff]")  # stand for the bytes of a file nam
 LEADER, FOLLOWER = SELECTORS = ("leader", "follower")  # as in scenarios
 
 MakeNode = Callable[[NodePlan, Path], ClusterNode]
+AdapterLookup = Callable[[str], type[ProductNode]]  # from a program to the node class that runs it
 
 
 class LocalCluster:
     """A cluster and the actions on its nodes. Methods raise ClusterError, with one sentence, when an action fails.
 
     `make_node` makes a node from its plan and its directory; the default is a node that runs as a process.
+    `adapter_of` is required for a cluster that runs another product's program.
     """
 
-    def __init__(self, directory: Path, plan: Plan, *, tied: bool, make_node: MakeNode | None = None) -> None:
+    def __init__(
+        self,
+        directory: Path,
+        plan: Plan,
+        *,
+        tied: bool,
+        make_node: MakeNode | None = None,
+        adapter_of: AdapterLookup | None = None,
+    ) -> None:
         self.directory = directory
         self.plan = plan
         self._make_node = make_node or partial(ClusterNode, tied=tied)
-        if plan.spec.program:
-            adapter = adapter_of(plan.spec.program)
+        adapter = _adapter(plan.spec, adapter_of)
+        self._ids_are_names = adapter is not None and adapter.ids_are_names
+        if adapter is not None:
             self._make_node = partial(adapter, spec=plan.spec, nodes=lambda: [*self.nodes.values()])
         self.nodes: dict[str, ClusterNode] = {
             one.name: self._make_node(one, directory / one.name) for one in plan.nodes
@@ -70,7 +81,13 @@ class LocalCluster:
 
     @classmethod
     def create(
-        cls, directory: Path, spec: ClusterSpec, *, tied: bool = False, make_node: MakeNode | None = None
+        cls,
+        directory: Path,
+        spec: ClusterSpec,
+        *,
+        tied: bool = False,
+        make_node: MakeNode | None = None,
+        adapter_of: AdapterLookup | None = None,
     ) -> LocalCluster:
         """Create a cluster in `directory`, without starting it. `tied`: its nodes end when this process ends."""
         if system.IS_WINDOWS:
@@ -85,8 +102,9 @@ class LocalCluster:
         except OSError as error:
             raise ClusterError(unwritable(directory, error)) from None
         try:
-            plan = make_plan(spec, directory)
-            cluster = cls(directory, plan, tied=tied, make_node=make_node)
+            adapter = _adapter(spec, adapter_of)
+            plan = make_plan(spec, directory, ids_are_names=adapter is not None and adapter.ids_are_names)
+            cluster = cls(directory, plan, tied=tied, make_node=make_node, adapter_of=adapter_of)
             if cluster._certificates is not None:
                 cluster._certificates.create()
             if spec.acl:
@@ -106,9 +124,9 @@ class LocalCluster:
         return cluster
 
     @classmethod
-    def open(cls, directory: Path) -> LocalCluster:
+    def open(cls, directory: Path, *, adapter_of: AdapterLookup | None = None) -> LocalCluster:
         """The cluster in `directory`, running or not."""
-        return cls(directory, load_plan(directory), tied=False)
+        return cls(directory, load_plan(directory), tied=False, adapter_of=adapter_of)
 
     def owner(self) -> ProcessId | None:
         """The other process that the nodes of this cluster are tied to, while it runs."""
@@ -171,7 +189,7 @@ class LocalCluster:
         if cluster_id is None:
             raise ClusterError("no node answers that could tell the id of the cluster")
         with self._alone():
-            self.plan = load_plan(self.directory).with_one_more(self.directory, name)
+            self.plan = load_plan(self.directory).with_one_more(self.directory, name, ids_are_names=self._ids_are_names)
             added = self.plan.nodes[-1]
             node = self.nodes[added.name] = self._make_node(added, self.directory / added.name)
             try:
@@ -405,6 +423,15 @@ def owner_of(directory: Path) -> ProcessId | None:
     except OSError:
         return None
     return owner if owner and owner.state() != DEAD else None
+
+
+def _adapter(spec: ClusterSpec, adapter_of: AdapterLookup | None) -> type[ProductNode] | None:
+    """Return the node class for the spec's program, or None for raftsim's own servers."""
+    if not spec.program:
+        return None
+    if adapter_of is None:
+        raise ClusterError(f"this cluster runs {spec.program}, but no adapter was given")
+    return adapter_of(spec.program)
 
 
 def remove_abandoned(directory: Path) -> None:

@@ -21,7 +21,7 @@ from raftsim.raft.settings import Settings
 
 PORT_STEP = 10  # node i listens on the base ports + 10 * (i - 1)
 MACHINE = "raftsim.machine"  # the key of an agent's configuration
-BEHIND = "127.0.0.2"  # the server of another product listens here for its peers: see products/relay.py
+BEHIND = "127.0.0.2"  # the server of another product listens here for its peers: see relay.py
 _FILE = "cluster.json"
 _TIMES = Settings()
 
@@ -44,7 +44,7 @@ class ClusterSpec:
     heartbeat_interval_s: float = _TIMES.heartbeat_interval_s
     names: tuple[str, ...] = ()  # names of the first nodes; the others are n1, n2, ... by their number
     config: Mapping[str, Any] = field(default_factory=dict)  # more settings for every agent, by dotted key
-    program: str = ""  # of Nomad, Consul, Vault or etcd, which runs in place of raftsim's servers: see products/
+    program: str = ""  # another product's server, which runs instead of raftsim's: see products/
     pre_vote: bool = True  # for such a program
 
     @property
@@ -118,7 +118,7 @@ class Plan:
             (config.setdefault(block, {}) if block else config)[name] = value
         return config
 
-    def with_one_more(self, directory: Path, name: str = "") -> Plan:
+    def with_one_more(self, directory: Path, name: str = "", *, ids_are_names: bool = False) -> Plan:
         """The plan with another node, called `name` or by its number. Raises ClusterError when that is impossible."""
         ordinal = len(self.nodes) + 1
         if ordinal > MAX_SERVERS:
@@ -127,7 +127,8 @@ class Plan:
         name = name or self.spec.name_of(ordinal)
         if any(node.name == name for node in self.nodes):
             raise ClusterError(f"there is a node {name} already")
-        return replace(self, nodes=(*self.nodes, _node(self.spec, directory, name, ports)))
+        added = _node(self.spec, directory, name, ports, ids_are_names=ids_are_names)
+        return replace(self, nodes=(*self.nodes, added))
 
     def with_moved(self, name: str, port: int = 0) -> Plan:
         """The plan with another RPC port for one node, 0: any free one. Raises ClusterError when that is impossible."""
@@ -144,14 +145,16 @@ class Plan:
         unfinished.replace(directory / _FILE)
 
 
-def make_plan(spec: ClusterSpec, directory: Path) -> Plan:
+def make_plan(spec: ClusterSpec, directory: Path, *, ids_are_names: bool = False) -> Plan:
     """Choose names, ids, ports and directories for `spec`. Raises ClusterError when that is impossible."""
     if not 1 <= spec.nodes <= MAX_SERVERS:
         raise ClusterError(f"a cluster has 1 to {MAX_SERVERS} nodes, not {spec.nodes}")
     if spec.raft_protocol not in {2, 3}:
         raise ClusterError(f"raft_protocol must be 2 or 3, got {spec.raft_protocol}")
     ports = enumerate(_ports(spec), start=1)
-    nodes = tuple(_node(spec, directory, spec.name_of(number), pair) for number, pair in ports)
+    nodes = tuple(
+        _node(spec, directory, spec.name_of(number), pair, ids_are_names=ids_are_names) for number, pair in ports
+    )
     return Plan(spec, nodes, _cluster_id(spec, nodes))
 
 
@@ -166,13 +169,12 @@ def _cluster_id(spec: ClusterSpec, nodes: Sequence[NodePlan]) -> str:
     return choose_cluster_id(servers, [Path(node.data_dir) for node in nodes])
 
 
-def _node(spec: ClusterSpec, directory: Path, name: str, ports: tuple[int, int]) -> NodePlan:
+def _node(spec: ClusterSpec, directory: Path, name: str, ports: tuple[int, int], *, ids_are_names: bool) -> NodePlan:
     root = Path(spec.data_dir) if spec.data_dir else directory
     http_port, rpc_port = ports
     data_dir = root / name if spec.data_dir else root / name / "data"
     id = join_address(LOOPBACK, rpc_port) if spec.raft_protocol == 2 else _uuid(data_dir)
-    is_named = Path(spec.program).name.startswith(("vault", "etcd"))  # their operators call servers by name
-    return NodePlan(name, name if is_named else id, http_port, rpc_port, str(data_dir), _gossip_port(spec))
+    return NodePlan(name, name if ids_are_names else id, http_port, rpc_port, str(data_dir), _gossip_port(spec))
 
 
 def _gossip_port(spec: ClusterSpec) -> int:

@@ -24,7 +24,7 @@ from raftsim.local_cluster.cluster_faults import LinkFaults, ServerFaults, serve
 from raftsim.local_cluster.cluster_spec import Plan
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.local_node import ClusterNode
-from raftsim.products import ProductNode
+from raftsim.local_cluster.product_node import ProductNode
 from raftsim.server.secret_filter import SecretFilter
 from raftsim.trace.events import COMMIT, CONFIG, CRASH, FAULT, PAUSE, RESUME, START, SYNCED
 from raftsim.trace.file import Header

@@ -74,7 +74,9 @@ class RaftState(NamedTuple):
 class ProductNode(ClusterNode, ABC):
     """`nodes` returns all nodes of the cluster. Methods that ask the server raise one of FAILURES."""
 
-    product: ClassVar[str]
+    product: ClassVar[str]  # the product's key in the registry
+    version_banner: ClassVar[str]  # the start of the output of --version, in any case
+    ids_are_names: ClassVar[bool] = False  # operators identify servers by name
     arguments: ClassVar[tuple[str, ...]]  # before the name of the configuration file
     address_variable: ClassVar[str]  # of its command line
     raft_folder: ClassVar[str]  # in the data directory
@@ -151,7 +153,7 @@ class ProductNode(ClusterNode, ABC):
         """Raises ClusterError."""
         with suppress(OSError, ValueError, subprocess.SubprocessError):
             said = subprocess.check_output([program, "--version"], env=_environment(), text=True, timeout=PATIENCE_S)
-            if found := re.match(rf"(?i){cls.product}\D+(\d+\.\d+\.\d+)", said):
+            if found := re.match(rf"(?i){re.escape(cls.version_banner)}\D+(\d+\.\d+\.\d+)", said):
                 return found[1]
         raise ClusterError(f"{program} is not {cls.product}: '{program} --version' does not say so")
 

@@ -6,7 +6,8 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, fields, replace
 from typing import Final
 
-from raftsim.products.facts import PRODUCTS, Product, release
+from raftsim.products.facts import Product, release
+from raftsim.products.registry import PRODUCTS
 
 RAFTSIM: Final = "raftsim"
 NOMAD: Final = "Nomad"

@@ -25,8 +25,9 @@ from urllib.request import Request, urlopen
 from uuid import NAMESPACE_DNS, uuid5
 
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
-from raftsim.products import ADAPTERS, ProductNode
-from raftsim.products.facts import PRODUCTS as FACTS
+from raftsim.local_cluster.product_node import ProductNode
+from raftsim.products.programs import ADAPTERS
+from raftsim.products.registry import PRODUCTS as FACTS
 
 PATIENCE_S = 120.0
 _HTTP, _RPC, _GOSSIP = 5200, 5210, 5220  # the ports of server k are k higher

@@ -11,7 +11,7 @@ from raftsim.cli.commands.operator import operator
 from raftsim.cli.commands.operator_raft import raft
 from tests.cli.stub import Stub
 from tests.cli.terminal import TIMEOUT_S, environment
-from tests.ops.why.test_collect_status import status
+from tests.ops.why.test_status_reasons import status
 
 SERVERS_ONLY = ("aiohttp", "asyncio", "msgpack", "ruamel", "hypothesis", "uvloop", "logging")
 

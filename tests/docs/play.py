@@ -22,6 +22,7 @@ from pathlib import Path
 
 from raftsim.agent.free_ports import reserve
 from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.products.programs import adapter_of
 from tests import forked
 from tests.docs.compare import agrees, counts_agree, normal, pattern
 from tests.docs.pages import INTERRUPT, REPOSITORY, Block, Command, blocks
@@ -101,7 +102,7 @@ class Player:
         self._shell.close()
         for folder in sorted(self._state.glob("clusters/*")):
             left.append(f"cluster {folder.name}")
-            LocalCluster.open(folder).destroy()
+            LocalCluster.open(folder, adapter_of=adapter_of).destroy()
         for pid in _processes_with(f"HOME={self._home}"):
             left.append(f"process {pid}")
             os.kill(pid, signal.SIGKILL)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.products.facts import PRODUCTS
+from raftsim.products.registry import PRODUCTS
 from raftsim.scenario.language.operator_words import STEPS
 from tests.docs.pages import DOCS
 from tests.docs.tables import tables

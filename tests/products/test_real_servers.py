@@ -12,7 +12,7 @@ import sys
 import pytest
 
 from raftsim.agent.process import DEAD, ProcessId
-from raftsim.products import ADAPTERS
+from raftsim.products.programs import ADAPTERS
 from tests.agent.processes import wait_until
 from tests.cli.terminal import COMMAND, environment
 from tests.http.acl.nomad import APART, obstacle

@@ -10,8 +10,9 @@ import pytest
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import elected, settle
-from raftsim.ops.why import collect_status
-from raftsim.ops.why.status_verdict import Facts, verdict
+from raftsim.ops.why import status_reasons
+from raftsim.ops.why.status_facts import Facts
+from raftsim.ops.why.status_verdict import verdict
 from raftsim.raft.config import LEARNER, REMOVE, VOTER, Change, of, simple
 from raftsim.raft.log import CONFIG, Entry, HardState, Restored
 from raftsim.raft.messages import Append, IncarnationCheck
@@ -19,15 +20,7 @@ from raftsim.raft.raft import Raft
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.requests import (
-    LAGGING,
-    NOT_A_VOTER,
-    OK,
-    REFUSED,
-    TIMED_OUT,
-    UNKNOWN,
-    TransferLeadership,
-)
+from raftsim.server.requests import LAGGING, NOT_A_VOTER, OK, REFUSED, TIMED_OUT, UNKNOWN, TransferLeadership
 from raftsim.sim.world import World
 from raftsim.trace.events import MEMORY
 from tests.sim.scenes import change, changes, follower
@@ -349,7 +342,7 @@ def test_if_the_leader_dies_as_well_only_peers_json_ends_it() -> None:
     assert world.leader() is None
     status = world.status(leader)
     assert status is not None
-    assert "an operator must decide (peers.json)" in collect_status.leader(status)[-1]
+    assert "an operator must decide (peers.json)" in status_reasons.leader(status)[-1]
     assert "without a vote. Write a peers.json: raftsim guide lost-quorum" in verdict(Facts(status)).text
     for name in world.names:
         world.stop(name)

@@ -10,7 +10,7 @@ from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.machine.autopilot_config import AutopilotConfig, set_command
-from raftsim.ops.why import collect_status
+from raftsim.ops.why import status_reasons
 from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.autopilot import EVERY_S
@@ -38,7 +38,7 @@ def told(world: World) -> list[str]:
     """The output of `raftsim why autopilot`."""
     status = world.status(world.leader() or "")
     assert status is not None
-    return collect_status.autopilot(status)
+    return status_reasons.autopilot(status)
 
 
 def configure(world: World, **fields: Any) -> int:
@@ -69,7 +69,7 @@ def test_three_healthy_servers_can_lose_one() -> None:
     assert found["voters"][0] == world.ids[leader]
     assert told(world) == ["All 3 servers are healthy; the cluster can lose 1."]
     assert all(world.status(name)["autopilot"] is None for name in followers(world))  # type: ignore[index]
-    assert collect_status.autopilot(world.status(followers(world)[0]) or {}) == [
+    assert status_reasons.autopilot(world.status(followers(world)[0]) or {}) == [
         f"Only the leader knows what the autopilot would do: ask {leader}.global."
     ]
 

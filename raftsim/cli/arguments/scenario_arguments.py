@@ -32,7 +32,7 @@ def program_of(on: str) -> str:
     if on in ("", "raftsim"):
         return ""
     from raftsim.local_cluster.state_folder import ClusterError
-    from raftsim.products import find_program
+    from raftsim.products.programs import find_program
 
     with failing(ClusterError, "-on", code=BAD_INPUT):
         return find_program(on)

@@ -27,6 +27,7 @@ from raftsim.local_cluster.state_folder import (
     existing_cluster,
     only_cluster,
 )
+from raftsim.products.programs import adapter_of
 
 _LEADER_WAIT_S = 30.0
 
@@ -241,14 +242,14 @@ def _drill() -> str | None:
 
 
 def _open(name: str | None) -> LocalCluster:
-    return LocalCluster.open(existing_cluster(name))
+    return LocalCluster.open(existing_cluster(name), adapter_of=adapter_of)
 
 
 def _open_or_create(directory: Path, wishes: dict[str, Any]) -> tuple[LocalCluster, bool]:
     """The cluster, and whether it is new. Raises Failure if it exists with other options."""
     if not directory.exists():
         return LocalCluster.create(directory, ClusterSpec(**wishes, faults=True)), True
-    local = LocalCluster.open(directory)
+    local = LocalCluster.open(directory, adapter_of=adapter_of)
     if changed := [key for key, wish in wishes.items() if getattr(local.plan.spec, key) != wish]:
         different = ["-machine" if key == "config" else f"-{key.replace('_', '-')}" for key in changed]
         raise Failure(

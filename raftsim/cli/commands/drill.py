@@ -130,7 +130,7 @@ def _introduce(running: Drill, limit: str) -> None:
 def _tell(running: Drill, scenario: Scenario, course: Course, seed: int, *, as_json: bool) -> int:
     from raftsim.base.manual import guide_to
     from raftsim.local_cluster.merged_events import moments
-    from raftsim.ops.drill.cluster_history import debrief, summary_lines
+    from raftsim.ops.drill.debrief import debrief, summary_lines
     from raftsim.ops.drill.session import MARK
 
     cluster = running.cluster

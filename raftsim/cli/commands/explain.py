@@ -66,14 +66,14 @@ def explain(
 def _of_logs(
     files: Sequence[str], *, anonymize: bool, scenario: str | None, report: str | None, form: Form | None
 ) -> None:
-    from raftsim.ops.logs import answers, page
+    from raftsim.ops.logs import answers, timeline_page
 
     for name, file in (("scenario", scenario), ("report", report)):
         if file:
             check_writable(name, file)
     logs, found = explain_logs(files, anonymous=anonymize)
     if report:
-        write_new(report, page.page(logs, found))
+        write_new(report, timeline_page.page(logs, found))
     steps = answers.scenario(found[0]) if found else ""
     if scenario and steps:
         write_new(scenario, steps)

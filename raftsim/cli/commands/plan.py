@@ -83,9 +83,9 @@ def plan(
     """
     from raftsim.cli.printing import plan_output
     from raftsim.ops.plan import example_scenarios, plan_report
-    from raftsim.ops.plan.assessment import assess
-    from raftsim.ops.plan.assessment import suggest as suggest_order
     from raftsim.ops.plan.read_plan import read_plan
+    from raftsim.ops.plan.safe_order import suggest as suggest_order
+    from raftsim.ops.plan.step_safety import assess
 
     if report is not None:
         check_report_file(report)

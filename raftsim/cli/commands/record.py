@@ -14,7 +14,7 @@ from raftsim.cli.arguments.go_style_options import command, option
 
 if TYPE_CHECKING:
     from raftsim.local_cluster.cluster_spec import Plan
-    from raftsim.ops.drill.cluster_history import ScenarioFromLog
+    from raftsim.ops.record_cluster import ScenarioFromLog
 
 NOTHING, UNREACHABLE = 3, 4
 
@@ -50,7 +50,7 @@ def record(*, name: str | None, file: str) -> None:
     from raftsim.local_cluster.cluster_spec import load_plan
     from raftsim.local_cluster.merged_events import moments
     from raftsim.local_cluster.state_folder import ClusterError, existing_cluster
-    from raftsim.ops.drill.cluster_history import ScenarioFromLog
+    from raftsim.ops.record_cluster import ScenarioFromLog
 
     with failing(ClusterError, code=UNREACHABLE):
         directory = existing_cluster(name)

@@ -17,8 +17,8 @@ from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command, option
-from raftsim.cli.runs.find_cluster import find_cluster, identified
 from raftsim.ops.twin.twin_scenario import summary, twin_of
+from raftsim.products.find_cluster import find_cluster, identified
 from raftsim.products.observed_cluster import Observed, Unreadable, merge
 from raftsim.products.query import ask_cluster
 from raftsim.products.read_output import decode, read_output

@@ -38,7 +38,7 @@ def ui(*, files: tuple[str, ...], port: int) -> None:
 
     document = None
     if files and are_logs(files):
-        from raftsim.ops.logs.page import page
+        from raftsim.ops.logs.timeline_page import page
 
         document = page(*explain_logs(files))
         files = ()

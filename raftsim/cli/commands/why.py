@@ -18,10 +18,10 @@ from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.printing.output_format import Form
 from raftsim.cli.printing.tables import is_terminal, show_hint
 from raftsim.cli.runs.explain_logs import refuse_log
-from raftsim.cli.runs.find_cluster import Servers, find_cluster, identified
 from raftsim.http.go_values import quote
-from raftsim.ops.why import collect_status as reasons
+from raftsim.ops.why import status_reasons
 from raftsim.ops.why.collect_status import PATIENCE_S, look, own_status, status_of_leader
+from raftsim.products.find_cluster import Servers, find_cluster, identified
 from raftsim.products.observed_cluster import RAFTSIM
 
 if TYPE_CHECKING:
@@ -127,8 +127,13 @@ def _overview(client: Client) -> dict[str, Any]:
     status = facts.status
     if not facts.commit_waits:  # a leader under load always has entries on their way
         status = {**status, "why": {**status["why"], "uncommitted": None}}
-    troubles = [] if verdict.ok else reasons.troubles(status)
-    return {"Server": reasons.label(status, status["id"]), "Subject": "", "Verdict": verdict.text, "Reasons": troubles}
+    troubles = [] if verdict.ok else status_reasons.troubles(status)
+    return {
+        "Server": status_reasons.label(status, status["id"]),
+        "Subject": "",
+        "Verdict": verdict.text,
+        "Reasons": troubles,
+    }
 
 
 def _explained(client: Client, subject: str) -> dict[str, Any]:
@@ -139,15 +144,15 @@ def _explained(client: Client, subject: str) -> dict[str, Any]:
     sentences: list[str] | None
     match subject:
         case "leader":
-            sentences = reasons.leader(status)
+            sentences = status_reasons.leader(status)
         case "commit":
-            sentences = reasons.commit(status)
+            sentences = status_reasons.commit(status)
         case "change":
-            sentences = reasons.change(status)
+            sentences = status_reasons.change(status)
         case "autopilot":
-            sentences = reasons.autopilot(status)
+            sentences = status_reasons.autopilot(status)
         case _:
-            sentences = reasons.node(status, subject)
+            sentences = status_reasons.node(status, subject)
             if sentences is None:
                 raise Failure(f"No member, or more than one, is called {quote(subject)}")
-    return {"Server": reasons.label(status, status["id"]), "Subject": subject, "Reasons": sentences}
+    return {"Server": status_reasons.label(status, status["id"]), "Subject": subject, "Reasons": sentences}

@@ -10,8 +10,9 @@ from typing import Any
 
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.tables import columnize
-from raftsim.ops.plan.assessment import Assessment, Row, Suggestion
-from raftsim.ops.plan.plan import Entry, NoRunbook, runbook
+from raftsim.ops.plan.runbook import Entry, NoRunbook, runbook
+from raftsim.ops.plan.safe_order import Suggestion
+from raftsim.ops.plan.step_safety import Assessment, Row
 from raftsim.ops.plan.verdict_text import NO_PAUSE_S, rounded, span, step_position, verdict, why_impossible
 
 

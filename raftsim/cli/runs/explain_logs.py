@@ -38,7 +38,7 @@ def are_logs(paths: Sequence[str]) -> bool:
     start = next(filter(None, map(_start, paths)), b"").lstrip()
     if not start or b'"schema"' in start.partition(b"\n")[0]:
         return False
-    from raftsim.ops.logs.lines import first_time
+    from raftsim.ops.logs.classify_lines import first_time
 
     return not start.startswith(b"{") or first_time(start) is not None
 
@@ -47,7 +47,7 @@ def refuse_log(path: str) -> None:
     """Raises Failure that names the right command, if `path` is a file with lines of a server."""
     if not os.path.isfile(path) or path.endswith((".yaml", ".yml")):
         return
-    from raftsim.ops.logs.lines import first_time, known_lines
+    from raftsim.ops.logs.classify_lines import first_time, known_lines
 
     start = _start(path)
     if any(line.time for line in known_lines(start, 0)) or (first_time(start) and b"[INFO]" in start):

@@ -15,8 +15,9 @@ from raftsim.agent.process import RUNNING
 from raftsim.local_cluster.cluster import LocalCluster, entry_point, remove_abandoned
 from raftsim.local_cluster.credentials import NO_CREDENTIALS
 from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.local_cluster.product_node import ProductNode
 from raftsim.local_cluster.state_folder import ClusterError
-from raftsim.products import ProductNode
+from raftsim.products.programs import adapter_of
 from raftsim.report.story import HARMLESS
 from raftsim.scenario import runner
 from raftsim.scenario.language.load import load
@@ -158,7 +159,10 @@ def drill(scenario: Scenario, seed: int, directory: Path, http_port: int, rpc_po
     spec = spec_of(scenario)
     config = {} if scenario.on else {**spec.config, "log_level": "DEBUG"}  # logs the requests of the trainee
     cluster = LocalCluster.create(
-        directory, replace(spec, http_port=http_port, rpc_port=rpc_port, config=config), tied=True
+        directory,
+        replace(spec, http_port=http_port, rpc_port=rpc_port, config=config),
+        tied=True,
+        adapter_of=adapter_of,
     )
     try:
         faults = LiveFaults(cluster, scenario)

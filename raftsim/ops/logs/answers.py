@@ -11,11 +11,11 @@ from string import Template
 from typing import Any, Final
 
 from raftsim.ops.logs.causes import CAUSES, FAULT, HARMLESS, UNEXPLAINED, Cause, Proofs
+from raftsim.ops.logs.classify_lines import TABLE, seconds
 from raftsim.ops.logs.events import ELECTION_S, UNNAMED, Event, Logs, clock, clusters
 from raftsim.ops.logs.incidents import STANDS, incidents, leader_of
-from raftsim.ops.logs.lines import TABLE, seconds
 from raftsim.ops.why.status_verdict import SENTENCES
-from raftsim.products.facts import PRODUCTS
+from raftsim.products.registry import PRODUCTS
 from raftsim.report.formatting import count, lasted
 from raftsim.scenario.language import yaml_output
 from raftsim.trace.sentences import phrase, printable

@@ -9,10 +9,10 @@ from functools import partial
 from math import inf
 from typing import Final
 
+from raftsim.ops.logs.classify_lines import CAUSE_TABLE, TABLE, seconds
 from raftsim.ops.logs.events import ELECTION_S, REPEAT_S, Event, clock
 from raftsim.ops.logs.incidents import LEADS, PEACE_S, STANDS, STEPS_DOWN, Incident, leader_of
-from raftsim.ops.logs.lines import CAUSE_TABLE, TABLE, seconds
-from raftsim.ops.why.status_verdict import Voters, headline, listed
+from raftsim.ops.why.headline import Voters, headline, listed
 
 FAULT, UNEXPLAINED, HARMLESS = "fault", "unexplained", "harmless"
 

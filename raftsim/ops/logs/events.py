@@ -14,7 +14,7 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Final
 
-from raftsim.ops.logs.lines import LINE_BYTES, NO_YEAR, TABLE, Line, blocks, first_time, known_lines
+from raftsim.ops.logs.classify_lines import LINE_BYTES, NO_YEAR, TABLE, Line, blocks, first_time, known_lines
 from raftsim.trace.file import unpacked
 
 MAX_EVENTS: Final = 20_000  # the newest ones are kept

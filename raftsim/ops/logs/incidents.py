@@ -10,8 +10,8 @@ from functools import cached_property, partial
 from math import inf
 from typing import Final
 
+from raftsim.ops.logs.classify_lines import TABLE
 from raftsim.ops.logs.events import ELECTION_S, REPEAT_S, Event, clock
-from raftsim.ops.logs.lines import TABLE
 from raftsim.report.formatting import count, lasted
 
 PEACE_S: Final = 5  # a leader that has led so long without trouble ends an incident

@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Final
 
-from raftsim.ops.plan.assessment import Assessment, shortest_scenario
+from raftsim.ops.plan.shortest_scenario import shortest_scenario
+from raftsim.ops.plan.step_safety import Assessment
 from raftsim.ops.plan.verdict_text import verdict
 from raftsim.scenario.language.yaml_output import Step
 

@@ -8,9 +8,9 @@ from itertools import groupby
 from operator import itemgetter
 
 from raftsim.bughunt.play import play_scenario
-from raftsim.ops.plan.assessment import Assessment, Row
 from raftsim.ops.plan.example_scenarios import Example, whole_plan
 from raftsim.ops.plan.plan import WAITING, words
+from raftsim.ops.plan.step_safety import Assessment, Row
 from raftsim.ops.plan.verdict_text import consequence, event, span, verdict
 from raftsim.report import report_files
 from raftsim.report.plan_section import PlanRun, PlanStep

@@ -6,7 +6,7 @@ import shlex
 
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.ops.plan.plan import Plan, head_of, plan_of
-from raftsim.products.facts import keys_of_twin
+from raftsim.products.registry import keys_of_twin
 from raftsim.scenario.language.inline_steps import scenario_of
 from raftsim.scenario.language.load import PROGRAM, parse, text_of
 from raftsim.scenario.language.problems import BadScenario, Mistake

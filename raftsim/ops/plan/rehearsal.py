@@ -2,23 +2,15 @@
 
 from __future__ import annotations
 
-import gc
-import types
-from collections import defaultdict, deque
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from functools import cache, partial
-from itertools import combinations
-from random import Random
-from threading import Lock
-from typing import Any, Final, TypeVar, cast
+from functools import partial
+from typing import Final, TypeVar
 
-from msgpack import Packer
-
-from raftsim.machine.variable_records import Variable
+from raftsim.ops.plan.checkpoint import Undo, checkpoint
+from raftsim.ops.plan.further_failures import Failure, further_failures, lost_zones
 from raftsim.ops.plan.plan import ELECTIONS, WAITING
-from raftsim.raft.log import Entry
 from raftsim.scenario.language.load import drawn, parse
 from raftsim.scenario.language.yaml_output import Step
 from raftsim.scenario.model import scenario_model
@@ -35,116 +27,7 @@ from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import Report
 from raftsim.server.requests import OK
 
-# Puts the objects of a simulated cluster back as they were, so that the cluster can have several futures.
-#
-# Each object is restored in its place, so closures and bound methods stay valid. That is much faster than a copy of the
-# objects, or a fork of the process.
-
 T = TypeVar("T")
-Undo = list[tuple[Callable[..., object], tuple[object, ...]]]  # calls, each with its arguments
-
-# Entries and variables never change, and may be many. Between two events a Packer is empty, and a lock is free.
-_UNCHANGED: Final = (Entry, Variable, Packer, type(Lock()))
-_CONSTANT: Final = (int, str, float, bytes, types.NoneType, type, range, types.ModuleType, *_UNCHANGED)
-_HOLDERS: Final = (object, tuple, frozenset, partial, types.MethodType, types.BuiltinMethodType, types.FunctionType)
-
-
-def checkpoint(root: object) -> Undo | None:
-    """The calls that restore `root` and all objects that it refers to, except modules and classes.
-
-    None: one of them has a state that cannot be set, as a generator or an object of a compiled class has.
-    """
-    undo: Undo = []
-    seen, todo = dict[int, object](), [root]
-    while todo:
-        if id(one := todo.pop()) in seen or isinstance(one, _CONSTANT):
-            continue
-        seen[id(one)] = one
-        base, slots = _layout(cast("type", type(one)))
-        if base in (list, deque, bytearray, dict, defaultdict, set):
-            undo.append((base.clear, (one,)))
-            if one:
-                undo.append((getattr(base, "extend", None) or base.update, (one, base.copy(one))))
-        elif isinstance(one, Random):
-            undo.append((one.setstate, (one.getstate(),)))
-        elif base not in _HOLDERS and base is not types.CellType:
-            return None
-        try:
-            undo += [(slot.__set__, (one, slot.__get__(one))) for slot in slots]
-        except (AttributeError, ValueError):  # the slot or the cell is empty
-            return None
-        if isinstance(one, types.FunctionType):  # its globals belong to its module
-            todo += one.__closure__, one.__defaults__, one.__kwdefaults__
-        elif isinstance(one, types.MethodType):  # its function belongs to its class
-            todo.append(one.__self__)
-        else:
-            todo += getattr(one, "__dict__", None), *gc.get_referents(one)
-    return undo
-
-
-@cache
-def _layout(kind: type) -> tuple[Any, list[Any]]:
-    """The first base of a class that is not written in Python, and the slots that the classes before it add."""
-    slots = [vars(kind)["cell_contents"]] if kind is types.CellType else []
-    for base in kind.__mro__:
-        if any(isinstance(one, types.WrapperDescriptorType | types.BuiltinMethodType) for one in vars(base).values()):
-            break
-        slots += [one for one in vars(base).values() if isinstance(one, types.MemberDescriptorType)]
-    return base, slots
-
-
-# Everything that may fail at one moment beside the plan: a server, its disk, a link, or all servers of a zone.
-
-DIES: Final = "dies"
-LINK: Final = "link"
-DISK: Final = "disk"
-ZONE: Final = "zone"
-
-
-@dataclass(frozen=True, slots=True, order=True)
-class Failure:
-    """`number`: the order in which failures are told. `servers`: one, the two ends of a link, or those of `zone`."""
-
-    number: int
-    kind: str
-    servers: tuple[str, ...]
-    zone: str = ""
-
-    @property
-    def steps(self) -> list[Step]:
-        """The failure as steps of a scenario."""
-        if self.kind == LINK:
-            ends = list(self.servers)
-            return [{"link": {"from": ends, "to": ends, "cut": True}}]
-        if self.kind == ZONE:
-            return [{"crash": list(self.servers)}]
-        (name,) = self.servers
-        return [{"crash": name}] if self.kind == DIES else [{"wipe": name}, {"restart": name}]
-
-    @property
-    def repair(self) -> list[Step]:
-        """The steps that undo the failure; none for a lost disk, whose server is started again anyway."""
-        if self.kind == LINK:
-            return [{"heal": "all"}]
-        return [{"restart": list(self.servers)}] if self.kind != DISK else []
-
-
-def further_failures(servers: Sequence[str], leader: str | None) -> Iterator[Failure]:
-    """`servers`: the members that are up. While a leader leads, its followers send each other nothing."""
-    links = [pair for pair in combinations(servers, 2) if leader is None or leader in pair]
-    failures: list[tuple[str, tuple[str, ...]]] = [(DIES, (name,)) for name in servers]
-    failures += [(LINK, pair) for pair in links]
-    failures += [(DISK, (name,)) for name in servers]
-    for number, (kind, names) in enumerate(failures):
-        yield Failure(number, kind, names)
-
-
-def lost_zones(servers: Sequence[str], zone_of: Mapping[str, str | None]) -> Iterator[Failure]:
-    """The failure of each zone in which several of the servers are. `servers`: the members that are up."""
-    zones = sorted({zone for name in servers if (zone := zone_of.get(name))})
-    for number, zone in enumerate(zones):
-        if len(inside := tuple(name for name in servers if zone_of.get(name) == zone)) > 1:
-            yield Failure(number, ZONE, inside, zone)
 
 
 AGAIN_S: Final = 0.05  # between two writes

@@ -5,9 +5,9 @@ from __future__ import annotations
 from math import ceil, floor
 from typing import Final
 
-from raftsim.ops.plan.assessment import Assessment, Pause, Row
+from raftsim.ops.plan.further_failures import DISK, LINK, Failure
 from raftsim.ops.plan.plan import ELECTIONS
-from raftsim.ops.plan.rehearsal import DISK, LINK, Failure
+from raftsim.ops.plan.step_safety import Assessment, Pause, Row
 
 SAFE = "Safe: any one further failure is survived."
 NO_PAUSE_S: Final = 0.1  # a write may take so long at any time

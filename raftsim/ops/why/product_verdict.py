@@ -10,7 +10,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from raftsim.agent.config_values import parse_duration
-from raftsim.ops.why.status_verdict import Verdict, Voters, headline, listed
+from raftsim.ops.why.headline import Voters, headline, listed
+from raftsim.ops.why.status_verdict import Verdict
 from raftsim.products.observed_cluster import ETCD, NO_LEADER, Observed, Server
 
 

@@ -6,61 +6,17 @@ The facts are the status of one server, as in /v1/raftsim/status, and for a loca
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field, replace
-from math import inf
-from typing import Any, Final, NamedTuple
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import Final
 
-# The state of a cluster in one short sentence. The page has the same ones, in `static/cluster/headline.js`.
+from raftsim.ops.why.status_facts import DEAD, MUTE, PAUSED, Facts
+from raftsim.server.status_types import ServerStatus
 
-
-class Voters(NamedTuple):
-    """`answering` counts the voters that the reporting server hears, and itself.
-
-    `stopped`: all others are known to be stopped. Otherwise they may run, but be cut off or frozen. `noun`: the count
-    is of voters, because the cluster has other members, too.
-    """
-
-    answering: int
-    all: int
-    stopped: bool
-    noun: bool = False
-
-    @property
-    def needed(self) -> int:
-        """The size of a majority."""
-        return self.all // 2 + 1
-
-    def __str__(self) -> str:
-        """Such as `2 of 3 run`."""
-        verb = "run" if self.stopped or self.answering == self.all else "answer"
-        return f"{self.answering} of {self.all}{' voters' * self.noun} {verb}{'s' * (self.answering == 1)}"
-
-
-def headline(leader: str | None, voters: Voters, deposed: tuple[str, int] | None = None) -> str:
-    """`leader`: the name of the newest leader, if it answers.
-
-    `deposed`: name and term of an earlier leader that is cut off and still believes that it leads.
-    """
-    if voters.answering < voters.needed:
-        lead = f"{leader} leads without a majority" if leader else "No leader"
-        return f"{lead}: {voters}, {voters.needed} needed"
-    if deposed is not None:
-        name, term = deposed
-        return f"Two leaders: {name} (term {term}) is cut off and does not know it"
-    return f"{leader} leads, {voters}" if leader else f"No leader yet, {voters}"
-
-
-Status = Mapping[str, Any]
-
-PAUSED: Final = "paused"
-DEAD: Final = "dead"
-MUTE: Final = "mute"  # it accepts connections and answers nothing
 _GUIDE: Final = "raftsim guide lost-quorum"
 _LOST: Final = "has lost its memory, and its vote with it"  # the refusal of a voter without its data
 _NEWER: Final = "has a newer log"  # the refusal of a voter that has more entries than the candidate
 _HEARS: Final = "hears a leader"  # the refusal of a voter that needs no election
-_MUTE_S: Final = 1.0  # a server that runs answers its leader sooner
 SENTENCES: Final = {  # the answers about the logs of real servers have them, too
     "no_cluster": "{server} belongs to no cluster",
     "removed": "{server} is no member of the cluster: it was removed",
@@ -76,167 +32,6 @@ class Verdict:
     text: str
     ok: bool = False
     settled: bool = True
-
-
-@dataclass(frozen=True, slots=True)
-class LocalProcesses:
-    """The states of the servers' processes by server id, as far as they are known.
-
-    For a local cluster also `names`, by which `raftsim cluster node` knows the servers, the `option` of that command
-    that names the cluster, `failures`, the reasons why servers stopped by themselves, and `places`: the address for
-    clients and the one for peers at which each server runs now.
-    """
-
-    states: Mapping[str, str] = field(default_factory=dict)
-    option: str = ""
-    names: Mapping[str, str] = field(default_factory=dict)
-    failures: Mapping[str, str] = field(default_factory=dict)
-    places: Mapping[str, tuple[str, str]] = field(default_factory=dict)
-
-
-@dataclass(frozen=True, slots=True)
-class Facts:
-    """`status` is that of the leader, if it answers.
-
-    `before`: an earlier status of the same server. What waited then and still waits raises an alarm, so it is about a
-    second old. `asked`: the status of the server whose address the user gave, if it answers. `deposed`: the status of
-    an earlier leader that is cut off and still believes that it leads.
-    """
-
-    status: Status
-    before: Status | None = None
-    asked: Status | None = None
-    local: LocalProcesses = field(default_factory=LocalProcesses)
-    deposed: Status | None = None
-
-    @property
-    def servers(self) -> Sequence[Mapping[str, Any]]:
-        servers: Sequence[Mapping[str, Any]] = self.status["configuration"]["servers"]
-        return servers
-
-    @property
-    def voters(self) -> list[str]:
-        return [server["id"] for server in self.servers if server["voter"]]
-
-    @property
-    def silent(self) -> list[str]:
-        """The voters that do not answer."""
-        me = self.status["id"]
-        dead = {id for id, state in self.local.states.items() if state == DEAD}
-        silent = [id for id in self.voters if id != me and (id in dead or not self.server(id).get("alive", True))]
-        return sorted(silent, key=self.name)
-
-    @property
-    def leader(self) -> str | None:
-        """The id of the leader, if it answers."""
-        leader: str | None = self.status["leader"]
-        return None if leader in self.silent else leader
-
-    @property
-    def counted(self) -> Voters:
-        stopped = all(self.local.states.get(id) == DEAD for id in self.silent)
-        return Voters(
-            len(self.voters) - len(self.silent), len(self.voters), stopped, len(self.servers) > len(self.voters)
-        )
-
-    @property
-    def headline(self) -> str:
-        deposed = None if self.deposed is None else (self.name(self.deposed["id"]), self.deposed["term"])
-        return headline(self.leader and self.name(self.leader), self.counted, deposed)
-
-    @property
-    def commit_waits(self) -> bool:
-        """Whether an entry that the leader had not committed before is not committed yet."""
-        old = self._before
-        return old is not None and self.status["commit_index"] <= old["commit_index"] < old["last_log_index"]
-
-    @property
-    def behind(self) -> list[str]:
-        """The voters that answer, but lack entries that were committed before."""
-        old = self._before
-        if old is None:
-            return []
-        late = {one["id"] for one in self.status["followers"] if one["match_index"] < old["commit_index"]}
-        return [id for id in self.voters if id in late and id not in self.silent]
-
-    @property
-    def mute(self) -> list[str]:
-        """The voters that answered the leader late, or not at all, then and now, though messages come from them."""
-        if self._before is None:
-            return []
-        late = _late(self._before) & _late(self.status)
-        return [id for id in self.voters if id in late and id not in self.silent]
-
-    @property
-    def not_met(self) -> list[str]:
-        """The first servers that this one, which has no data, must meet to get a vote, as far as they are missing."""
-        if self.status["leader"] or not self.status["why"].get("waits_for"):  # earlier releases do not tell it
-            return []
-        return sorted({*self.status["why"]["memory"]["not_met"], *self.silent}, key=self.name)
-
-    @property
-    def rejected(self) -> str:
-        """Why members do not accept each other, as the servers that were asked report it."""
-        reports = {  # if both servers report the same problem, show only the leader's report
-            (id, reason): f"{self.name(status['id'])} reports about {self.name(id)}: {reason}"
-            for status in (self.asked or self.status, self.status)
-            for id, reason in status["why"].get("rejected", {}).items()  # earlier releases do not tell it
-        }
-        return "; ".join(sorted(reports.values()))
-
-    @property
-    def unheard_s(self) -> float:
-        """The longest time for which the leader has not heard one of the voters that are said to answer.
-
-        Infinite if one has not answered this leader yet.
-        """
-        answering = set(self.voters) - set(self.silent)
-        followers = [one for one in self.status["followers"] if one["id"] in answering]
-        return max([one["last_contact_s"] if one["match_index"] else inf for one in followers], default=0.0)
-
-    @property
-    def _before(self) -> Status | None:
-        """The earlier status, if this server led then and now."""
-        old = self.before
-        same = old is not None and all(old[key] == self.status[key] for key in ("id", "role", "term"))
-        return old if same and self.status["role"] == "leader" else None
-
-    def server(self, id: str) -> Mapping[str, Any]:
-        return next((server for server in self.servers if server["id"] == id), {})
-
-    def name(self, id: str) -> str:
-        """The name of a server without its region, or its id."""
-        known = (one["name"] for one in (self.server(id), self.status, self.asked) if one and one["id"] == id)
-        name = next(filter(None, known), "")
-        return str(name).rpartition(".")[0] or str(name) or self.local.names.get(id, id)
-
-    def names(self, ids: Collection[str], last: str = "and") -> str:
-        return listed([self.name(id) for id in ids], last)
-
-
-def listed(names: Sequence[str], last: str = "and") -> str:
-    return f"{', '.join(names[:-1])} {last} {names[-1]}" if names[1:] else names[0]
-
-
-def _late(status: Status) -> set[str]:
-    return {one["id"] for one in status["followers"] if one["last_contact_s"] > _MUTE_S}
-
-
-def facts_of_all(statuses: Sequence[Status], asked: Status | None, local: LocalProcesses) -> Facts:
-    """The facts that the best informed of these servers knows.
-
-    That is the newest leader, unless it is cut off from a majority that will elect another one; else the server that
-    hears most others.
-    """
-
-    def knowledge(status: Status) -> tuple[bool, int, bool, int]:
-        voters = Facts(status, local=local).counted
-        term = status["term"] if status["role"] == "leader" else 0
-        return voters.answering >= voters.needed, term, not status["why"]["memory"], voters.answering
-
-    best, *others = sorted(statuses, key=knowledge, reverse=True)
-    deposed = next((one for one in others if one["role"] == best["role"] == "leader"), None)
-    return Facts(best, asked=asked, local=local, deposed=deposed)
 
 
 def verdict(facts: Facts) -> Verdict:
@@ -426,7 +221,7 @@ def _node_command(facts: Facts, command: str, id: str) -> str:
     return f": raftsim cluster node {command} {name}{facts.local.option}" if name else ""
 
 
-def _waits_for(server: Status) -> str:
+def _waits_for(server: ServerStatus) -> str:
     """Why this server belongs to no cluster, and the next command."""
     reason = server["why"].get("waits_for")
     if reason and not reason.startswith("waiting for 'raftsim server join'"):
@@ -434,7 +229,7 @@ def _waits_for(server: Status) -> str:
     return f". Join it from a member: raftsim server join {server['address']}"
 
 
-def _add(server: Status) -> str:
+def _add(server: ServerStatus) -> str:
     id = f"-peer-id={server['id']} " if server["raft_protocol"] == 3 else ""
     return f"Add it from a member: raftsim operator raft add-peer {id}-peer-address={server['address']}"
 

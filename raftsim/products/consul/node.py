@@ -13,6 +13,7 @@ from raftsim.products.nomad.node import GossipNode
 
 class Consul(GossipNode):
     product = "consul"
+    version_banner = "Consul"
     arguments = ("agent", "-config-file")
     address_variable = "CONSUL_HTTP_ADDR"
     raft_folder = "raft"

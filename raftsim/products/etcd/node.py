@@ -19,6 +19,8 @@ _CONNECTED_S: Final = 8.0  # etcd changes its members only after they have been 
 
 class Etcd(ProductNode):
     product = "etcd"
+    version_banner = "etcd"
+    ids_are_names = True
     arguments = ("--config-file",)
     address_variable = "ETCDCTL_ENDPOINTS"
     raft_folder = "member"

@@ -52,6 +52,7 @@ class GossipNode(ProductNode):
 
 class Nomad(GossipNode):
     product = "nomad"
+    version_banner = "Nomad"
     arguments = ("agent", "-config")
     address_variable = "NOMAD_ADDR"
     raft_folder = "server/raft"

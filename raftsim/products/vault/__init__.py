@@ -1,0 +1,1 @@
+"""HashiCorp Vault with integrated storage."""

@@ -29,6 +29,8 @@ _reading: Final = Lock()
 
 class Vault(ProductNode):
     product = "vault"
+    version_banner = "Vault"
+    ids_are_names = True
     arguments = ("server", "-config")
     address_variable = "VAULT_ADDR"
     raft_folder = "raft"

@@ -9,7 +9,8 @@ from typing import Final
 
 from raftsim.machine.acl_commands import is_uuid
 from raftsim.network.addresses import endpoint
-from raftsim.products.facts import PRODUCTS, RAFTSIM
+from raftsim.products.facts import RAFTSIM
+from raftsim.products.registry import PRODUCTS
 from raftsim.raft.settings import Settings
 from raftsim.scenario.language import bound_names
 from raftsim.scenario.language import schema as are

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from raftsim.agent.import_state_machine import NamedMachine, found_from, is_machine_name
 from raftsim.machine.standard import standard_machine
-from raftsim.products.facts import keys_of_twin
+from raftsim.products.registry import keys_of_twin
 from raftsim.scenario.language import (
     python_values,
     read_background,

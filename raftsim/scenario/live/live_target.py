@@ -18,8 +18,9 @@ from raftsim.agent.import_state_machine import NamedMachine, absolute, import_st
 from raftsim.agent.process import DEAD, RUNNING, poll_until
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import MACHINE, ClusterSpec
+from raftsim.local_cluster.product_node import ProductNode
 from raftsim.local_cluster.state_folder import ClusterError
-from raftsim.products import ProductNode
+from raftsim.products.programs import adapter_of
 from raftsim.raft.roles import LEADER
 from raftsim.scenario.live.live_api import STATUS_TIMEOUT_S, StatusReader, call
 from raftsim.scenario.live.live_clients import LiveClients, LiveTicket
@@ -48,7 +49,9 @@ def live_target(scenario: Scenario, seed: int, slack: float) -> Iterator[LiveTar
         removed_after_kill(directory),
     ):
         try:
-            cluster = LocalCluster.create(Path(directory) / "cluster", spec_of(scenario), tied=True)
+            cluster = LocalCluster.create(
+                Path(directory) / "cluster", spec_of(scenario), tied=True, adapter_of=adapter_of
+            )
             faults = LiveFaults(cluster, scenario)
             try:
                 cluster.start()

@@ -6,8 +6,9 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Final
 
-from raftsim.products import adapter_of
-from raftsim.products.facts import PRODUCTS, RAFTSIM, Product
+from raftsim.products.facts import RAFTSIM, Product
+from raftsim.products.programs import adapter_of
+from raftsim.products.registry import PRODUCTS
 from raftsim.raft.config import REMOVE
 from raftsim.raft.roles import FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.scenario.model.conditions import Answered, Condition, Number, Relative, Role, Unchanged

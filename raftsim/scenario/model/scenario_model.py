@@ -8,7 +8,8 @@ from typing import Any
 
 from raftsim.machine.base import Machine
 from raftsim.machine.standard import standard_machine
-from raftsim.products.facts import PRODUCTS, RAFTSIM, Product
+from raftsim.products.facts import RAFTSIM, Product
+from raftsim.products.registry import PRODUCTS
 from raftsim.raft.settings import Settings
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.conditions import Condition

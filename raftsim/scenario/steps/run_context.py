@@ -9,7 +9,8 @@ from math import inf
 from random import Random
 from typing import Final
 
-from raftsim.products.facts import PRODUCTS, RAFTSIM
+from raftsim.products.facts import RAFTSIM
+from raftsim.products.registry import PRODUCTS
 from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.client_results import ClientGroupResults

@@ -16,8 +16,8 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from raftsim.ops import logs
-from raftsim.ops.plan.plan import Entry, runbook
-from raftsim.products.facts import PRODUCTS as FACTS
+from raftsim.ops.plan.runbook import Entry, runbook
+from raftsim.products.registry import PRODUCTS as FACTS
 from tests.acceptance.products.plans import forecast, foretold
 from tests.acceptance.products.states import Row, raftsim, roles
 from tests.cli.real_etcd import Etcd

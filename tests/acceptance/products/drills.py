@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from raftsim.products.facts import PRODUCTS as FACTS
+from raftsim.products.registry import PRODUCTS as FACTS
 from tests.acceptance.products.states import Row
 from tests.cli.real_products import wait_until
 from tests.cli.terminal import COMMAND

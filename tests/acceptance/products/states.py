@@ -13,7 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from raftsim.products.facts import PRODUCTS as FACTS
+from raftsim.products.registry import PRODUCTS as FACTS
 from tests.cli.real_products import PRODUCTS, Refused, Servers, Vault, wait_until
 
 HEALTHY = r"n\d leads, 3 of 3 run\. Nothing is wrong; 1 more may fail\.$"

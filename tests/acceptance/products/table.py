@@ -16,7 +16,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from raftsim.ops.drill.session import DRILLS
-from raftsim.products import ADAPTERS
+from raftsim.products.programs import ADAPTERS
 from tests.acceptance.products import advice, drills, plans, states
 from tests.acceptance.products.states import Row
 from tests.http.acl.nomad import APART

@@ -13,7 +13,7 @@ import pytest
 from raftsim.agent.startup_text import STOPS
 from tests.cli.stub import Stub
 from tests.cli.terminal import run
-from tests.ops.why.test_collect_status import N2, status
+from tests.ops.why.test_status_reasons import N2, status
 
 PATH = "/v1/raftsim/status"
 

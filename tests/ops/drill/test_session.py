@@ -17,7 +17,7 @@ from raftsim.agent.process import RUNNING
 from raftsim.cli.main import main
 from raftsim.local_cluster.merged_events import moments
 from raftsim.ops.drill import session as drills
-from raftsim.ops.drill.cluster_history import debrief
+from raftsim.ops.drill.debrief import debrief
 from raftsim.ops.drill.session import DRILLS, MARK, Drill, NoDrill, broken_by, is_well
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.library import names

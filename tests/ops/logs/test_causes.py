@@ -5,7 +5,7 @@ import pytest
 
 from raftsim.ops.logs.causes import CAUSES, HARMLESS, UNEXPLAINED, Proofs
 from raftsim.ops.logs.events import read_logs
-from raftsim.ops.why.status_verdict import Voters, headline
+from raftsim.ops.why.headline import Voters, headline
 from raftsim.trace.sentences import phrase
 from raftsim.trace.server_names import Names
 from tests.ops.logs.logs import (

@@ -6,10 +6,10 @@ from random import Random
 
 import pytest
 
-from raftsim.ops.logs import events, lines
+from raftsim.ops.logs import classify_lines, events
 from raftsim.ops.logs.answers import answers, text
 from raftsim.ops.logs.events import anonymize, read_logs
-from raftsim.ops.logs.page import page
+from raftsim.ops.logs.timeline_page import page
 from tests.ops.logs.logs import RECORDED, STEPS_DOWN, at, explained, failed, late, recorded, written
 
 NAMES = ["nomad-leader-killed", "nomad-json-leader-frozen", "etcd-leader-frozen"]
@@ -102,7 +102,7 @@ def test_a_wrong_clock_is_corrected(name, server, seconds, tmp_path):
 
 
 def test_line_numbers_over_blocks_and_long_lines(tmp_path):
-    filler = ["x" * 100] * 3000 + ["y" * 3 * lines.BLOCK_BYTES] + ["z"] * 10
+    filler = ["x" * 100] * 3000 + ["y" * 3 * classify_lines.BLOCK_BYTES] + ["z"] * 10
     logs = read_logs(written(tmp_path, {"a": [*filler, at(0, STEPS_DOWN)]}))
     assert [event.number for event in logs.events] == [3012] == [logs.lines]
 
@@ -123,7 +123,7 @@ def test_the_text_has_a_limit(tmp_path):
 
 
 def test_every_message_is_found_by_its_words():
-    for message in lines.MESSAGES:
+    for message in classify_lines.MESSAGES:
         assert len(message.words) >= 3
         assert message.words in message.pattern.pattern.lower().replace("\\|", "|")
 

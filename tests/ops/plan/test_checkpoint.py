@@ -13,7 +13,8 @@ from types import CellType
 import pytest
 
 from raftsim.ops.plan import rehearsal
-from raftsim.ops.plan.rehearsal import checkpoint, rehearse
+from raftsim.ops.plan.checkpoint import checkpoint
+from raftsim.ops.plan.rehearsal import rehearse
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.trace.digest import Digest
 from tests.ops.plan.plans import PLANS, plan

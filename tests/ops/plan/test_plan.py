@@ -7,8 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.ops.plan.assessment import safe_order
-from raftsim.ops.plan.plan import Entry, NoRunbook, runbook, words
+from raftsim.ops.plan.plan import words
+from raftsim.ops.plan.runbook import Entry, NoRunbook, runbook
+from raftsim.ops.plan.safe_order import safe_order
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.yaml_output import Document
 from tests.ops.plan.etcd_cluster import SETTLED_S, EtcdCluster

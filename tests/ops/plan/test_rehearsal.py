@@ -4,7 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.ops.plan.plan import Forecast, Plan, first_forecast, plan_of
+from raftsim.ops.plan.forecast import Forecast, first_forecast
+from raftsim.ops.plan.plan import Plan, plan_of
 from raftsim.ops.plan.rehearsal import rehearse
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import Step

@@ -18,6 +18,7 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.machine.variable_commands import put_command
 from raftsim.measure.product_fidelity import Course
+from raftsim.products.programs import adapter_of
 from raftsim.scenario.language.load import drawn, parse
 from raftsim.scenario.live.live_clients import ask_product
 from raftsim.scenario.live.on_product import as_simulated, impossible, on_product, settings_on
@@ -47,7 +48,7 @@ def programs(tmp_path_factory):
 
 def cluster_of(program, folder, nodes=1):
     spec = ClusterSpec(nodes, http_port=0, rpc_port=0, raft_protocol=3, program=str(program))
-    return LocalCluster.create(folder / "c", spec)
+    return LocalCluster.create(folder / "c", spec, adapter_of=adapter_of)
 
 
 def scenario_on(program, steps="{put: 1}", head=""):
@@ -187,7 +188,9 @@ def test_another_server_at_the_http_port_gets_no_request(programs, tmp_path):
 
 def test_why_does_not_take_a_dead_server_of_a_product_for_one_of_its_own(programs, tmp_path):
     spec = ClusterSpec(1, http_port=0, rpc_port=0, raft_protocol=3, program=str(programs / "consul"))
-    address = LocalCluster.create(tmp_path / "clusters" / "demo", spec).plan.nodes[0].http_address
+    address = (
+        LocalCluster.create(tmp_path / "clusters" / "demo", spec, adapter_of=adapter_of).plan.nodes[0].http_address
+    )
     ended = run("why", NOMAD_ADDR=f"http://{address}", RAFTSIM_HOME=str(tmp_path))
     assert "refused" in ended.err, ended.err
 

@@ -7,9 +7,11 @@ from multiprocessing.process import BaseProcess
 
 import pytest
 
-from raftsim.ops.plan import assessment as module
-from raftsim.ops.plan.assessment import Assessment, NoOrder, assess, safe_order, shortest_scenario
-from raftsim.ops.plan.plan import LEADER, first_forecast, words
+from raftsim.ops.plan.forecast import first_forecast
+from raftsim.ops.plan.plan import LEADER, words
+from raftsim.ops.plan.safe_order import NoOrder, safe_order
+from raftsim.ops.plan.shortest_scenario import shortest_scenario
+from raftsim.ops.plan.step_safety import Assessment, assess
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.runner import play_live, play_simulated
 from raftsim.scenario.steps.run_report import PASS, VIOLATED
@@ -141,7 +143,7 @@ def test_the_reasons_why_there_is_no_order(monkeypatch: pytest.MonkeyPatch) -> N
         ordered(2, "add n3; promote n3")
     with pytest.raises(NoOrder, match="only for steps that name their servers, unlike 'leader'"):
         ordered(3, "stop leader")
-    monkeypatch.setattr(module, "MOST_STATES", 3)
+    monkeypatch.setattr("raftsim.ops.plan.safe_order.MOST_STATES", 3)
     with pytest.raises(NoOrder, match="5 steps have too many orders"):
         ordered(5, "remove n5; stop n4; start n4; stop n3; stop [n1, n2]")
 

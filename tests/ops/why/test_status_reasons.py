@@ -6,7 +6,7 @@ from typing import Any
 
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected
-from raftsim.ops.why import collect_status
+from raftsim.ops.why import status_reasons
 from raftsim.raft.vote_refusals import HAS_NEWER_LOG, LOST_ITS_MEMORY
 from raftsim.sim.world import World
 
@@ -55,12 +55,12 @@ def autopilot(*servers: dict[str, Any], wishes: tuple[tuple[str, str, str], ...]
 
 
 def test_nothing_is_wrong_although_a_non_voter_cannot_lead() -> None:
-    assert collect_status.troubles(status()) == []
-    assert collect_status.troubles(status("follower", N2)) == []
+    assert status_reasons.troubles(status()) == []
+    assert status_reasons.troubles(status("follower", N2)) == []
 
 
 def test_all_that_is_wrong_is_told_at_once() -> None:
-    found = collect_status.troubles(
+    found = status_reasons.troubles(
         status(
             uncommitted={"first": 8, "last": 9, "missing": [N2, N3]},
             change_waits="the configuration at index 8 is not committed yet",
@@ -90,18 +90,18 @@ def test_an_election_that_failed() -> None:
         "n2.global refused: it has a newer log.",
         "No answer came from n3.global.",
     ]
-    assert collect_status.leader(lost) == collect_status.troubles(lost) == collect_status.node(lost, "n1") == told
+    assert status_reasons.leader(lost) == status_reasons.troubles(lost) == status_reasons.node(lost, "n1") == told
 
 
 def test_an_election_that_no_candidate_can_win() -> None:
     refused = dict.fromkeys([N2, N3], LOST_ITS_MEMORY)
     election = {"term": 4, "pre_vote": True, "granted": [N1], "refused": refused, "silent": []}
-    told = collect_status.leader(status("follower", None, last_election=election))
+    told = status_reasons.leader(status("follower", None, last_election=election))
     assert told[-1] == "Too few voters have their data to elect a leader, so an operator must decide (peers.json)."
 
 
 def test_a_server_that_never_stood() -> None:
-    assert collect_status.leader(status("follower", None))[1:] == ["It has not stood for election since it started."]
+    assert status_reasons.leader(status("follower", None))[1:] == ["It has not stood for election since it started."]
 
 
 def test_a_server_that_lost_its_data() -> None:
@@ -112,30 +112,30 @@ def test_a_server_that_lost_its_data() -> None:
         f"n1.global has lost its data: {past}.",
         f"{back}. If a majority has lost its data, no leader can be elected, and an operator must decide (peers.json).",
     ]
-    assert collect_status.troubles(lost) == collect_status.node(lost, "n1") == told
+    assert status_reasons.troubles(lost) == status_reasons.node(lost, "n1") == told
     leaderless = status("follower", None, memory={"not_met": [], "lost_since_met_by": [N2]})
-    assert collect_status.leader(leaderless) == ["n1.global knows of no leader in term 3.", *told]
+    assert status_reasons.leader(leaderless) == ["n1.global knows of no leader in term 3.", *told]
 
 
 def test_the_leader_names_servers_that_lost_their_disks() -> None:
     back = "it came back without its data, and has no vote until it has caught up"
     of_leader = status(cannot_lead={N2: back})
-    assert collect_status.troubles(of_leader) == [f"n2.global could not be elected: {back}."]
+    assert status_reasons.troubles(of_leader) == [f"n2.global could not be elected: {back}."]
     servers = of_leader["configuration"]["servers"]
     servers[1] |= {"voter": False, "returning": True}
-    assert collect_status.troubles(of_leader) == [f"n2.global could not be elected: {back}."]
+    assert status_reasons.troubles(of_leader) == [f"n2.global could not be elected: {back}."]
 
 
 def test_a_first_server_that_waits_for_the_others() -> None:
     waiting = status("follower", None, memory={"not_met": [N2, N3], "lost_since_met_by": []})
     told = "n1.global has an empty disk and waits to meet n2.global, n3.global"
-    assert collect_status.leader(waiting)[1:] == [f"{told}: the first servers of a cluster begin together."]
+    assert status_reasons.leader(waiting)[1:] == [f"{told}: the first servers of a cluster begin together."]
 
 
 def test_a_server_that_waits_to_be_added() -> None:
     alone = status("follower", None)
     alone["configuration"]["servers"] = []
-    assert collect_status.troubles(alone) == [
+    assert status_reasons.troubles(alone) == [
         "n1.global belongs to no cluster yet: it waits until it is joined ('raftsim server join')."
     ]
 
@@ -143,66 +143,66 @@ def test_a_server_that_waits_to_be_added() -> None:
 def test_a_member_that_was_never_met_is_named_by_its_address() -> None:
     waiting = status("follower", None, memory={"not_met": ["a-uuid"], "lost_since_met_by": []})
     waiting["configuration"]["servers"][3]["id"] = "a-uuid"
-    assert f"waits to meet {N4}: " in collect_status.leader(waiting)[1]
+    assert f"waits to meet {N4}: " in status_reasons.leader(waiting)[1]
 
 
 def test_the_leader_is_named() -> None:
-    assert collect_status.leader(status()) == ["n1.global leads in term 3."]
-    assert collect_status.leader(status("follower", N2)) == [
+    assert status_reasons.leader(status()) == ["n1.global leads in term 3."]
+    assert status_reasons.leader(status("follower", N2)) == [
         "n2.global leads in term 3, and n1.global heard from it 0.0 s ago."
     ]
 
 
 def test_nothing_waits() -> None:
-    assert collect_status.commit(status()) == ["Nothing waits: every entry up to 7 is committed."]
-    assert collect_status.change(status()) == ["No membership change has to wait."]
+    assert status_reasons.commit(status()) == ["Nothing waits: every entry up to 7 is committed."]
+    assert status_reasons.change(status()) == ["No membership change has to wait."]
 
 
 def test_one_entry_waits_for_the_disk_of_others() -> None:
     one = status(uncommitted={"first": 8, "last": 8, "missing": [N2]})
-    assert collect_status.commit(one) == [
+    assert status_reasons.commit(one) == [
         "Entry 8 is not committed yet: no durable copy of entry 8 is known on n2.global."
     ]
 
 
 def test_a_follower_does_not_guess_the_knowledge_of_the_leader() -> None:
     follower, lost = status("follower", N2), status("follower", None)
-    assert collect_status.commit(follower) == [
+    assert status_reasons.commit(follower) == [
         "Only the leader knows which acknowledgements are missing: ask n2.global."
     ]
-    assert collect_status.change(lost) == [
+    assert status_reasons.change(lost) == [
         "Only a leader knows why a membership change waits, and n1.global knows of none."
     ]
-    assert collect_status.node(follower, "n3") == [
+    assert status_reasons.node(follower, "n3") == [
         "Only the leader knows whether n3.global could be elected: ask n2.global."
     ]
 
 
 def test_a_member_by_name_id_or_address() -> None:
     for name in ("n2", "n2.global", N2):
-        assert collect_status.node(status(), name) == ["n2.global could be elected."]
-    assert collect_status.node(status(), N4) == [f"{N4} could not be elected: it has no vote."]
-    assert collect_status.node(status(), "n1") == ["n1.global leads in term 3."]
-    assert collect_status.node(status(), "n9") is None
+        assert status_reasons.node(status(), name) == ["n2.global could be elected."]
+    assert status_reasons.node(status(), N4) == [f"{N4} could not be elected: it has no vote."]
+    assert status_reasons.node(status(), "n1") == ["n1.global leads in term 3."]
+    assert status_reasons.node(status(), "n9") is None
     dotted = status()
     dotted["configuration"]["servers"][1]["name"] = "db.1.example.global"
-    assert collect_status.node(dotted, "db.1.example") == ["db.1.example.global could be elected."]
+    assert status_reasons.node(dotted, "db.1.example") == ["db.1.example.global could be elected."]
 
 
 def test_an_isolated_leader_explains_its_state_before_and_after_it_resigns() -> None:
     world = World(3, seed=1)
     name = elected(world)
     world.run(1)
-    assert collect_status.troubles(of(world, name)) == []
+    assert status_reasons.troubles(of(world, name)) == []
     world.isolate(name)
     world.submit(name, put("a", "b"))
     world.run(0.1)
     others = [other for other in world.names if other != name]
-    (entry,) = collect_status.troubles(of(world, name))
+    (entry,) = status_reasons.troubles(of(world, name))
     assert entry.startswith("Entry ")
     assert all(f"{other}.global" in entry for other in others)
     assert world.run_until(lambda: bool((of(world, name)["why"]["last_election"] or {}).get("pre_vote")), 10)
-    found = collect_status.troubles(of(world, name))
+    found = status_reasons.troubles(of(world, name))
     assert found[0].startswith(f"{name}.global knows of no leader in term ")
     assert found[-1] == f"No answer came from {others[0]}.global, {others[1]}.global."
 
@@ -224,13 +224,13 @@ def test_intended_changes_of_the_autopilot_and_why_they_wait() -> None:
         "The autopilot would give a vote to n2.global.",
         "The autopilot would remove n3.global, but not now: MinQuorum is 3, and 2 would remain.",
     ]
-    assert collect_status.autopilot({**status(), "autopilot": sick}) == told
+    assert status_reasons.autopilot({**status(), "autopilot": sick}) == told
     idle = "It does nothing by itself: this server was started without it."
-    assert collect_status.autopilot({**status(), "autopilot": {**sick, "acts": False}}) == [*told, idle]
+    assert status_reasons.autopilot({**status(), "autopilot": {**sick, "acts": False}}) == [*told, idle]
 
 
 def test_an_autopilot_that_has_not_looked_and_one_that_only_the_leader_knows() -> None:
     new = "n1.global has just begun to lead: its autopilot has not looked yet."
-    assert collect_status.autopilot({**status(), "autopilot": autopilot()}) == [new]
+    assert status_reasons.autopilot({**status(), "autopilot": autopilot()}) == [new]
     told = "Only the leader knows what the autopilot would do: ask n2.global."
-    assert collect_status.autopilot(status("follower", N2)) == [told]
+    assert status_reasons.autopilot(status("follower", N2)) == [told]

@@ -15,8 +15,8 @@ import pytest
 from raftsim.cli.commands.twin import twin
 from raftsim.cli.commands.why import why
 from raftsim.cli.main import main
-from raftsim.cli.runs.find_cluster import VARIABLES
 from raftsim.products import query
+from raftsim.products.find_cluster import VARIABLES
 from raftsim.products.observed_cluster import CONSUL, ETCD, NOMAD, VAULT
 from tests.cli.stub import Stub
 from tests.products import samples

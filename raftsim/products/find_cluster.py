@@ -181,7 +181,7 @@ def _say_choice(chosen: str, address: str, others: Sequence[str]) -> None:
     ignored = " and ".join(VARIABLES[product].address for product in others)
     verb = "is" if len(others) == 1 else "are"
     option = f"-address=${VARIABLES[others[0]].address}"
-    print(f"Reading {chosen}, {address}. {ignored} {verb} set, too: {option} reads that one.", file=sys.stderr)
+    print(f"Reading {chosen}, {address}. {ignored} {verb} set, too: {option} reads that one.", file=sys.stderr)  # noqa: T201
 
 
 def _value(variable: str) -> str:

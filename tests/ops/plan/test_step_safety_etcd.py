@@ -9,8 +9,8 @@ from typing import Final
 
 import pytest
 
-from raftsim.ops.plan.assessment import Assessment, assess
 from raftsim.ops.plan.plan import Plan
+from raftsim.ops.plan.step_safety import Assessment, assess
 from tests.ops.plan.etcd_cluster import EtcdCluster, Refused
 from tests.ops.plan.plans import plan
 

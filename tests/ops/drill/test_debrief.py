@@ -10,8 +10,9 @@ from raftsim.local_cluster import local_node, merged_events
 from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan
 from raftsim.local_cluster.merged_events import HistoryEvent
-from raftsim.ops.drill.cluster_history import ScenarioFromLog, debrief, summary_lines
+from raftsim.ops.drill.debrief import debrief, summary_lines
 from raftsim.ops.drill.session import MARK, Course
+from raftsim.ops.record_cluster import ScenarioFromLog
 from raftsim.scenario.interactive.recorded_steps import MAX_DEEDS
 from raftsim.scenario.language.load import load
 

@@ -1,0 +1,126 @@
+"""What happened to a local cluster: as the summary of a drill, and as a scenario."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import TYPE_CHECKING, Any, Final
+from urllib.parse import unquote
+
+from raftsim.local_cluster import local_node, merged_events
+from raftsim.local_cluster.merged_events import HistoryEvent
+from raftsim.raft.roles import LEADER
+
+if TYPE_CHECKING:
+    from raftsim.ops.drill.session import Course
+
+
+SOON_S: Final = 60.0  # detection after this lowers the grade
+QUICK_S: Final = 300.0  # a repair after this lowers the grade
+OUTAGE_S: Final = 1.5  # without an answer for longer, the service counts as lost
+GRADES: Final = "ABCD"  # late detection, a late repair and wrong commands cost one grade each
+FAILED: Final = "F"  # not mended
+_SWITCHES: Final = "path=/v1/raftsim/fault"  # fault requests; 'raftsim cluster' notes them as actions, too
+_STOPS: Final = (local_node.KILL, local_node.STOP)
+_HARM: Final = (*_STOPS, local_node.PAUSE, local_node.WIPE, local_node.ISOLATE)
+_DONE: Final = {
+    local_node.START: "started", local_node.STOP: "stopped", local_node.KILL: "killed", local_node.RESTART: "restarted",
+    local_node.PAUSE: "paused", local_node.RESUME: "resumed", local_node.WIPE: "wiped", local_node.READDRESS: "moved",
+    local_node.ISOLATE: "isolated", local_node.HEAL: "healed the links, asked through",
+}  # fmt: skip
+
+
+@dataclass(frozen=True, slots=True)
+class Debrief:
+    """Times are seconds since the outage began, None if it was never detected or mended."""
+
+    detected_s: float | None
+    mended_s: float | None
+    wrong: int
+    lost_s: float  # without service
+    timeline: tuple[tuple[float, str], ...]
+    unseen: str = ""  # the product whose servers do not log the requests of the trainee
+
+    @property
+    def grade(self) -> str:
+        if self.mended_s is None:
+            return FAILED
+        late = (self.detected_s or 0.0) > SOON_S, self.mended_s > QUICK_S, self.wrong > 0
+        return GRADES[sum(late)]
+
+    def plain(self) -> dict[str, Any]:
+        return {
+            "grade": self.grade,
+            "detected_s": self.detected_s,
+            "mended_s": self.mended_s,
+            "wrong_commands": self.wrong,
+            **({"requests_seen": False} if self.unseen else {}),
+            "service_lost_s": self.lost_s,
+            "timeline": [{"s": time, "text": text} for time, text in self.timeline],
+        }
+
+
+def debrief(course: Course, moments: Sequence[HistoryEvent], ended: float, mark: str, unseen: str = "") -> Debrief:
+    """`moments` are all events of the cluster; the drill itself sent the requests with `mark`. It ended at `ended`."""
+    began, lines, wrong = course.broken, [(0.0, re.sub(r" \(as \S+\)$", "", text)) for text in course.told], 0
+    detected: float | None = None
+    # A server reads its peers.json when it starts, so the trainee had to stop it first.
+    recovered = {moment.node: moment.time for moment in moments if moment.what == merged_events.RECOVERY}
+    for moment in moments:
+        since = round(moment.time - began, 1)
+        if not began < moment.time <= ended or mark in moment.detail or _SWITCHES in moment.detail:
+            continue
+        if moment.what in (merged_events.REQUEST, *_DONE) and detected is None and not unseen:
+            detected = since
+            lines.append((since, "first look"))
+        if text := _text(moment):
+            is_needed = moment.what in _STOPS and moment.time < recovered.get(moment.node, 0.0)
+            is_wrong = (moment.what in _HARM and not is_needed) or bool(re.search(r"status=[45]", moment.detail))
+            wrong += is_wrong
+            lines.append((since, text + "  (this did not help)" * is_wrong))
+    mended = None if course.mended is None else round(course.mended - began, 1)
+    if mended is not None:
+        lines.append((mended, "all is well"))
+    lost = round(sum(_outages(course.answers, began, ended)), 1)
+    return Debrief(detected, mended, wrong, lost, tuple(sorted(lines, key=lambda line: line[0])), unseen)
+
+
+def summary_lines(debrief: Debrief) -> list[str]:
+    """The summary as text."""
+    lines = [f"  {_clock(time)}  {text}" for time, text in debrief.timeline]
+    detected = "never" if debrief.detected_s is None else f"after {_clock(debrief.detected_s)}"
+    mended = "not" if debrief.mended_s is None else f"after {_clock(debrief.mended_s)}"
+    unseen = f"{debrief.unseen} does not log requests" * bool(debrief.unseen)
+    rows = [
+        f"Detected       {f'unknown: {unseen}' if unseen else detected}",
+        f"Mended         {mended}",
+        f"Wrong          {debrief.wrong} command{'s' * (debrief.wrong != 1)}" + " of 'raftsim cluster'" * bool(unseen),
+        f"Service lost   {debrief.lost_s:g} s",
+        f"Grade          {debrief.grade}",
+    ]
+    return [*lines, "", *rows]
+
+
+def _text(moment: HistoryEvent) -> str:
+    """The line for an action, a request for a change, or a new leader; "" for any other event."""
+    if moment.what in _DONE:
+        return f"{_DONE[moment.what]} {moment.node}"
+    if moment.what == merged_events.RECOVERY:
+        return f"{moment.node} started from its peers.json"
+    if moment.what == merged_events.ROLE:
+        return f"{moment.node} leads" if moment.detail == LEADER else ""
+    if moment.what == merged_events.REQUEST and not moment.detail.startswith(("GET ", "HEAD ")):
+        return f"asked {moment.node}: " + unquote(re.sub(r"path=(\S+) status=(\d+)", r"\1 -> \2", moment.detail))
+    return ""
+
+
+def _outages(answers: Sequence[float], began: float, ended: float) -> Iterator[float]:
+    before = max((time for time in answers if time <= began), default=began)
+    times = [before, *(time for time in answers if began < time < ended), ended]
+    return (late - early for early, late in pairwise(times) if late - early > OUTAGE_S)
+
+
+def _clock(seconds: float) -> str:
+    return f"{int(seconds) // 60:02}:{int(seconds) % 60:02}"

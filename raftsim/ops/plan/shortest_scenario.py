@@ -1,0 +1,56 @@
+"""Shrinks an unsafe plan to the shortest scenario that reproduces its problem."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from raftsim.bughunt.sweep.seed_result import signature
+from raftsim.check.ddmin import ddmin
+from raftsim.ops.plan.plan import (
+    ELECTIONS,
+    LEADER,
+    Plan,
+)
+from raftsim.ops.plan.step_safety import Problem
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.problems import BadScenario
+from raftsim.scenario.language.yaml_output import Step
+from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.steps.run_report import VIOLATED
+
+
+def shortest_scenario(plan: Plan, number: int, problem: Problem) -> str:
+    """The text of a scenario with the fewest steps of a plan that show why it is not safe.
+
+    It fails after step `number` of the plan, counted from 1, or at it if it is refused. 0: before the first step.
+    """
+    begin = plan.acts[number - 1] if number else 0
+    before, last = plan.steps[:begin], plan.taken(number)[begin:]
+
+    def fails(steps: Sequence[Step]) -> bool:
+        """Whether the scenario fails after the last steps, or at one of them for the same reason."""
+        taken, reason = _failure(_text([*steps, *last], plan, problem), problem.seed)
+        if problem.refused:
+            return taken == 2 * len(steps) + 2 and signature("", reason) == signature("", problem.refused)
+        if problem.unmet:
+            return taken > 2 * len(steps) and signature("", reason) == signature("", problem.unmet)
+        return taken > 2 * (len(steps) + len(last))
+
+    return _text([*ddmin(before, fails), *last], plan, problem)
+
+
+def _text(steps: Sequence[Step], plan: Plan, problem: Problem) -> str:
+    if problem.refused or problem.unmet:
+        return plan.scenario(steps)
+    failure = problem.failure.steps if problem.failure is not None else []
+    return plan.scenario(steps, [*failure, LEADER, {"put": 1, "via": "leader", "within": f"{ELECTIONS}x"}])
+
+
+def _failure(text: str, seed: int) -> tuple[int, str]:
+    """The number of steps that the scenario has taken when it fails, and the reason; 0 if it does not fail."""
+    try:
+        scenario = parse(text, "")
+    except BadScenario:  # a step needs a server that another step would have added
+        return 0, ""
+    report = play_simulated(scenario, seed, lambda _: None)
+    return (len(report.taken), report.reason) if report.verdict == VIOLATED else (0, "")

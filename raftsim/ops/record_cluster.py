@@ -1,0 +1,148 @@
+"""Turns a local cluster's action log and server logs into a scenario, for `raftsim record`."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+from urllib.parse import parse_qs, urlsplit
+
+from raftsim.local_cluster import local_node, merged_events
+from raftsim.local_cluster.cluster_spec import Plan
+from raftsim.local_cluster.merged_events import HistoryEvent, Membership
+from raftsim.raft.roles import LEADER
+from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, hand_to
+from raftsim.scenario.language.yaml_output import Step
+
+_TRANSFER: Final = "/v1/operator/raft/transfer-leadership"
+_MEMBERSHIP: Final = ("/v1/operator/raft/peer", "/v1/raftsim/members")  # the logged configurations show their effect
+_ENDS_LEADERSHIP: Final = (
+    local_node.KILL,
+    local_node.STOP,
+    local_node.PAUSE,
+    local_node.WIPE,
+    local_node.ISOLATE,
+    local_node.RESTART,
+    local_node.READDRESS,
+    merged_events.ROLE,
+)
+_VERBS: Final = {
+    local_node.START: "restart",
+    local_node.STOP: "stop",
+    local_node.KILL: "crash",
+    local_node.WIPE: "wipe",
+    local_node.PAUSE: "pause",
+    local_node.RESUME: "resume",
+    local_node.READDRESS: "readdress",
+    local_node.ISOLATE: "isolate",
+}
+
+
+class ScenarioFromLog(RecordedSteps):
+    """A scenario made from the events of a cluster. `left_out`: changes for which scenarios have no step."""
+
+    def __init__(self, plan: Plan, moments: Sequence[HistoryEvent]) -> None:
+        super().__init__([ONE_LEADER, {"put": 10}])
+        self.left_out: list[str] = []
+        self._names = {word: node.name for node in plan.nodes for word in (node.id, node.rpc_address)}
+        self._leader: str | None = None
+        self._membership: Membership | None = None
+        self._known = {node.name for node in plan.nodes[: plan.spec.nodes]}
+        self._began: set[str] = set()
+        self._up: set[str] = set()
+        self._isolated: set[str] = set()
+        elections = 0  # that were won
+        for moment in moments:
+            self.add(self._deed(moment), moment.time, self._leader, elections)
+            if moment.what == merged_events.ROLE and moment.detail == LEADER:
+                self._leader, elections = moment.node, elections + 1
+            elif moment.node == self._leader and moment.what in _ENDS_LEADERSHIP:
+                self._leader = None
+        self._end(moments)
+
+    def expectations(self) -> list[Step]:
+        """Expectations that held at the end."""
+        return [{"acked": "present"}] if self._leader else [{"leader": "none"}]
+
+    def _deed(self, moment: HistoryEvent) -> Iterator[Step]:
+        """The steps for an event; most events need none."""
+        name, was_up = moment.node, moment.node in self._up
+        if moment.what in (local_node.START, local_node.RESTART, local_node.READDRESS):
+            self._up.add(name)
+            if moment.what == local_node.START and name not in self._began:
+                self._began.add(name)
+                return  # a scenario begins with running servers
+        elif moment.what in (local_node.STOP, local_node.KILL, local_node.WIPE):
+            self._up.discard(name)
+        if moment.what == merged_events.REQUEST:
+            yield from self._request(moment.detail)
+        elif moment.what == merged_events.MEMBERS:
+            yield from self._members(moment.detail)
+        elif moment.what == local_node.RESTART:
+            if was_up:
+                yield {"stop": name}
+            yield {"restart": name}
+            if name in self._isolated:  # a new process is not isolated
+                yield from self._heal()
+        elif moment.what == local_node.HEAL:
+            yield from self._heal()
+        elif moment.what in _VERBS:
+            if moment.what == local_node.ISOLATE:
+                self._isolated.add(name)
+            yield {_VERBS[moment.what]: name}
+
+    def _heal(self) -> Iterator[Step]:
+        self._isolated.clear()
+        yield {"heal": "all"}
+
+    def _request(self, detail: str) -> Iterator[Step]:
+        match = re.fullmatch(r"(\S+) path=(\S+) status=2\d\d", detail)
+        if match is None or match[1] == "GET":
+            return
+        url = urlsplit(match[2])
+        if url.path == _TRANSFER:
+            asked = parse_qs(url.query)
+            word = next((asked[key][0] for key in ("id", "address") if key in asked), "")
+            if word in self._names:
+                yield from hand_to(self._names[word])
+        elif url.path.startswith("/v1/operator/") and url.path not in _MEMBERSHIP:
+            self.left_out.append(f"{match[1]} {url.path}")
+
+    def _members(self, detail: str) -> Iterator[Step]:
+        now, before = merged_events.membership(detail), self._membership
+        if now is None or (before is not None and now.index <= before.index):
+            return  # a server that starts logs the configuration it knows, which may be old
+        self._membership = now
+        if before is None:
+            return
+        for step in _changes(before, now, self._names):
+            if "join" not in step:
+                yield step
+                continue
+            (name,), voter = step["join"]["ids"], step["join"]["voter"]
+            # `join` starts a new server. One that the cluster had before gets its role by `change`.
+            yield {"change": {name: "voter" if voter else "non-voter"}} if name in self._known else step
+            self._known.add(name)
+
+    def _end(self, moments: Sequence[HistoryEvent]) -> None:
+        if self.deeds:
+            self.pass_time(moments[-1].time)
+        if self._leader is None:
+            return
+        self.steps += [ONE_LEADER, {"put": 5}]
+        members = {self._names.get(id) for id in self._membership.all} if self._membership else set()
+        if members <= self._up:
+            self.steps.append({"until": {"converged": True}})
+
+
+def _changes(before: Membership, now: Membership, names: Mapping[str, str]) -> Iterator[Step]:
+    """The steps from one membership to the next."""
+    for verb, ids in (
+        ("remove", before.all - now.all),
+        ("promote", now.voters & before.others),
+        ("demote", now.others & before.voters),
+    ):
+        yield from ({verb: names[id]} for id in sorted(ids) if id in names)
+    for id in sorted(now.all - before.all):
+        if id in names:
+            yield {"join": {"ids": [names[id]], "voter": id in now.voters}}

@@ -1,0 +1,34 @@
+"""Consul's behavior and operator commands."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from raftsim.products.facts import ON_SERVER, Before
+from raftsim.products.hashicorp.facts import agent_commands, gossip_product, peers_json_recovery
+
+_REMOVE: Final = "consul operator raft remove-peer -id={id}"
+
+FACTS: Final = gossip_product(
+    title="Consul",
+    program="consul",
+    address_variable="CONSUL_HTTP_ADDR",
+    times_of="Consul with raft_multiplier 5",
+    removes_dead_s=16.0,
+    members="consul operator raft list-peers",
+    look="consul members",
+    health="consul operator autopilot state",
+    remove_by_id=_REMOVE,
+    remove_by_address="consul operator raft remove-peer -address={id}",
+    commands=agent_commands(
+        transfer="consul operator raft transfer-leader -id={id}",
+        remove=_REMOVE,
+        leave=ON_SERVER + "`consul leave`",
+    ),
+    restore=peers_json_recovery(directory="raft", id_source="in DATA/node-id", restart="start"),
+    older=(
+        Before(release=(1, 20), facts={"pre_vote": False}),
+        Before(release=(1, 15), commands={"transfer": ()}),
+        Before(release=(1, 9), facts={"health": "consul members"}),
+    ),
+)

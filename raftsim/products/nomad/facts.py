@@ -1,0 +1,36 @@
+"""Nomad's behavior and operator commands."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from raftsim.products.facts import Before
+from raftsim.products.hashicorp.facts import LEAVE_ON_TERMINATE, agent_commands, gossip_product, peers_json_recovery
+
+_REMOVE: Final = "nomad operator raft remove-peer -peer-id={id}"
+
+FACTS: Final = gossip_product(
+    title="Nomad",
+    program="nomad",
+    address_variable="NOMAD_ADDR",
+    heartbeat="100ms",
+    election=("1s", "2s"),
+    times_of="Nomad with raft_multiplier 1",
+    removes_dead_s=40.0,
+    members="nomad operator raft list-peers",
+    look="nomad server members",
+    health="nomad operator autopilot health",
+    remove_by_id=_REMOVE,
+    remove_by_address="nomad operator raft remove-peer -peer-address={id}",
+    commands=agent_commands(
+        transfer="nomad operator raft transfer-leadership -peer-id={id}",
+        remove=_REMOVE,
+        leave=LEAVE_ON_TERMINATE,
+    ),
+    restore=peers_json_recovery(directory="server/raft", id_source="in DATA/server/node-id", restart="start"),
+    older=(
+        Before(release=(1, 9), facts={"pre_vote": False}),
+        Before(release=(1, 8), facts={"health": "nomad server members"}),
+        Before(release=(1, 7), commands={"transfer": ()}),
+    ),
+)

@@ -1,0 +1,70 @@
+"""Lists the products, and loads their modules on demand. To add a product, add its directory to `REAL_PRODUCTS`."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from importlib import import_module
+from types import ModuleType
+from typing import Final, Literal
+
+from raftsim.products.facts import RAFTSIM, Product, release
+
+# The directories in products/. If the address variables of several products are set, the earliest product wins. If
+# several products recognize the same saved output, the latest one wins.
+REAL_PRODUCTS: Final = (
+    "nomad",
+    "consul",
+    "vault",
+    "etcd",
+)
+
+
+def load(key: str, part: Literal["facts", "node", "find", "query", "output"]) -> ModuleType:
+    """Import one module of a product. The package docstring lists what each module must define."""
+    return import_module(f"raftsim.products.{key}.{part}")
+
+
+PRODUCTS: Final[dict[str, Product]] = {key: load(key, "facts").FACTS for key in (RAFTSIM, *REAL_PRODUCTS)}
+
+# Assumed when a response, an output, or a log has no product's distinguishing marks. Others copy Nomad's formats.
+FALLBACK: Final = PRODUCTS["nomad"]
+
+
+def product_titled(title: str) -> Product:
+    return PRODUCTS[title.lower()]
+
+
+def program_names() -> list[str]:
+    """Return the names of the real products' server programs."""
+    return [PRODUCTS[key].program for key in REAL_PRODUCTS]
+
+
+def any_program() -> str:
+    """Return "nomad, consul, vault or etcd", for messages."""
+    return _alternatives(program_names())
+
+
+def any_title() -> str:
+    """Return "Nomad, Consul, Vault or etcd", for messages."""
+    return _alternatives(PRODUCTS[key].title for key in REAL_PRODUCTS)
+
+
+def _alternatives(names: Iterable[str]) -> str:
+    *others, last = names
+    return f"{', '.join(others)} or {last}"
+
+
+def keys_of_twin(text: str) -> dict[str, str]:
+    """Recover `product` and `version` from a twin file of an earlier release, which only had them in comments.
+
+    The patterns match that stored format, so they don't change when the comments in new files do.
+    """
+    header = re.match(r"# A twin of an? (\w+) cluster", text)
+    if header is None or header[1].lower() not in PRODUCTS:
+        return {}
+    keys = {"product": header[1].lower()}
+    versions = re.findall(r"^ +- \{id: .*\}  # .*version (\d{1,4}\.\d{1,4}\.\d{1,4})", text, re.MULTILINE)
+    if versions:
+        keys["version"] = min(versions, key=release)
+    return keys
