@@ -1,6 +1,13 @@
-"""Scenarios: a language for tests of a Raft cluster, and its runner for simulated clusters and real servers.
+"""The scenario language for testing a Raft cluster, and its runner for simulated clusters and real servers.
 
-For programs: `Cluster`, and `Ended` for a step that fails.
+The public API is `Cluster` and the exceptions that its steps raise: `Ended`, `InvariantBroken` and `BadScenario`.
+
+- `model/`: a scenario as values, and `Target`, the interface of the cluster that it runs on
+- `language/`: reads and writes scenario files
+- `steps/`: carries out each step and final check
+- `simulated/`, `live/`: the two implementations of `Target`
+- `runner.py`, `record_replay.py`, `python_api.py`: run a whole scenario, with a trace, or step by step from Python
+- `interactive/`: clusters that users control from the web UI
 """
 
 from __future__ import annotations
