@@ -139,7 +139,13 @@ class WithAcl:
             lambda token: replace(token, create_index=index, modify_index=index), list(table.tokens.values())
         )
         by_accessor = {token.accessor: token for token in tokens}
-        replaced = Table(index if table.bootstrap_index else 0, index, index, policies, by_accessor)
+        replaced = Table(
+            bootstrap_index=index if table.bootstrap_index else 0,
+            tokens_index=index,
+            policies_index=index,
+            policies=policies,
+            tokens=by_accessor,
+        )
         accessors = yield from _accessors_of(replaced)
         yield from self._machine.replace(index, rest)
         self._set_table(replaced, accessors)
@@ -212,7 +218,8 @@ class WithAcl:
         old = policies.get(name)
         if old is None and len(policies) >= MAX_POLICIES:
             return {"result": FULL, "index": index}
-        policies[name] = Policy(name, description, text, rules, old.create_index if old else index, index)
+        create_index = old.create_index if old else index
+        policies[name] = Policy(name, description, text, rules, create_index=create_index, modify_index=index)
         self._table.policies_index = index
         self._report_policy(index, policies[name], "Upserted")
         return {"result": OK, "index": index}

@@ -88,7 +88,8 @@ class Access:
                 literal = len(namespaces) + len(paths) - namespaces.count(_STAR) - paths.count(_STAR)
                 rank = (exact, literal, namespaces, paths)
                 if best is None or rank > best:
-                    best, given = rank, []
+                    best = rank
+                    given = []
                 if rank == best:
                     given += words
         return given
@@ -103,7 +104,8 @@ def _matches(glob: str, text: str) -> bool:
     if not parts:
         return glob == text
     *middle, tail = parts
-    at, end = len(head), len(text) - len(tail)
+    at = len(head)
+    end = len(text) - len(tail)
     if at > end or not text.startswith(head) or not text.endswith(tail):
         return False
     for part in middle:

@@ -26,13 +26,6 @@ MAX_RULES_BYTES: Final = 64 << 10
 MAX_DEPTH: Final = 16  # of blocks and lists; a path in JSON with a list around each block has 10
 
 
-def parse_rules(text: str) -> Block:
-    """Raises SyntaxProblem."""
-    if len(text.encode()) > MAX_RULES_BYTES:
-        raise SyntaxProblem(f"the rules are longer than {MAX_RULES_BYTES} bytes")
-    return parse_hcl(text, MAX_DEPTH)
-
-
 Rules = dict[str, Any]
 
 READ: Final = "read"
@@ -154,6 +147,13 @@ def read_rules(text: str) -> Rules:
     return rules
 
 
+def parse_rules(text: str) -> Block:
+    """Raises SyntaxProblem."""
+    if len(text.encode()) > MAX_RULES_BYTES:
+        raise SyntaxProblem(f"the rules are longer than {MAX_RULES_BYTES} bytes")
+    return parse_hcl(text, MAX_DEPTH)
+
+
 def rules_json(text: str) -> dict[str, Any] | None:
     """The rules in `text` as Nomad shows them parsed, or None if they are not valid in this version."""
     shown: dict[str, Any] = {"ExtraKeysHCL": None, "Raw": text, **{kind.json: None for kind in _KINDS.values()}}
@@ -196,17 +196,14 @@ def is_rules(plain: Any) -> bool:
 
 
 def _are_paths(rows: Any) -> bool:
-    return (
-        type(rows) in (list, tuple)
-        and len(rows) <= MAX_VARIABLE_RULES
-        and all(
-            type(row) in (list, tuple)
-            and len(row) == 3
-            and type(row[0]) is type(row[1]) is str
-            and _are(row[2], VARIABLE_CAPABILITIES)
-            for row in rows
-        )
-    )
+    return type(rows) in (list, tuple) and len(rows) <= MAX_VARIABLE_RULES and all(_is_path_rule(row) for row in rows)
+
+
+def _is_path_rule(row: Any) -> bool:
+    if type(row) not in (list, tuple) or len(row) != 3:
+        return False
+    namespace, path, capabilities = row
+    return type(namespace) is str and type(path) is str and _are(capabilities, VARIABLE_CAPABILITIES)
 
 
 def _are(words: Any, known: tuple[str, ...]) -> bool:
@@ -232,14 +229,15 @@ def _read(rules: Rules, key: str, block: Block) -> None:
         for named in _blocks(where, value):
             _permissions(where, named, kind)
             if key == "namespace":
-                rules["variables"] += [
-                    [name, path, [] if DENY in words else sorted(set(words))] for path, words in _variables(name, named)
-                ]
+                for path, words in _variables(name, named):
+                    capabilities = [] if DENY in words else sorted(set(words))
+                    rules["variables"].append([name, path, capabilities])
 
 
 def _permissions(where: str, block: Block, kind: _Kind) -> tuple[str, list[str]]:
     """The policy and the capabilities in a block. Raises InvalidRules for any other key."""
-    level, words = "", []
+    level = ""
+    words = []
     for name, value in block:
         if name == "policy" and (value in kind.policies or (value == "" and not kind.level)):
             level = value
@@ -260,7 +258,7 @@ def _variables(namespace: str, block: Block) -> Iterator[tuple[str, list[str]]]:
     A path without capabilities is valid: its variables are closed, whatever a wider rule allows. So does `deny`.
     """
     where = f'namespace "{namespace}"'
-    for variables in (inner for name, value in block if name == "variables" for inner in _blocks(name, value)):
+    for variables in _blocks_named("variables", block):
         for kind, _ in variables:
             if kind != "path":
                 raise InvalidRules(f'{where}: variables: unknown key "{kind}"')
@@ -269,6 +267,12 @@ def _variables(namespace: str, block: Block) -> Iterator[tuple[str, list[str]]]:
             raise InvalidRules(f"{where}: variables: a path is missing")
         for path, rule in chain.from_iterable(paths):
             yield path, _path_words(path, rule)
+
+
+def _blocks_named(wanted: str, block: Block) -> Iterator[Block]:
+    for name, value in block:
+        if name == wanted:
+            yield from _blocks(name, value)
 
 
 def _path_words(path: str, value: Any) -> list[str]:

@@ -129,13 +129,15 @@ def pack_table(table: Table) -> Iterator[bytes]:
 
 def unpack_table(state: Iterable[bytes]) -> Slices[tuple[Table, Iterator[bytes]]]:
     """The table, a slice for each frame, and the rest of the state. Raises ValueError if a frame is invalid."""
-    rest, begin = iter(state), len(PREFIX) + _LENGTH_BYTES
+    rest = iter(state)
+    begin = len(PREFIX) + _LENGTH_BYTES
     rows: list[Any] = []
     while True:
         pieces = take_bytes(rest, begin)
         start = b"".join(pieces)
         if not start.startswith(PREFIX):
-            return (yield from _table(rows)), chain(pieces, rest)
+            table = yield from _table(rows)
+            return table, chain(pieces, rest)
         size = int.from_bytes(start[len(PREFIX) : begin], "big")
         if size > _MAX_FRAME_BYTES:
             raise ValueError("not a state of access: a frame is too long")
@@ -176,7 +178,8 @@ def _table(rows: list[Any]) -> Slices[Table]:
         raise ValueError(f"{len(made)} policies where {count} are announced")
     if len({token.secret for token in given}) != len(given):
         raise ValueError("not a state of access: two tokens with one secret")
-    by_name, by_accessor = {policy.name: policy for policy in made}, {token.accessor: token for token in given}
+    by_name = {policy.name: policy for policy in made}
+    by_accessor = {token.accessor: token for token in given}
     if len(by_name) != len(made) or len(by_accessor) != len(given):
         raise ValueError("not a state of access: two of one name")
     return Table(bootstrap, tokens, policies, by_name, by_accessor)

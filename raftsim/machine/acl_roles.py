@@ -51,8 +51,13 @@ def stored_policies(names: Iterable[str]) -> list[str]:
 
 def plain_policies(names: Iterable[str]) -> list[str]:
     """The names of a token's policies without its roles."""
-    plain = [name for name in names if not is_object(name)]
-    return [rest if is_object(rest := name.removeprefix(_PLAIN)) else name for name in plain]
+    return [_unescaped(name) for name in names if not is_object(name)]
+
+
+def _unescaped(name: str) -> str:
+    """Undo the escaping of `stored_policies`."""
+    original = name.removeprefix(_PLAIN)
+    return original if is_object(original) else name
 
 
 def role_ids(policies: Iterable[str]) -> list[str]:
@@ -83,8 +88,16 @@ def roles(views: Iterable[Mapping[str, Any]]) -> dict[str, Role]:
         content = _content(view["text"]) if is_object(view["name"]) else None
         if content is not None:
             id = view["name"].removeprefix(_PREFIX)
-            indexes = view["create_index"], view["modify_index"]
-            by_id[id] = Role(id, content[0], view["description"], content[1], view["hash"], *indexes)
+            name, policies = content
+            by_id[id] = Role(
+                id=id,
+                name=name,
+                description=view["description"],
+                policies=policies,
+                hash=view["hash"],
+                create_index=view["create_index"],
+                modify_index=view["modify_index"],
+            )
     return by_id
 
 
@@ -92,8 +105,11 @@ def with_roles(names: Iterable[str], policies: Mapping[str, Policy]) -> Iterator
     """The names of a token's policies, and those of the policies of its roles."""
     for name in names:
         yield name
-        if is_object(name) and name in policies and (content := _content(policies[name].text)) is not None:
-            yield from content[1]
+        if is_object(name) and name in policies:
+            content = _content(policies[name].text)
+            if content is not None:
+                _, role_policies = content
+                yield from role_policies
 
 
 def role_names(names: Iterable[str], policies: Mapping[str, Policy]) -> dict[str, str]:

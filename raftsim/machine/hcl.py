@@ -110,7 +110,8 @@ class _Parser:
             return self._body(depth + 1, "}", opened=self._take())
         if depth > self._max_depth:
             raise self._problem("too many labels")
-        block, line = Block(), self._ahead[2]
+        block = Block()
+        line = self._ahead[2]
         block.add(self._key('a label, "{" or "="'), self._labelled(depth + 1), line)
         return block
 
@@ -119,7 +120,7 @@ class _Parser:
         if kind == "string":
             return self._key("a value")
         if kind in ("heredoc", "number") or text in _CONSTANTS:
-            value = _CONSTANTS[text] if kind == "word" else self._number() if kind == "number" else _lines_in(text)
+            value = self._literal(kind, text)
             self._take()
             return value
         if text == "{":
@@ -131,6 +132,14 @@ class _Parser:
         if kind == "word":  # it may be a secret, which no message repeats
             raise SyntaxProblem(f"{expected}, got a word without quotes", line)
         raise self._problem(expected)
+
+    def _literal(self, kind: str, text: str) -> Any:
+        """Return the value of the next token, which is a constant, a number, or a heredoc."""
+        if kind == "word":
+            return _CONSTANTS[text]
+        if kind == "number":
+            return self._number()
+        return _lines_in(text)
 
     def _list(self, depth: int) -> list[Any]:
         items = []
@@ -228,7 +237,8 @@ def _unexpected(text: str, at: int) -> str:
 
 def _tokens(text: str) -> Iterator[Token]:
     """The tokens of the text. The kind of a sign, such as `{`, is the sign itself."""
-    at, line = 0, 1
+    at = 0
+    line = 1
     while at < len(text):
         token = _TOKEN.match(text, at)
         if token is None:
@@ -236,6 +246,7 @@ def _tokens(text: str) -> Iterator[Token]:
         kind = token.lastgroup
         assert kind is not None
         if kind != "space":
-            yield token[0] if kind == "sign" else kind, token[0], line
+            token_kind = token[0] if kind == "sign" else kind
+            yield token_kind, token[0], line
         line += token[0].count("\n")
         at = token.end()

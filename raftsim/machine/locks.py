@@ -92,7 +92,8 @@ class Locks:
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
         """Every lock that is held gets `index` as its token, which is higher than all earlier ones."""
         _, locks = yield from _unpack(state)
-        self._index, self._locks = index, {name: Lock(lock.owner, index) for name, lock in locks.items()}
+        self._index = index
+        self._locks = {name: Lock(lock.owner, index) for name, lock in locks.items()}
 
     def _rows(self) -> Iterator[tuple[str, str, int]]:
         return ((name, *self._locks[name]) for name in sorted(self._locks))

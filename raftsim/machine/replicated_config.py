@@ -1,4 +1,4 @@
-"""Replicated configurations, such as the autopilot's: a machine around another one adds one configuration to its state.
+"""Replicated configurations (autopilot_config.py, scheduler_config.py): a wrapper machine adds one to the state.
 
 Commands for it have their own prefix; all others go to the inner machine unchanged. `cas` is checked when a command is
 applied, so every server has the same configuration. Snapshots contain it. A configuration that was never changed has
@@ -23,6 +23,52 @@ from raftsim.machine.variable_records import MAX_INT64, MAX_UINT64, is_whole
 C = TypeVar("C", bound=Any)
 
 _LENGTH_BYTES: Final = 2
+
+
+class ReplicatedConfig(Generic[C]):
+    """A `Machine`; `config` is the configuration in force.
+
+    `apply` of a command of this kind returns {"applied": bool, "index": the new `modify_index`}. Queries are those of
+    the inner machine, and (the kind's name,) -> the fields of the configuration.
+    """
+
+    def __init__(self, kind: ConfigKind[C], machine: Machine) -> None:
+        self.config = kind.default
+        self._kind = kind
+        self._prefix = kind.prefix
+        self._machine = machine
+
+    def check_command(self, data: bytes) -> int | None:
+        if not data.startswith(self._prefix):
+            return self._machine.check_command(data)
+        self._kind.decode(data)
+        return None
+
+    def apply(self, index: int, data: bytes) -> Any:
+        if not data.startswith(self._prefix):
+            return self._machine.apply(index, data)
+        cas, config = self._kind.decode(data)
+        applied = cas is None or cas == self.config.modify_index
+        if applied:
+            self.config = replace(config, create_index=self.config.create_index, modify_index=index)
+        return {"applied": applied, "index": self.config.modify_index}
+
+    def query(self, query: tuple[Any, ...]) -> Any:
+        return asdict(self.config) if query == (self._kind.name,) else self._machine.query(query)
+
+    def snapshot(self) -> Iterator[bytes]:
+        return chain(self._kind.head(self.config), self._machine.snapshot())
+
+    def restore(self, state: Iterable[bytes]) -> Slices[None]:
+        config, rest = self._kind.without_head(state)
+        yield from self._machine.restore(rest)
+        self.config = config  # in the same slice as the inner machine replaced its state
+
+    def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
+        """Both indexes of the configuration become `index`."""
+        config, rest = self._kind.without_head(state)
+        yield from self._machine.replace(index, rest)
+        self.config = replace(config, create_index=index, modify_index=index)
 
 
 class ConfigKind(Generic[C]):
@@ -91,49 +137,3 @@ class ConfigKind(Generic[C]):
         except (ValueError, msgpack.UnpackException):
             raise ValueError(f"not a configuration of the {self.name}") from None
         return config, chain([start[end:]], rest)
-
-
-class ReplicatedConfig(Generic[C]):
-    """A `Machine`; `config` is the configuration in force.
-
-    `apply` of a command of this kind returns {"applied": bool, "index": the new `modify_index`}. Queries are those of
-    the inner machine, and (the kind's name,) -> the fields of the configuration.
-    """
-
-    def __init__(self, kind: ConfigKind[C], machine: Machine) -> None:
-        self.config = kind.default
-        self._kind = kind
-        self._prefix = kind.prefix
-        self._machine = machine
-
-    def check_command(self, data: bytes) -> int | None:
-        if not data.startswith(self._prefix):
-            return self._machine.check_command(data)
-        self._kind.decode(data)
-        return None
-
-    def apply(self, index: int, data: bytes) -> Any:
-        if not data.startswith(self._prefix):
-            return self._machine.apply(index, data)
-        cas, config = self._kind.decode(data)
-        applied = cas is None or cas == self.config.modify_index
-        if applied:
-            self.config = replace(config, create_index=self.config.create_index, modify_index=index)
-        return {"applied": applied, "index": self.config.modify_index}
-
-    def query(self, query: tuple[Any, ...]) -> Any:
-        return asdict(self.config) if query == (self._kind.name,) else self._machine.query(query)
-
-    def snapshot(self) -> Iterator[bytes]:
-        return chain(self._kind.head(self.config), self._machine.snapshot())
-
-    def restore(self, state: Iterable[bytes]) -> Slices[None]:
-        config, rest = self._kind.without_head(state)
-        yield from self._machine.restore(rest)
-        self.config = config  # in the same slice as the inner machine replaced its state
-
-    def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
-        """Both indexes of the configuration become `index`."""
-        config, rest = self._kind.without_head(state)
-        yield from self._machine.replace(index, rest)
-        self.config = replace(config, create_index=index, modify_index=index)

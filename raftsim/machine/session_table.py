@@ -142,7 +142,8 @@ def _session(row: Any) -> tuple[int, Session]:
     match row:
         case (id, opened_ns, used, forgotten, tuple(pairs)) if is_number(id) and is_number(used) and id <= used:
             if is_number(opened_ns, 0) and is_number(forgotten, 0):
-                return id, Session(opened_ns, used, forgotten, *_results(pairs, forgotten))
+                results, size = _results(pairs, forgotten)
+                return id, Session(opened_ns, used, forgotten, results, size)
     raise ValueError("not a session")
 
 

@@ -36,6 +36,18 @@ LOCKS_SINCE: Final = 7  # the first peer protocol with locks
 MIN_TTL_NS: Final = 10 * 10**9
 MAX_TTL_NS: Final = 24 * 3600 * 10**9
 
+_PARTS: Final = {"put": 6, "delete": 4, **PARTS}  # of a command, by its kind
+
+
+def put_command(namespace: str, path: str, items: Mapping[str, str], cas: int | None, time_ns: int) -> bytes:
+    """The command that sets the items of a variable. `time_ns` is the proposer's clock, since 1970."""
+    return _pack(("put", namespace, path, dict(sorted(items.items())), cas, time_ns))
+
+
+def delete_command(namespace: str, path: str, cas: int | None) -> bytes:
+    """The command that removes a variable. It is no error if there is none."""
+    return _pack(("delete", namespace, path, cas))
+
 
 def put_locked_command(
     namespace: str, path: str, items: Mapping[str, str], cas: int | None, time_ns: int, lock_id: str
@@ -66,55 +78,6 @@ def release_command(namespace: str, path: str, time_ns: int, lock_id: str) -> by
 def expire_command(namespace: str, path: str, time_ns: int, lease: Lease) -> bytes:
     """The command of the leader that ends a lock which its holder did not renew in time."""
     return _pack((EXPIRE, namespace, path, time_ns, lease.id, lease.index))
-
-
-def check_lock_command(command: tuple[Any, ...]) -> None:
-    """Raise InvalidRequest unless `command`, decoded and of one of these kinds, can be applied in any state."""
-    kind, namespace, path, *rest = command
-    if not type(namespace) is type(path) is str:
-        raise _not_a_lock_command()
-    match kind, rest:
-        case "put locked", [items, cas, time_ns, id]:
-            known = _is_cas(cas) and _is_time(time_ns) and is_lock_id(id)
-            _check_items(namespace, path, items)
-        case "acquire", [items, time_ns, id, ttl_ns, delay_ns]:
-            known = _is_time(time_ns) and variable_records.is_lock(id, ttl_ns, delay_ns)
-            _check_items(namespace, path, {} if items is None else items)
-            if known and not MIN_TTL_NS <= ttl_ns <= MAX_TTL_NS:
-                raise InvalidRequest("1 error occurred:\n\t* TTL must be between 10 seconds and 24 hours\n\n")
-        case _, [time_ns, id, *since]:
-            known = _is_time(time_ns) and is_lock_id(id) and all(is_whole(index, 1, MAX_UINT64) for index in since)
-            variable_validation.check_delete(namespace, path)
-    if not known:
-        raise _not_a_lock_command()
-
-
-def _check_items(namespace: str, path: str, items: Any) -> None:
-    if type(items) is not dict or not all(type(key) is type(items[key]) is str for key in items):
-        raise _wrong_items()
-    check_put(namespace, path, items)
-
-
-def _not_a_lock_command() -> InvalidRequest:
-    return InvalidRequest("not a command: neither an operation on a variable nor on its lock")
-
-
-def _pack(value: object) -> bytes:
-    packed: bytes = msgpack.packb(value)
-    return packed
-
-
-_PARTS: Final = {"put": 6, "delete": 4, **PARTS}  # of a command, by its kind
-
-
-def put_command(namespace: str, path: str, items: Mapping[str, str], cas: int | None, time_ns: int) -> bytes:
-    """The command that sets the items of a variable. `time_ns` is the proposer's clock, since 1970."""
-    return _pack(("put", namespace, path, dict(sorted(items.items())), cas, time_ns))
-
-
-def delete_command(namespace: str, path: str, cas: int | None) -> bytes:
-    """The command that removes a variable. It is no error if there is none."""
-    return _pack(("delete", namespace, path, cas))
 
 
 @lru_cache(maxsize=64)
@@ -151,10 +114,12 @@ def decode_command(data: bytes) -> tuple[Any, ...]:
 
 
 def decode_uncached(data: bytes) -> tuple[Any, ...]:
+    """Like `decode_command`, but bypass the cache, for commands that are decoded only once."""
     try:
         command = msgpack.unpackb(data)  # options would double the time
         if type(command) is list and command and type(command[0]) is str and _PARTS.get(command[0]) == len(command):
-            if type(items := command[3]) is dict and len(items) > 1:
+            items = command[3]
+            if type(items) is dict and len(items) > 1:
                 command[3] = dict(sorted(items.items()))  # as in snapshots: equal variables must give equal results
             return tuple(command)
     except TypeError:  # keys of different types have no order
@@ -162,6 +127,42 @@ def decode_uncached(data: bytes) -> tuple[Any, ...]:
     except (ValueError, msgpack.exceptions.UnpackException):
         raise InvalidRequest("not a command: not msgpack") from None
     raise _not_a_command()
+
+
+def check_lock_command(command: tuple[Any, ...]) -> None:
+    """Raise InvalidRequest unless `command`, decoded and of one of these kinds, can be applied in any state."""
+    kind, namespace, path, *rest = command
+    if not type(namespace) is type(path) is str:
+        raise _not_a_lock_command()
+    match kind, rest:
+        case "put locked", [items, cas, time_ns, id]:
+            known = _is_cas(cas) and _is_time(time_ns) and is_lock_id(id)
+            _check_items(namespace, path, items)
+        case "acquire", [items, time_ns, id, ttl_ns, delay_ns]:
+            known = _is_time(time_ns) and variable_records.is_lock(id, ttl_ns, delay_ns)
+            _check_items(namespace, path, {} if items is None else items)
+            if known and not MIN_TTL_NS <= ttl_ns <= MAX_TTL_NS:
+                raise InvalidRequest("1 error occurred:\n\t* TTL must be between 10 seconds and 24 hours\n\n")
+        case _, [time_ns, id, *since]:
+            known = _is_time(time_ns) and is_lock_id(id) and all(is_whole(index, 1, MAX_UINT64) for index in since)
+            variable_validation.check_delete(namespace, path)
+    if not known:
+        raise _not_a_lock_command()
+
+
+def _check_items(namespace: str, path: str, items: Any) -> None:
+    if type(items) is not dict or not all(type(key) is type(items[key]) is str for key in items):
+        raise _wrong_items()
+    check_put(namespace, path, items)
+
+
+def _not_a_lock_command() -> InvalidRequest:
+    return InvalidRequest("not a command: neither an operation on a variable nor on its lock")
+
+
+def _pack(value: object) -> bytes:
+    packed: bytes = msgpack.packb(value)
+    return packed
 
 
 def _not_a_command() -> InvalidRequest:

@@ -70,8 +70,10 @@ class Variable:
             view["Items"] = dict(self.items)
         if self.lock is not None:
             view["Lock"] = _lock_view(self.lock)
-        view["ModifyIndex"], view["ModifyTime"] = self.modify_index, self.modify_time
-        view["Namespace"], view["Path"] = self.namespace, self.path
+        view["ModifyIndex"] = self.modify_index
+        view["ModifyTime"] = self.modify_time
+        view["Namespace"] = self.namespace
+        view["Path"] = self.path
         return view
 
 
@@ -122,7 +124,9 @@ def unpack_state(state: Iterable[bytes]) -> Slices[tuple[int, list[Variable]]]:
 
 def count_of(state: Iterable[bytes]) -> int:
     """The number of variables in the header. Reads no further than that. Raises ValueError."""
-    return _announced(next((plain for plain in _plains(state) if plain is not _PAUSE), None))[1]
+    head = next((plain for plain in _plains(state) if plain is not _PAUSE), None)
+    _, count = _announced(head)
+    return count
 
 
 def _announced(head: Any) -> tuple[int, int]:
@@ -167,7 +171,7 @@ def _variable(plain: Any, last_index: int) -> Variable:
         namespace, path, items, created, create_time, modified, modify_time, *locks = plain
         names = type(namespace) is type(path) is str and type(items) is dict
         indexes = type(created) is type(modified) is int and 0 < created <= modified <= last_index
-        times = type(create_time) is type(modify_time) is int and create_time >= 0 <= modify_time
+        times = type(create_time) is type(modify_time) is int and create_time >= 0 and modify_time >= 0
         if names and indexes and times and all(type(key) is type(items[key]) is str for key in items):
             return Variable(*plain[:7], *(_lock(lock, last_index) for lock in locks))
     raise ValueError("not a variable")

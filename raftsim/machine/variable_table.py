@@ -73,7 +73,11 @@ class VariableTable:
     def overwrite(self, key: Key, items: dict[str, str], index: int, time_ns: int) -> bool:
         """Give a variable new items, in half the time of `get` and `put`. False if it is absent or locked."""
         place = self._place_of.get(key)
-        if place is None or (old := (variables := self._writable(place).variables)[key]).lock is not None:
+        if place is None:
+            return False
+        variables = self._writable(place).variables
+        old = variables[key]
+        if old.lock is not None:
             return False
         variables[key] = Variable(old.namespace, old.path, items, old.create_index, old.create_time, index, time_ns)
         return True
@@ -82,9 +86,11 @@ class VariableTable:
         """Remove the variable with this name, which must exist."""
         place = self._place_of.pop(key)
         block = self._writable(place)
-        del block.variables[key], block.keys[bisect_left(block.keys, key)]
+        del block.variables[key]
+        del block.keys[bisect_left(block.keys, key)]
         if not block.keys:
-            del self._blocks[place.number], self._places[place.number]
+            del self._blocks[place.number]
+            del self._places[place.number]
             self._renumber(place.number)
 
     def fill(self, variables: list[Variable]) -> Slices[None]:
@@ -206,8 +212,10 @@ class VariableList:  # noqa: PLW1641 - a list has no hash
     def namespaces(self) -> list[str]:
         """The namespaces with variables, whatever the list contains."""
         found: list[str] = []
-        while (name := self._namespace_from((found[-1] + "\0" if found else "", ""))) is not None:
+        following = ("", "")
+        while (name := self._namespace_from(following)) is not None:
             found.append(name)
+            following = (name + "\0", "")
         return found
 
     def _between(self, start: Key, first: Key, end: Key) -> Iterator[Part]:

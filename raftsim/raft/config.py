@@ -1,4 +1,4 @@
-"""Cluster configurations, the changes between them (dissertation chapter 4; joint consensus: 4.3), and majorities.
+"""Cluster configurations and the changes between them (dissertation chapter 4; joint consensus: 4.3).
 
 A change makes one valid configuration of another or raises `ConfigError`. All membership changes use these functions.
 Invariants, checked at the beginning and the end of every function: a server is a voter or a learner, not both; a vote
@@ -137,18 +137,20 @@ def leave_joint(config: Config) -> Config:
 
 def check(config: Config) -> Config:
     """Return `config`, or raise ConfigError if it breaks an invariant of this module."""
-    voters, outgoing = set(config.voters), set(config.outgoing)
-    learners, following = set(config.learners), set(config.learners_next)
+    voters = set(config.voters)
+    outgoing = set(config.outgoing)
+    learners = set(config.learners)
+    learners_next = set(config.learners_next)
     ids = [server.id for server in config.servers]
     if voters & learners:
         raise ConfigError(f"both voter and learner: {sorted(voters & learners)}")
     if outgoing & learners:
         raise ConfigError(f"both outgoing voter and learner: {sorted(outgoing & learners)}")
-    if not following <= outgoing or following & voters:
+    if not learners_next <= outgoing or learners_next & voters:
         raise ConfigError("only a voter that is leaving can be a learner next")
-    if not outgoing and (following or config.auto_leave):
+    if not outgoing and (learners_next or config.auto_leave):
         raise ConfigError("learners_next and auto_leave belong to a joint configuration")
-    if not set(config.returning) <= learners | following:
+    if not set(config.returning) <= learners | learners_next:
         raise ConfigError("only a learner can be returning")
     if len(set(ids)) != len(ids) or set(ids) != voters | outgoing | learners:
         raise ConfigError("the servers are not exactly the members")
@@ -159,23 +161,29 @@ def check(config: Config) -> Config:
 
 
 def _apply(config: Config, changes: Iterable[Change]) -> Config:
-    voters, learners, following = set(config.voters), set(config.learners), set(config.learners_next)
-    servers, returning = {server.id: server for server in config.servers}, set(config.returning)
+    voters = set(config.voters)
+    learners = set(config.learners)
+    learners_next = set(config.learners_next)
+    servers = {server.id: server for server in config.servers}
+    returning = set(config.returning)
     for change in changes:
         if change.op != MOVE:
             returning.discard(change.id)
         had_vote = change.id in voters or change.id in config.outgoing
         if change.op == REMOVE:
-            for group in (voters, learners, following):
+            for group in (voters, learners, learners_next):
                 group.discard(change.id)
         elif change.op == VOTER:
             voters.add(change.id)
             learners.discard(change.id)
-            following.discard(change.id)
+            learners_next.discard(change.id)
         elif change.op == LEARNER:
             voters.discard(change.id)
             # An outgoing voter keeps its vote in the old half until the joint configuration is left.
-            (following if change.id in config.outgoing else learners).add(change.id)
+            if change.id in config.outgoing:
+                learners_next.add(change.id)
+            else:
+                learners.add(change.id)
             if change.returning:
                 returning.add(change.id)
         elif change.op == MOVE:
@@ -198,7 +206,7 @@ def _apply(config: Config, changes: Iterable[Change]) -> Config:
         config,
         voters=tuple(sorted(voters)),
         learners=tuple(sorted(learners)),
-        learners_next=tuple(sorted(following)),
+        learners_next=tuple(sorted(learners_next)),
         servers=tuple(server for server in servers.values() if server.id in stay),
         returning=tuple(sorted(returning)),
     )

@@ -62,7 +62,9 @@ def _state(raft: RaftState) -> str:
 
 def ask_incarnation(raft: RaftState, now: float) -> None:
     """Ask the first servers that have not confirmed this incarnation yet. To be called at the founding's deadline."""
-    founding, settings, state = raft.founding, raft.settings, _state(raft)
+    founding = raft.founding
+    settings = raft.settings
+    state = _state(raft)
     if state == RETURNED:
         founding.deadline = inf
     elif state == REPLACED:
@@ -70,22 +72,23 @@ def ask_incarnation(raft: RaftState, now: float) -> None:
     elif founding.all_confirmed:
         _become_founder(raft, now)
     else:
-        founding.deadline = now + (
-            settings.election_timeout_max_s if founding.refused else settings.heartbeat_interval_s
-        )
+        interval_s = settings.election_timeout_max_s if founding.refused else settings.heartbeat_interval_s
+        founding.deadline = now + interval_s
         for other in founding.asks:
             if other not in founding.confirmed_by:
                 _send(raft, other, answer=False)
 
 
 def _become_founder(raft: RaftState, now: float) -> None:
-    raft.founding.founder, raft.founding.deadline = True, inf
+    raft.founding.founder = True
+    raft.founding.deadline = inf
     raft.hard = replace(raft.hard, founder=True)
     election.reset_election_timer(raft, now)
 
 
 def on_incarnation_check(raft: RaftState, message: IncarnationCheck, now: float) -> None:
-    founding, other = raft.founding, message.src
+    founding = raft.founding
+    other = message.src
     if raft.term == 0 and raft.config.is_voter(other):
         founding.met[other] = message.incarnation
     if other in founding.asks and _state(raft) in (ASKING, REPLACED):
@@ -96,7 +99,8 @@ def on_incarnation_check(raft: RaftState, message: IncarnationCheck, now: float)
 
 def _record_answer(raft: RaftState, message: IncarnationCheck, now: float) -> None:
     """Note whether one of the first servers confirms this incarnation or refuses it."""
-    founding, other = raft.founding, message.src
+    founding = raft.founding
+    other = message.src
     asking = _state(raft) == ASKING
     if message.knows == founding.own:
         founding.confirmed_by.add(other)
@@ -116,6 +120,13 @@ def _record_answer(raft: RaftState, message: IncarnationCheck, now: float) -> No
 def _send(raft: RaftState, other: str, *, answer: bool) -> None:
     # After the sync: a crash must not undo that this server knows an incarnation or has heard of a term.
     founding = raft.founding
-    raft.send_after_sync(
-        IncarnationCheck(raft.term, raft.id, other, founding.own, founding.met.get(other, 0), raft.term > 0, answer)
+    check = IncarnationCheck(
+        term=raft.term,
+        src=raft.id,
+        dst=other,
+        incarnation=founding.own,
+        knows=founding.met.get(other, 0),
+        begun=raft.term > 0,
+        answer=answer,
     )
+    raft.send_after_sync(check)

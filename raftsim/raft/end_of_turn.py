@@ -24,17 +24,21 @@ def drain(raft: RaftState, now: float) -> Output | None:
         return None
     apply = (raft.applying, raft.commit) if raft.commit > raft.applying else None
     output = Output(
-        _write(raft, now) if unwritten else None,
-        raft.outbox,
-        raft.messages_after_sync,
-        raft.durable.last_seq,
-        raft.restore,
-        apply,
-        raft.chunks,
-        raft.ready_reads,
-        raft.events,
+        write=_write(raft, now) if unwritten else None,
+        send=raft.outbox,
+        send_after_sync=raft.messages_after_sync,
+        sync_seq=raft.durable.last_seq,  # read after `_write`, which advances it
+        restore=raft.restore,
+        apply=apply,
+        chunks=raft.chunks,
+        reads=raft.ready_reads,
+        events=raft.events,
     )
-    raft.outbox, raft.messages_after_sync, raft.chunks, raft.ready_reads, raft.events = [], [], [], [], []
+    raft.outbox = []
+    raft.messages_after_sync = []
+    raft.chunks = []
+    raft.ready_reads = []
+    raft.events = []
     raft.restore = None
     raft.applying = raft.commit
     return output
@@ -63,11 +67,13 @@ def _unwritten(raft: RaftState) -> bool:
 
 def _write(raft: RaftState, now: float) -> Write:
     hard = raft.hard if raft.hard is not raft.durable.written else None
-    first, chunk = raft.unwritten_from, raft.chunk_received
+    first = raft.unwritten_from
+    chunk = raft.chunk_received
     seq = raft.durable.begin(raft.hard, raft.log.last_index, now)
     write = Write(seq, hard, chunk=chunk)
     if first is not None:
-        write.first_index, write.entries = first, raft.log.slice(first - 1, raft.log.last_index)
+        write.first_index = first
+        write.entries = raft.log.slice(first - 1, raft.log.last_index)
     if chunk is not None and chunk.last:
         raft.installing = (seq, chunk.meta)
     raft.unwritten_from = raft.chunk_received = None

@@ -59,7 +59,9 @@ def meta_to_plain(meta: SnapshotMeta) -> Plain:
 
 def meta_from_plain(plain: object) -> SnapshotMeta:
     match plain:
-        case (int(index), int(term), config, int(config_index)) if 0 <= config_index <= index and index > 0 <= term:
+        case (int(index), int(term), config, int(config_index)) if (
+            0 <= config_index <= index and index > 0 and term >= 0
+        ):
             return SnapshotMeta(index, term, config_from_plain(config), config_index)
     raise ProtocolViolation("not a snapshot")
 
@@ -78,7 +80,9 @@ def hard_from_plain(plain: object) -> HardState:
 
 
 def _server_to_plain(server: Server) -> Plain:
-    return (server.id, server.address, *((server.incarnation,) if server.incarnation else ()))
+    if server.incarnation:
+        return (server.id, server.address, server.incarnation)
+    return (server.id, server.address)
 
 
 def _server_from_plain(plain: object) -> Server:

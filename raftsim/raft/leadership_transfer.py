@@ -29,13 +29,18 @@ def begin_transfer(raft: RaftState, target: str | None, now: float) -> str:
     if target is None:
         if not voters:
             raise Rejected(NO_TARGET, "there is no other voter")
-        target = max(voters, key=lambda id: (raft.progress[id].match, raft.progress[id].contact, id))
+        target = _best_target(raft, voters)
     elif target not in voters:
         raise Rejected(NOT_A_VOTER, target)
     raft.transfer_target = target
     raft.transfer_deadline = now + raft.settings.election_timeout_max_s
     send_timeout_now(raft, now)
     return target
+
+
+def _best_target(raft: RaftState, voters: list[str]) -> str:
+    """Return the voter with the highest match index. The latest contact breaks ties, then the highest ID."""
+    return max(voters, key=lambda id: (raft.progress[id].match, raft.progress[id].contact, id))
 
 
 def send_timeout_now(raft: RaftState, now: float) -> None:

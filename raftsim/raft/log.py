@@ -1,10 +1,8 @@
-"""The log: its entries, its form on the disk and in memory (paper 5.3 and 5.4.1), and how much of it is durable.
+"""The log (paper 5.3 and 5.4.1), and the rest of a server's durable state: vote record and snapshot metadata.
 
-`Log`: entries up to `base_index` are compacted (section 7), and `base_term` is the term of the last of them. The entry
-at index i is `entries[i - base_index - 1]`, the last one at `last_index`. Terms never fall from one entry to the next.
-
-`Durable`: the disk finishes writes in their order. A write that finishes late never makes an entry durable that was
-replaced in the meantime (B35).
+In a `Log`, entries up to `base_index` are compacted (section 7), and `base_term` is the term of the last of them. The
+entry at index i is `entries[i - base_index - 1]`, and the last entry is at `last_index`. Terms never decrease from one
+entry to the next.
 """
 
 from __future__ import annotations
@@ -23,72 +21,6 @@ RESTORE_STEP: Final = 3  # data: a part of the state that an operator restores; 
 CONFIG_SIZE: Final = 1024  # the least size of a configuration for limits in bytes
 
 INCARNATIONS: Final = 1 << 48  # incarnations are random numbers from 1 to this, so that two are practically never equal
-
-
-@dataclass(slots=True)
-class Entry:
-    """A log entry. Its position in the log is its index. It is never changed."""
-
-    term: int
-    kind: int
-    data: bytes | Config = b""
-
-    @property
-    def size(self) -> int:
-        """The approximate size in bytes, for limits."""
-        data = self.data
-        return len(data) if isinstance(data, bytes) else max(CONFIG_SIZE, data.size)
-
-
-def size_of(entries: list[Entry]) -> int:
-    """The sum of their sizes. Most need no call: a start adds up the whole log."""
-    return sum([len(data) if isinstance(data := entry.data, bytes) else entry.size for entry in entries])
-
-
-@dataclass(frozen=True, slots=True)
-class HardState:
-    """The current term and the vote in it. They are one record, because two writes can be torn apart (B02).
-
-    `founder`: this server is a founder of its cluster (disk_incarnation.py).
-    """
-
-    term: int = 0
-    vote: str | None = None
-    founder: bool = False
-
-
-@dataclass(frozen=True, slots=True)
-class SnapshotMeta:
-    """The log position that a snapshot covers, and the configuration in force there (paper section 7)."""
-
-    index: int
-    term: int
-    config: Config
-    config_index: int
-
-
-@dataclass(slots=True)
-class Restored:
-    """The data on the disk when a server starts: vote record, newest snapshot, and the entries after the log's base.
-
-    `incarnation` is the random number of this disk (disk_incarnation.py). A disk without a number (0) counts as a
-    founder's.
-    """
-
-    hard: HardState = field(default_factory=HardState)
-    entries: list[Entry] = field(default_factory=list)
-    base_index: int = 0
-    base_term: int = 0
-    snapshot: SnapshotMeta | None = None
-    incarnation: int = 0
-
-
-def bootstrapped(config: Config) -> Restored:
-    """The data of each first server of a cluster: the first configuration at index 1, in term 0.
-
-    So the log is the only source of the membership from the beginning, and no other can contradict it after a restart.
-    """
-    return Restored(HardState(), [Entry(0, CONFIG, config)])
 
 
 class Log:
@@ -175,3 +107,70 @@ class Log:
                 return index, own_term
             index -= 1
         return index, self.base_term if index == self.base_index else 0
+
+
+@dataclass(slots=True)
+class Entry:
+    """A log entry. Its position in the log is its index. It is never changed."""
+
+    term: int
+    kind: int
+    data: bytes | Config = b""
+
+    @property
+    def size(self) -> int:
+        """The approximate size in bytes, for limits."""
+        data = self.data
+        return len(data) if isinstance(data, bytes) else max(CONFIG_SIZE, data.size)
+
+
+def size_of(entries: list[Entry]) -> int:
+    """The sum of their sizes. Most need no call: a start adds up the whole log."""
+    # This inlines `Entry.size` for speed.
+    return sum([len(data) if isinstance(data := entry.data, bytes) else entry.size for entry in entries])
+
+
+@dataclass(frozen=True, slots=True)
+class HardState:
+    """The current term and the vote in it. They are one record, because two writes can be torn apart (B02).
+
+    `founder`: this server is a founder of its cluster (disk_incarnation.py).
+    """
+
+    term: int = 0
+    vote: str | None = None
+    founder: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class SnapshotMeta:
+    """The log position that a snapshot covers, and the configuration in force there (paper section 7)."""
+
+    index: int
+    term: int
+    config: Config
+    config_index: int
+
+
+@dataclass(slots=True)
+class Restored:
+    """The data on the disk when a server starts: vote record, newest snapshot, and the entries after the log's base.
+
+    `incarnation` is the random number of this disk (disk_incarnation.py). A disk without a number (0) counts as a
+    founder's.
+    """
+
+    hard: HardState = field(default_factory=HardState)
+    entries: list[Entry] = field(default_factory=list)
+    base_index: int = 0
+    base_term: int = 0
+    snapshot: SnapshotMeta | None = None
+    incarnation: int = 0
+
+
+def bootstrapped(config: Config) -> Restored:
+    """The data of each first server of a cluster: the first configuration at index 1, in term 0.
+
+    So the log is the only source of the membership from the beginning, and no other can contradict it after a restart.
+    """
+    return Restored(HardState(), [Entry(0, CONFIG, config)])

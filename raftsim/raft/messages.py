@@ -29,7 +29,7 @@ class Vote:
 class VoteReply:
     """Grants or refuses a vote. `term` is the requested one in a grant, and the voter's own in a refusal.
 
-    `reason` explains a refusal to operators.
+    In a refusal, `reason` is one of the values in vote_refusals.py.
     """
 
     term: int

@@ -16,6 +16,21 @@ from raftsim.raft.messages import Message
 
 
 @dataclass(slots=True)
+class Output:
+    """The output of one turn. The module docstring says how to handle it."""
+
+    write: Write | None
+    send: list[Message]
+    send_after_sync: list[Message]
+    sync_seq: int
+    restore: SnapshotMeta | None  # restore the state machine from it before applying entries
+    apply: tuple[int, int] | None  # (lo, hi]: indexes to apply, in order
+    chunks: list[ChunkWanted]
+    reads: list[tuple[int, int]]  # (read id, index): answer once applied >= index
+    events: list[Event]
+
+
+@dataclass(slots=True)
 class Chunk:
     """Bytes of a snapshot that a leader sends. After the `last` ones it is complete and becomes the newest snapshot."""
 
@@ -91,18 +106,3 @@ class RolledBack:
 
 
 Event = RoleChanged | ConfigChanged | Committed | DiskLost | RolledBack
-
-
-@dataclass(slots=True)
-class Output:
-    """The output of one turn. The comment at the top of this module says how to handle it."""
-
-    write: Write | None
-    send: list[Message]
-    send_after_sync: list[Message]
-    sync_seq: int
-    restore: SnapshotMeta | None  # restore the state machine from it before applying entries
-    apply: tuple[int, int] | None  # (lo, hi]: indexes to apply, in order
-    chunks: list[ChunkWanted]
-    reads: list[tuple[int, int]]  # (read id, index): answer once applied >= index
-    events: list[Event]

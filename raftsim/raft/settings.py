@@ -18,7 +18,7 @@ class Settings:
     fast_failover: bool = True  # start an election soon after the leader's process has ended (with pre_vote only)
     failover_delay_max_s: float = 0.05
     stickiness: bool = True  # refuse to vote while the leader is heard (dissertation 4.2.3)
-    lease_reads: bool = False  # answer reads without a heartbeat round while a lease lasts (reads.py)
+    lease_reads: bool = False  # answer reads without a heartbeat round while a lease lasts (leases.py)
     max_clock_drift: float = 0.01  # a server's clock may run faster than another's by this fraction
     max_append_entries: int = 1024
     max_append_bytes: int = 1 << 20
@@ -57,5 +57,6 @@ class Settings:
 
     def scaled(self, factor: float) -> Settings:
         """These settings with every time multiplied by `factor`: Nomad's `raft_multiplier`."""
-        times = {each.name: getattr(self, each.name) * factor for each in fields(self) if each.name.endswith("_s")}
+        names = [setting.name for setting in fields(self) if setting.name.endswith("_s")]
+        times = {name: getattr(self, name) * factor for name in names}
         return replace(self, **times)

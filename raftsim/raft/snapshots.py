@@ -16,6 +16,8 @@ from raftsim.raft.progress import SNAPSHOT, Progress
 from raftsim.raft.roles import LEADER
 from raftsim.raft.state import RaftState
 
+# the leader's side
+
 
 def send_snapshot(raft: RaftState, follower: str, progress: Progress, now: float) -> None:
     """Send the newest snapshot, one chunk at a time, to a follower that needs entries which are compacted."""
@@ -57,6 +59,9 @@ def send_next_chunk(raft: RaftState, message: InstallReply, progress: Progress, 
         _want_chunk(raft, message.src, progress, now)
 
 
+# the follower's side
+
+
 def on_install(raft: RaftState, message: Install, now: float) -> None:
     meta = message.meta
     if message.term < raft.term:
@@ -88,10 +93,10 @@ def _take_chunk(raft: RaftState, message: Install) -> None:
 
 def _has_all_chunks(raft: RaftState, meta: SnapshotMeta) -> bool:
     """Whether all chunks have arrived. The last one may still be on its way to the disk; the reply waits for that."""
-    chunk, installing = raft.chunk_received, raft.installing
-    return (chunk is not None and chunk.last and chunk.meta == meta) or (
-        installing is not None and installing[1] == meta
-    )
+    chunk = raft.chunk_received
+    if chunk is not None and chunk.last and chunk.meta == meta:
+        return True
+    return raft.installing is not None and raft.installing[1] == meta
 
 
 def install_snapshot(raft: RaftState, meta: SnapshotMeta) -> None:

@@ -10,7 +10,7 @@ The autopilot runs within turns that heartbeats cause, so it adds no events to t
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import partial
 from typing import Final
@@ -22,27 +22,12 @@ from raftsim.raft.roles import LEADER
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock, Observer
-from raftsim.server.requests import OK, ChangeMembership, Command, Outcome, Request, rollback_of
+from raftsim.server.requests import OK, Ask, ChangeMembership, Command, Outcome, rollback_of
 from raftsim.server.server_health import Health, health, tolerance
 from raftsim.server.status_types import AutopilotStatus, ServerHealthStatus
 from raftsim.trace.events import AUTOPILOT_CHANGE
 
 EVERY_S: Final = 2.0  # between two checks, as in Nomad
-
-Ask = Callable[[Request, Callable[[Outcome], None]], None]
-
-
-@dataclass(slots=True)
-class Wish:
-    """An intended change: make the server a VOTER, or REMOVE it.
-
-    `reason`: why it is intended, a sentence about "it". `held_back`: why it must wait; "": it may begin.
-    """
-
-    id: str
-    op: str
-    reason: str
-    held_back: str
 
 
 class Autopilot:
@@ -94,26 +79,33 @@ class Autopilot:
             self._act()
 
     def _forget(self) -> None:
-        self._term, self._servers, self._wishes, self._doing = self._raft.term, {}, [], None
+        self._term = self._raft.term
+        self._servers = {}
+        self._wishes = []
+        self._doing = None
         self._next = 0.0
 
     def _tell_first(self) -> None:
         """While the autopilot has its default configuration, write the cluster's initial one."""
         first = self._settings.first_autopilot
-        if self._machine.config == AUTOPILOT.default != first:
+        if self._machine.config == AUTOPILOT.default and first != AUTOPILOT.default:
             self._ask(Command(set_command(first, AUTOPILOT.default.modify_index)), lambda _: None)
 
     def _healths(self, config: AutopilotConfig, now: float) -> dict[str, Health]:
         """The health of all members now. Their times follow from the last check in this term."""
-        healths, checked, dead_after_s = {}, self._term == self._raft.term, self._settings.dead_after_s
+        healths = {}
+        checked = self._term == self._raft.term
+        dead_after_s = self._settings.dead_after_s
         new_leader = not checked or now < self._judges_from
         for id in self._raft.config.members():
             new = health(self._raft, id, config, dead_after_s, now, new_leader=new_leader)
             old = self._servers.get(id) if checked else None
             if old is None or bool(old.trouble) != bool(new.trouble):
-                new.since, new.since_ns = now, self._clock.wall_ns()
+                new.since = now
+                new.since_ns = self._clock.wall_ns()
             else:
-                new.since, new.since_ns = old.since, old.since_ns
+                new.since = old.since
+                new.since_ns = old.since_ns
             healths[id] = new
         return healths
 
@@ -141,10 +133,8 @@ class Autopilot:
         if self._raft.role != LEADER:
             return None
         servers = list(self._healths(self._machine.config, self._clock.now()).values()) if self._raft.ready else []
-        voters = sorted(
-            (server for server in servers if server.voter),
-            key=lambda server: (server.id != self._raft.id, bool(server.trouble), server.since_ns, server.id),
-        )
+        voters = sorted((server for server in servers if server.voter), key=self._trust_rank)
+        current_wishes = self._wishes if self._term == self._raft.term else []
         return {
             "acts": self._settings.autopilot,
             "healthy": bool(servers) and not any(server.trouble for server in servers),
@@ -153,9 +143,13 @@ class Autopilot:
             "servers": [self._server(server) for server in servers],
             "wishes": [
                 {"id": wish.id, "does": "promote" if wish.op == VOTER else "remove", "held_back": wish.held_back}
-                for wish in (self._wishes if self._term == self._raft.term else [])
+                for wish in current_wishes
             ],
         }
+
+    def _trust_rank(self, server: Health) -> tuple[bool, bool, int, str]:
+        """Return a sort key: the leader first, then healthy servers, then those that have been stable the longest."""
+        return server.id != self._raft.id, bool(server.trouble), server.since_ns, server.id
 
     def _server(self, server: Health) -> ServerHealthStatus:
         address = self._raft.config.address(server.id) or ""
@@ -175,6 +169,19 @@ class Autopilot:
         }
 
 
+@dataclass(slots=True)
+class Wish:
+    """An intended change: make the server a VOTER, or REMOVE it.
+
+    `reason`: why it is intended, a sentence about "it". `held_back`: why it must wait; "": it may begin.
+    """
+
+    id: str
+    op: str
+    reason: str
+    held_back: str
+
+
 def wishes(members: Config, config: AutopilotConfig, servers: Mapping[str, Health], now: float) -> list[Wish]:
     """Intended changes in order: promotions of live servers, removals of dead non-voters, removals of dead voters."""
     learners = [server for server in servers.values() if server.id in members.learners]
@@ -186,13 +193,13 @@ def wishes(members: Config, config: AutopilotConfig, servers: Mapping[str, Healt
         Wish(server.id, VOTER, f"it has been healthy for {now - server.since:.1f} s", _not_stable(server, config, now))
         for server in waiting
     ]
-    return promotions + [
-        Wish(server.id, REMOVE, server.trouble, _still_needed(server, config, servers)) for server in dead
-    ]
+    removals = [Wish(server.id, REMOVE, server.trouble, _still_needed(server, config, servers)) for server in dead]
+    return promotions + removals
 
 
 def _not_stable(server: Health, config: AutopilotConfig, now: float) -> str:
-    wanted_s, healthy_s = config.server_stabilization_time_ns / 1e9, now - server.since
+    wanted_s = config.server_stabilization_time_ns / 1e9
+    healthy_s = now - server.since
     if server.trouble:
         return server.trouble
     if healthy_s < wanted_s:
@@ -213,7 +220,8 @@ def _still_needed(server: Health, config: AutopilotConfig, servers: Mapping[str,
 
 def _quorum_at_risk(voters: list[Health]) -> str:
     """Why no dead voter may be removed, "" if one may."""
-    bearable, rest = (len(voters) - 1) // 2, len(voters) - 1
+    bearable = (len(voters) - 1) // 2
+    rest = len(voters) - 1
     dead = sum(1 for voter in voters if not voter.alive)
     healthy = sum(1 for voter in voters if not voter.trouble)
     if dead > bearable:

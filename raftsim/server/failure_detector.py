@@ -114,7 +114,8 @@ class FailureDetector:
         "datacenter", "build": str ("" if never met), "nonvoter": bool,
         "status": "alive" | "leaving" | "left" | "failed"}]
         """
-        config, known = self._raft.config, self.roster.known
+        config = self._raft.config
+        known = self.roster.known
         addresses = {server.id: self.moved_to(server, now) or server.address for server in config.servers}
         for id, other in known.items():
             if id not in addresses and (other.mark != PRUNED or self.is_alive(id, now)):
@@ -139,7 +140,8 @@ class FailureDetector:
         return sorted(members, key=lambda member: (member["name"] or "", member["address"]))
 
     def _status(self, id: str, now: float) -> str:
-        alive, marked = self.is_alive(id, now), self._marked(id)
+        alive = self.is_alive(id, now)
+        marked = self._marked(id)
         if alive:
             return LEAVING if marked else ALIVE
         return FAILED if id in self._raft.config.members() and not marked else LEFT

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Generator
 from typing import Final
 
+from raftsim.raft.roles import LEADER
 from raftsim.server import requests
 from raftsim.server.requests import Outcome, RemovePeer, Request
 
@@ -18,7 +19,8 @@ def leave_steps(id: str) -> Generator[Request, Outcome, Outcome]:
     could remove itself, too, but then the others would have to notice that there is no leader.
     """
     yield requests.AnnounceLeave()
-    if (yield requests.ReadStatus()).value["role"] == "leader":
+    status = (yield requests.ReadStatus()).value
+    if status["role"] == LEADER:
         yield requests.TransferLeadership()  # if no other server can lead, the removal is refused as well
     for _ in range(_TRIES):
         outcome = yield RemovePeer(id=id)

@@ -17,17 +17,6 @@ from raftsim.server.status_types import (
 SAMPLES: Final = 256  # the latest, of each
 
 
-class _Trips:
-    """Round trips to one follower, as long as this server leads and the follower keeps its disk."""
-
-    __slots__ = ("of", "proven", "times_s")
-
-    def __init__(self, of: Progress) -> None:
-        self.of = of
-        self.proven = -inf  # beginning of the last round that the follower answered
-        self.times_s: deque[float] = deque(maxlen=SAMPLES)
-
-
 class LatencySamples:
     """Collects the times of syncs and round trips and keeps the latest SAMPLES of each."""
 
@@ -65,6 +54,17 @@ class LatencySamples:
             "syncs": _summary(self._syncs_s),
             "round_trips": [{"id": id, **_summary(times_s)} for id, times_s in trips.items()],
         }
+
+
+class _Trips:
+    """Round trips to one follower, as long as this server leads and the follower keeps its disk."""
+
+    __slots__ = ("of", "proven", "times_s")
+
+    def __init__(self, of: Progress) -> None:
+        self.of = of
+        self.proven = -inf  # beginning of the last round that the follower answered
+        self.times_s: deque[float] = deque(maxlen=SAMPLES)
 
 
 def _summary(times_s: Collection[float]) -> LatencySummary:

@@ -40,12 +40,16 @@ class LeaderForwarding:
         return readers
 
     def _send(self, request: Request, jobs: list[Job]) -> bool:
-        raft, number = self._raft, self._jobs.next_number()
+        raft = self._raft
+        number = self._jobs.next_number()
         stage = ASKED if isinstance(request, (ReadIndex, ReadMembership, ReadStatus)) else RELAYED
         if raft.leader is None or not self._network.send(Relay(raft.id, raft.leader, number, request)):
             return False
         for job in jobs:
-            job.stage, job.leader, job.term, job.relay_id = stage, raft.leader, raft.term, number
+            job.stage = stage
+            job.leader = raft.leader
+            job.term = raft.term
+            job.relay_id = number
             job.deposed = False
             self._jobs.start_timeout(job)
         self._sent[number] = jobs

@@ -6,20 +6,16 @@ so there is nothing to update. Both are ordinary membership changes, one at a ti
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 from raftsim.raft.config import MOVE
 from raftsim.raft.raft import Raft
 from raftsim.server.failure_detector import FailureDetector
-from raftsim.server.requests import ChangeMembership, Outcome, RemovePeer, Request
+from raftsim.server.requests import Ask, ChangeMembership, Outcome, RemovePeer, Request
 
 
 class MembershipCleanup:
     """`ask` sends a request to this server's own node."""
 
-    def __init__(
-        self, raft: Raft, failure_detector: FailureDetector, ask: Callable[[Request, Callable[[Outcome], None]], None]
-    ) -> None:
+    def __init__(self, raft: Raft, failure_detector: FailureDetector, ask: Ask) -> None:
         self._raft = raft
         self._failure_detector = failure_detector
         self._ask = ask

@@ -84,11 +84,13 @@ class Node:
         locks = leasing(machine)
         self.replay = machine.replay if isinstance(machine, Sessions) else None
         governed = WithAutopilot(machine)
-        machine = guarded = WithAcl(governed)
+        guarded = WithAcl(governed)
+        machine = guarded
         if listener is not None:
             guarded.listen(listener)
         if info.peer_protocol < peer_messages.PEER_PROTOCOL:
-            machine, self.replay = OldProtocolMachine(machine, locks, info.peer_protocol), None  # it checks each entry
+            machine = OldProtocolMachine(machine, locks, info.peer_protocol)
+            self.replay = None  # that machine must check each entry
         self.restore_buffer = RestoreBuffer(machine)
         self.snapshot_restore = SnapshotRestore(machine, disk)
         self.compaction = Compaction(self.raft, machine, self.restore_buffer, disk, node_settings)
@@ -98,20 +100,34 @@ class Node:
         self.failure_detector = FailureDetector(info, self.raft, Roster(info, seen))
         self.view = NodeView(self)
         at_once: AtOnce = {
-            requests.ReadStatus: lambda _: Outcome(OK, self.view.status()),
+            requests.ReadStatus: self._read_status,
             requests.SetCompaction: self.compaction.set_policy,
             requests.RenewLock: self._renew,
-            requests.ForceLeave: lambda request: self.failure_detector.force_leave(request, self.clock.now()),
+            requests.ForceLeave: self._force_leave,
             requests.AnnounceLeave: self.failure_detector.depart,
-            requests.ContactServers: lambda _: Outcome(
-                REFUSED, reason=requests.INVALID, detail="this server cannot reach others by address"
-            ),
+            requests.ContactServers: self._refuse_contact,
         }
         gate = UpgradeGate(self.raft, machine, locks, self.failure_detector.roster.known)
         self.router = RequestRouter(
-            self.raft, machine, self.restore_buffer, network, jobs, seen, at_once, gate, self.failure_detector
+            raft=self.raft,
+            machine=machine,
+            restore_buffer=self.restore_buffer,
+            network=network,
+            jobs=jobs,
+            seen=seen,
+            at_once=at_once,
+            gate=gate,
+            detector=self.failure_detector,
         )
-        self.autopilot = Autopilot(self.raft, governed, clock, seen, node_settings, self.router.take, self._observe)
+        self.autopilot = Autopilot(
+            raft=self.raft,
+            machine=governed,
+            clock=clock,
+            seen=seen,
+            settings=node_settings,
+            ask=self.router.take,
+            observe=self._observe,
+        )
         self.lock_expiry = LockExpiry(self.raft, locks, machine, clock, self.router.take)
         self.token_expiry = TokenExpiry(guarded, clock, self.router.take)
         self.membership_cleanup = MembershipCleanup(self.raft, self.failure_detector, self.router.take)
@@ -221,7 +237,9 @@ class Node:
 
     def turn(self) -> None:
         """Drain the protocol, carry out its output, and set the timer."""
-        clock, raft, router = self.clock, self.raft, self.router
+        clock = self.clock
+        raft = self.raft
+        router = self.router
         now = clock.now()
         raft.tick(now)
         if raft.role == LEADER and raft.ready:
@@ -315,12 +333,14 @@ class Node:
 
     def _replay(self, hi: int) -> None:
         """Apply the leading commands up to `hi` in the faster way, if no request can wait for their results."""
-        first, entries = self.applied_index + 1, self.raft.log.slice(self.applied_index, hi)
+        first = self.applied_index + 1
+        entries = self.raft.log.slice(self.applied_index, hi)
         commands = [entry.data for entry in entries if entry.kind == COMMAND and isinstance(entry.data, bytes)]
         if self.replay is None or len(commands) < len(entries) or any(index <= hi for index in self.router.proposed):
             return
         count = self.replay(first, commands)
-        if (observer := self.observer) is not None:
+        observer = self.observer
+        if observer is not None:
             for applied in enumerate(entries[:count], first):
                 observer(APPLY, applied)
         self.applied_index += count
@@ -340,11 +360,21 @@ class Node:
             self.applied_index = meta.index
 
     def _send(self, messages: list[Message]) -> None:
-        observer, network = self.observer, self.network
+        observer = self.observer
+        network = self.network
         for message in messages:
             if observer is not None:
                 observer(SEND, message)
             network.send(message)
+
+    def _read_status(self, _: requests.ReadStatus) -> Outcome:
+        return Outcome(OK, self.view.status())
+
+    def _force_leave(self, request: requests.ForceLeave) -> Outcome:
+        return self.failure_detector.force_leave(request, self.clock.now())
+
+    def _refuse_contact(self, _: requests.ContactServers) -> Outcome:
+        return Outcome(REFUSED, reason=requests.INVALID, detail="this server cannot reach others by address")
 
     def _renew(self, request: requests.RenewLock) -> Outcome:
         return self.lock_expiry.renew(request)

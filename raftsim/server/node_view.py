@@ -32,35 +32,6 @@ from raftsim.trace.events import APPLY, COMMIT, CONFIG, ROLE, START, SYNCED
 RECENT: Final = 100  # log entries in the START event, at most
 
 
-def state_as_events(raft: Raft, durable_seq: int, applied_index: int) -> Iterator[tuple[str, object]]:
-    """Kinds and subjects of events, as an observer gets them."""
-    log = raft.log
-    base = max(log.base_index, log.last_index - RECENT)
-    yield START, Restored(raft.hard, log.slice(base, log.last_index), base, log.term_at(base) or 0, raft.snapshot)
-    yield SYNCED, durable_seq
-    index, config = raft.configs[-1]
-    yield CONFIG, ConfigChanged(index, config)
-    yield ROLE, RoleChanged(raft.role, raft.term, raft.leader)
-    yield COMMIT, Committed(raft.commit, raft.role, raft.term)
-    if applied_index > base:
-        yield APPLY, (applied_index, log.slice(applied_index - 1, applied_index)[0])
-
-
-class NodeParts(Protocol):
-    """The attributes of `Node` that the view reads. `Node` imports this module, so it cannot be imported here."""
-
-    info: PeerInfo
-    raft: Raft
-    clock: Clock
-    router: RequestRouter
-    failure_detector: FailureDetector
-    compaction: Compaction
-    autopilot: Autopilot
-    latencies: LatencySamples
-    applied_index: int
-    durable_seq: int
-
-
 class NodeView:
     """Every call reads the present state. The results are plain data, except where noted."""
 
@@ -130,7 +101,7 @@ class NodeView:
             "waits_for_join": False,  # the agent sets this while the server has no cluster
         }
         server_status: ServerStatus = {
-            **raft_status,
+            **raft_status,  # type: ignore[typeddict-item]  # mypy expects the optional keys to come from here
             "why": why,
             "name": node.info.name,
             "address": node.info.address,
@@ -153,3 +124,32 @@ class NodeView:
         names = [(server["name"] or "").rpartition(".")[0] or server["address"] for server in missing]
         late = [name for name in names if name not in self.unresolved]
         return "; ".join([have_met(len(servers) - len(missing), len(servers), late), *unresolved(self.unresolved)])
+
+
+class NodeParts(Protocol):
+    """The attributes of `Node` that the view reads. `Node` imports this module, so it cannot be imported here."""
+
+    info: PeerInfo
+    raft: Raft
+    clock: Clock
+    router: RequestRouter
+    failure_detector: FailureDetector
+    compaction: Compaction
+    autopilot: Autopilot
+    latencies: LatencySamples
+    applied_index: int
+    durable_seq: int
+
+
+def state_as_events(raft: Raft, durable_seq: int, applied_index: int) -> Iterator[tuple[str, object]]:
+    """Kinds and subjects of events, as an observer gets them."""
+    log = raft.log
+    base = max(log.base_index, log.last_index - RECENT)
+    yield START, Restored(raft.hard, log.slice(base, log.last_index), base, log.term_at(base) or 0, raft.snapshot)
+    yield SYNCED, durable_seq
+    index, config = raft.configs[-1]
+    yield CONFIG, ConfigChanged(index, config)
+    yield ROLE, RoleChanged(raft.role, raft.term, raft.leader)
+    yield COMMIT, Committed(raft.commit, raft.role, raft.term)
+    if applied_index > base:
+        yield APPLY, (applied_index, log.slice(applied_index - 1, applied_index)[0])

@@ -49,7 +49,9 @@ class RestoreBuffer:
 
     def forget(self) -> None:
         """End the restore: complete, given up, or replaced by a snapshot (none is taken during a restore)."""
-        self._began, self._parts, self._size = 0, [], 0
+        self._began = 0
+        self._parts = []
+        self._size = 0
         if self._replacing is not None:
             self._replacing.close()
         self._replacing = self._refused = None
@@ -70,23 +72,26 @@ class RestoreBuffer:
         """Apply the rest of the step. Returns {"index": index, "refused": why it changed nothing, or ""}."""
         while not self.go_on(index, step):
             pass
-        refused, self._refused = self._refused, None
+        refused = self._refused
+        self._refused = None
         return {"index": index, "refused": refused}
 
     def _apply(self, index: int, data: bytes) -> str | None:
         """The result of the step: "" or an error; None if the machine has begun to replace its state."""
-        kind, restore, number = data[0] if data else -1, data[1:9], data[9:13]
+        kind = data[0] if data else -1
+        restore = int.from_bytes(data[1:9], "big")
+        number = int.from_bytes(data[9:13], "big")
         if kind == _BEGIN:
             self.forget()
             self._began = index
             return ""
-        if not self.holds(index) or int.from_bytes(restore, "big") != self._began:
+        if not self.holds(index) or restore != self._began:
             return "another restore has begun, or this one took too long"
         if kind == _PART:
-            return self._take(int.from_bytes(number, "big"), data[13:])
+            return self._take(number, data[13:])
         parts = self._parts
         self.forget()
-        if kind != _END or int.from_bytes(number, "big") != len(parts):
+        if kind != _END or number != len(parts):
             return "a part is missing"
         self._replacing = self._machine.replace(index, parts)
         return None
@@ -107,7 +112,8 @@ class RestoreBuffer:
         try:
             next(slices)
         except StopIteration:
-            self.replaced, refused = index, ""
+            self.replaced = index
+            refused = ""
         except ValueError as error:
             refused = f"not a state of this machine: {error}"
         else:
@@ -125,7 +131,8 @@ def restore_steps(state: Iterable[bytes]) -> Generator[RestoreStep, Outcome, Out
     begun = yield from _insist(_step(_BEGIN))
     if begun.kind != OK:
         return _nothing_happened(begun)
-    restore, count = begun.value["index"], 0
+    restore = begun.value["index"]
+    count = 0
     for part in _cut(state):
         taken = yield from _insist(_step(_PART, restore, count, part))
         if taken.kind != OK or taken.value["refused"]:

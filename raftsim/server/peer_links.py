@@ -18,7 +18,8 @@ class PeerLinks:
 
     def update(self) -> None:
         """Tell the network if the peers have changed. Called after every event of the protocol."""
-        raft, config = self._raft, self._raft.config
+        raft = self._raft
+        config = self._raft.config
         if config is self._made_for and len(self.addresses) < len(config.servers):
             return  # same configuration, and no removed server among the peers
         self._made_for = config

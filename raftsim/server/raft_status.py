@@ -1,6 +1,4 @@
-"""The status of the protocol as JSON data, for /v1/raftsim/status, and the reasons for it: why a server does not lead,
-commit or change its membership.
-"""
+"""The protocol's part of the server status, including why a server can't lead, commit, or change the membership."""
 
 from __future__ import annotations
 

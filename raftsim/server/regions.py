@@ -26,20 +26,6 @@ class RegionServer:
     url: str
 
 
-def region_conflict(info: PeerInfo, region: str, own: str) -> str:
-    """The reason why a server in `region` cannot be in a cluster of the region `own`, "" if it can.
-
-    `region` is "" if the server's release does not send it. Then the region stands at the end of its member name.
-    """
-    if not region and not info.name.endswith(f".{own}"):
-        region = info.name.partition(".")[2]
-    if not own or region in ("", own):
-        return ""
-    name = info.name.removesuffix(f".{region}")
-    text = f"{name or info.id} is in region {region}, this server in {own}"
-    return text if text.isprintable() else repr(text)
-
-
 class Regions:
     """`mine`: this server."""
 
@@ -77,5 +63,21 @@ class Regions:
 
     def addresses(self, now: float) -> list[str]:
         """The servers to ask for a sign of life."""
-        self._heard = {address: one for address, one in self._heard.items() if now - one[1] <= FORGET_S}
+        self._heard = {
+            address: (server, last) for address, (server, last) in self._heard.items() if now - last <= FORGET_S
+        }
         return list(self._heard)
+
+
+def region_conflict(info: PeerInfo, region: str, own: str) -> str:
+    """The reason why a server in `region` cannot be in a cluster of the region `own`, "" if it can.
+
+    `region` is "" if the server's release does not send it. Then the region stands at the end of its member name.
+    """
+    if not region and not info.name.endswith(f".{own}"):
+        region = info.name.partition(".")[2]
+    if not own or region in ("", own):
+        return ""
+    name = info.name.removesuffix(f".{region}")
+    text = f"{name or info.id} is in region {region}, this server in {own}"
+    return text if text.isprintable() else repr(text)

@@ -39,11 +39,6 @@ NOT_TAKEN: Final = "not taken"  # detail: the server that did not take over lead
 TIMED_OUT: Final = "timed out"  # after request_timeout_s; unknown if the request may have changed something
 STOPPED: Final = "stopped"  # this server is stopping; unknown if the request was proposed
 
-# A membership change that its leader rolled back ends as unknown, because it was in the log and in effect for a while.
-# Its detail is {"rolled_back": {"missing_voters": [id, ...], "committed": bool}}. If the rollback isn't `committed`,
-# the next leader may still complete the change. There is no separate reason, because a server of an earlier release
-# that forwarded the request couldn't render it.
-
 
 @dataclass(slots=True)
 class Command:
@@ -246,6 +241,9 @@ class Outcome:
     forwarded: bool = False
 
 
+Ask = Callable[[Request, Callable[[Outcome], None]], None]  # submits a request, with a callback for its outcome
+
+
 def join_failure(outcome: Outcome) -> str:
     """Return the message for the outcome of a `Join`, or "" if it succeeded."""
     if outcome.kind == UNKNOWN:
@@ -254,7 +252,13 @@ def join_failure(outcome: Outcome) -> str:
 
 
 def rollback_of(outcome: Outcome) -> dict[str, Any] | None:
-    """Return the `rolled_back` detail of an outcome, or None if it has none."""
+    """Return the `rolled_back` detail of an outcome, or None if it has none.
+
+    A membership change that its leader rolled back ends as unknown, because it was in the log and in effect for a
+    while. Its detail is {"rolled_back": {"missing_voters": [id, ...], "committed": bool}}. If the rollback isn't
+    `committed`, the next leader may still complete the change. There is no separate reason, because a server of an
+    earlier release that forwarded the request couldn't render it.
+    """
     if outcome.kind == UNKNOWN and isinstance(outcome.detail, dict):
         return outcome.detail.get("rolled_back")
     return None
@@ -276,6 +280,3 @@ class RelayReply:
     dst: str
     id: int
     outcome: Outcome
-
-
-Ask = Callable[[Request, Callable[[Outcome], None]], None]

@@ -24,10 +24,6 @@ from raftsim.server.requests import REFUSED, Command, Outcome, RenewLock, Reques
 _GATED: Final = frozenset({Command, RenewLock, RestoreStep})
 
 
-class NewerState(UnreadableState):
-    """The state contains data of a newer version of raftsim."""
-
-
 class UpgradeGate:
     """Refuses requests that some member is too old for. `known`: the records of all known servers, by id."""
 
@@ -41,7 +37,8 @@ class UpgradeGate:
         """The refusal of a request that needs upgraded servers, or None."""
         if type(request) not in _GATED:
             return None
-        raft, known = self._raft, self._known
+        raft = self._raft
+        known = self._known
         # The servers that must understand the request: for the leader all members, for others the leader.
         members: Iterable[str] = raft.config.members() if raft.role == LEADER else known.keys() & {raft.leader}
         older = [id for id in members if id not in known or known[id].info.peer_protocol < PEER_PROTOCOL]
@@ -53,7 +50,9 @@ class UpgradeGate:
         names = [known[id].info.name for id in older if id in known and known[id].info.peer_protocol < needed]
         if isinstance(request, Command) and needed:
             names += [id for id in older if id not in known]
-        return Outcome(REFUSED, reason=requests.TOO_OLD, detail={"needed": needed, "servers": names}) if names else None
+        if not names:
+            return None
+        return Outcome(REFUSED, reason=requests.TOO_OLD, detail={"needed": needed, "servers": names})
 
     def _needed(self, request: Request) -> int:
         if isinstance(request, Command):
@@ -64,6 +63,10 @@ class UpgradeGate:
 def as_read_by(reader: PeerInfo, info: PeerInfo) -> PeerInfo:
     """`info` as the server `reader` understands it: an old one does not read the peer protocol."""
     return info if reader.peer_protocol >= LOCKS_SINCE else replace(info, peer_protocol=OLDEST_PROTOCOL)
+
+
+class NewerState(UnreadableState):
+    """The state contains data of a newer version of raftsim."""
 
 
 class OldProtocolMachine:

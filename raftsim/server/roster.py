@@ -42,14 +42,19 @@ class Roster:
         """
         info = as_read_by(self._mine, info)
         self._sent_versions.pop(info.id, None)
-        for other in () if is_member else list(self.known.values()):
-            if other.info.address == info.address and other.info.id != info.id and other.mark != PRUNED:
-                self._put(replace(other, mark=PRUNED, stamp=other.stamp + 1))
+        if not is_member:
+            self._prune_others_at(info)
         before = self.known.get(info.id)
         if before is None:
             self._put(Known(info), direct=True)
         elif before.info != info or before.mark:
             self._put(Known(info, "", before.stamp + 1), direct=True)
+
+    def _prune_others_at(self, info: PeerInfo) -> None:
+        """Mark every other server that has this server's address as PRUNED."""
+        for other in list(self.known.values()):
+            if other.info.address == info.address and other.info.id != info.id and other.mark != PRUNED:
+                self._put(replace(other, mark=PRUNED, stamp=other.stamp + 1))
 
     def mark(self, id: str, mark: str) -> None:
         """Mark the server as LEAVING or PRUNED. Unknown servers cannot be marked."""

@@ -37,16 +37,27 @@ def health(
 
     `new_leader`: the first entry of the term may still be on its way to healthy servers, so the logs are not judged.
     """
-    contact_s, match = 0.0, raft.log.last_index
-    if id != raft.id:
+    if id == raft.id:
+        contact_s = 0.0
+        match = raft.log.last_index
+    else:
         progress = raft.progress[id]
-        contact_s, match = max(now - progress.contact, 0.0), progress.match
+        contact_s = max(now - progress.contact, 0.0)
+        match = progress.match
     alive = id == raft.id or contact_s < dead_after_s
     last_term = raft.log.term_at(match) or 0
     trouble = _trouble(raft, config, contact_s, last_term, match, new_leader=new_leader)
     if not alive:
         trouble = f"it was last heard {contact_s:.1f} s ago"
-    return Health(id, id in raft.config.voters, alive, contact_s, last_term, match, trouble)
+    return Health(
+        id=id,
+        voter=id in raft.config.voters,
+        alive=alive,
+        contact_s=contact_s,
+        last_term=last_term,
+        last_index=match,
+        trouble=trouble,
+    )
 
 
 def _trouble(

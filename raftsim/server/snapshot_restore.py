@@ -23,7 +23,8 @@ class SnapshotRestore:
     def begin(self, meta: SnapshotMeta) -> None:
         """Start to restore the snapshot `meta`; an earlier restore is abandoned."""
         self.stop()
-        self.meta, self._slices = meta, self._machine.restore(self._disk.load_snapshot(meta))
+        self._slices = self._machine.restore(self._disk.load_snapshot(meta))
+        self.meta = meta
 
     def go_on(self) -> bool:
         """Restore one slice. True: it was the last. Raises UnreadableState."""

@@ -86,7 +86,7 @@ class RecordStore(Store):
         self._compact()
 
     def replace_members(self, members: Config) -> None:
-        """Replace the members in every configuration on the disk, as server/storage/data_dir.py does on a
+        """Replace the members in every configuration on the disk, as server/storage/quorum_recovery.py does on a
         real one.
         """
         held = self._held

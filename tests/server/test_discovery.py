@@ -1,4 +1,4 @@
-"""Bootstrap and regions.
+"""Discovery: servers find a cluster, or bootstrap one together.
 
 Servers that start together begin one cluster or none, despite lost messages, partitions and restarts.
 """
@@ -14,7 +14,7 @@ from raftsim.raft.config import initial
 from raftsim.server.cluster_id import legacy_cluster_id
 from raftsim.server.discovery import Assembly, Decision, View, name_is_met
 from raftsim.server.peer_messages import PeerInfo
-from raftsim.server.regions import FORGET_S, MAX_SERVERS, SILENCE_S, Regions, RegionServer
+from raftsim.server.regions import RegionServer
 
 SEEDS = 300
 
@@ -97,6 +97,11 @@ def test_the_expected_number_of_servers_begins_one_cluster(lists: dict[str, str]
 
 def test_a_server_without_a_list_says_that_it_asks_nobody() -> None:
     assert Assembly(info("a"), 3, ["a:1"]).waits_for.startswith("1 of 3 servers have met; it knows of no other: name")
+
+
+@pytest.mark.parametrize(("expect", "listed", "waits"), [(0, [], True), (0, ["b:1"], False), (3, [], False)])
+def test_only_a_server_with_nothing_to_try_waits_for_a_join(expect: int, listed: list[str], *, waits: bool) -> None:
+    assert Assembly(info("a"), expect, listed).waits_for_join is waits
 
 
 def test_too_few_wait_and_say_for_whom() -> None:
@@ -270,46 +275,3 @@ def test_the_cluster_of_another_region_is_not_joined() -> None:
     assert (server.decision, server.missing, server.others) == (None, ["c:1"], [])
     server.hear(View(replace(info("c"), name="c.a"), "y"), "c:1")
     assert server.decision == Decision("y", None)
-
-
-# A server learns about the servers of other regions from their own messages and from those of third servers.
-
-
-def server(region: str, number: int = 1) -> RegionServer:
-    return RegionServer(region, f"{region}:{number}", f"http://{region}:{number}")
-
-
-def test_a_server_of_another_region_is_known_until_it_is_silent() -> None:
-    regions = Regions(server("a"))
-    assert regions.hear([server("a", 2)], 0)
-    assert not regions.hear([server("b")], 0)
-    assert regions.told(SILENCE_S) == (server("a"), server("b"))
-    assert regions.told(SILENCE_S + 1) == (server("a"),)
-    assert regions.addresses(FORGET_S) == ["b:1"]
-    assert regions.addresses(FORGET_S + 1) == []
-
-
-def test_the_word_of_others_does_not_keep_a_server_alive() -> None:
-    regions = Regions(server("a"))
-    for now in (0, 10, 20):
-        assert regions.hear([server("a", 2), server("b"), server("a", 3)], now)
-    assert regions.alive(10) == [server("b")]
-    assert regions.alive(20) == []
-    regions.hear([server("b")], 20)
-    assert regions.alive(20) == [server("b")]
-
-
-def test_older_versions_know_no_regions_and_the_memory_is_limited() -> None:
-    regions = Regions(server("a"))
-    assert regions.hear([], 0)
-    for number in range(2 * MAX_SERVERS):
-        regions.hear([server("b", number)], 0)
-    assert len(regions.alive(0)) == MAX_SERVERS
-
-
-def test_a_server_that_changed_its_region_does_not_meet_itself() -> None:
-    """Others still know it by its address and the old region."""
-    before, now = server("b"), RegionServer("c", "b:1", "http://b:1")
-    regions = Regions(now)
-    assert not regions.hear([server("a"), before], 0)
-    assert regions.told(0) == (now, server("a"))

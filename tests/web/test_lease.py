@@ -1,4 +1,4 @@
-"""The lease on the page never lasts longer than the real one, which raft/reads.py computes."""
+"""The lease on the page never lasts longer than the real one, which raft/leases.py computes."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Encodes every message between servers as a msgpack tuple in a frame.
 
 Tags and the order of fields are part of the protocol. Fields may be added at the end (`Form.later`). Other new
-messages are sent only to servers that speak the PEER_PROTOCOL which introduced them (server/failure_detector.py).
+messages are sent only to servers that speak the PEER_PROTOCOL which introduced them (server/rolling_upgrades.py).
 """
 
 from __future__ import annotations

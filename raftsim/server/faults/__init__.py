@@ -1,5 +1,9 @@
-"""Fault models for links, messages, files and clocks, shared by simulated and real servers. They have no timers.
+"""Fault models shared by simulated and live servers. They have no timers.
 
-- `link_model.py`: selects the messages that a fault hits, and says what becomes of them: delays, bandwidth, zones
-- `fault_json.py`: file operations that fail, clocks that run wrong, and all faults as JSON
+- `link_model.py`: what happens to a message on a link (delay, loss, duplication, order, and bandwidth)
+- `delays.py`: the delay distributions
+- `message_match.py`: which messages a fault affects
+- `file_faults.py`: file operations that fail
+- `clock_model.py`: clocks that drift or jump
+- `fault_json.py`: these models as JSON
 """

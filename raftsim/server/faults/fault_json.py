@@ -46,7 +46,11 @@ def delay_of(value: object) -> Delay:
 def plain_model(model: NetworkModel) -> dict[str, Any]:
     """The delay of a link, and its other properties that differ from a perfect link."""
     plain: dict[str, Any] = {"delay": plain_delay(model.delay), "fifo": model.fifo}
-    return plain | {name: value for name in _NUMBERS if (value := getattr(model, name)) not in {0, inf}}
+    for name in _NUMBERS:
+        value = getattr(model, name)
+        if value not in {0, inf}:
+            plain[name] = value
+    return plain
 
 
 def difference(model: NetworkModel, usual: NetworkModel) -> str:
@@ -54,8 +58,9 @@ def difference(model: NetworkModel, usual: NetworkModel) -> str:
     parts = []
     if model.delay != usual.delay:
         ((kind, numbers),) = plain_delay(model.delay).items()
-        spread = f"{kind} " * (len(set(numbers)) > 1) + " ".join(f"{number:g}" for number in dict.fromkeys(numbers))
-        parts.append(f"delay {spread} s")
+        values = " ".join(f"{number:g}" for number in dict.fromkeys(numbers))
+        is_constant = len(set(numbers)) <= 1
+        parts.append(f"delay {values} s" if is_constant else f"delay {kind} {values} s")
     others = [name for name in ("loss", "duplicate", "bytes_per_s") if getattr(model, name) != getattr(usual, name)]
     return ", ".join(parts + [f"{name} {getattr(model, name):g}" for name in others])
 

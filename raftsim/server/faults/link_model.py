@@ -20,15 +20,6 @@ from raftsim.trace.events import DUPLICATE
 HEADER_BYTES: Final = 64  # of any message, about
 
 
-def size_of(message: PeerMessage | Packet) -> int:
-    """The size of a message on the wire, accurate enough for bandwidth."""
-    if isinstance(message, Append):
-        return HEADER_BYTES + sum([entry.size for entry in message.entries])
-    if isinstance(message, Packet):
-        return HEADER_BYTES + message.size
-    return HEADER_BYTES + (len(message.data) if isinstance(message, Install) else 0)
-
-
 Link = tuple[str, str]  # (src id, dst id): one direction
 
 LossReason = Literal["cut", "blocked", "loss", "down", "dropped by hand", "queue"]
@@ -69,12 +60,6 @@ class NetworkModel:
             raise ValueError(f"bandwidth and queue must be positive, got {self.bytes_per_s} and {self.queue_bytes}")
 
 
-def effects_of(changes: Mapping[str, Any]) -> set[str]:
-    """The effects that prove that these changes of a link's model were felt."""
-    signs = {"loss": LOSS, "duplicate": DUPLICATE, "bytes_per_s": THIN}
-    return {signs.get(name, SENT) for name, value in changes.items() if value not in (0, inf)}
-
-
 class LinkModel:
     """Draws the fate of every message on some links."""
 
@@ -100,7 +85,8 @@ class LinkModel:
 
     def _travel(self, link: Link, model: NetworkModel, message: PeerMessage | Packet, now: float) -> float | LossReason:
         if model.bytes_per_s < inf:
-            begin, size = max(now, self._free_at.get(link, now)), size_of(message)
+            begin = max(now, self._free_at.get(link, now))
+            size = size_of(message)
             waiting = (begin - now) * model.bytes_per_s
             if waiting > 0 and waiting + size > model.queue_bytes:  # an empty queue takes a message of any size
                 return QUEUE
@@ -113,6 +99,21 @@ class LinkModel:
         time = max(time, self._last_arrival.get(link, -inf))
         self._last_arrival[link] = time
         return time
+
+
+def size_of(message: PeerMessage | Packet) -> int:
+    """The size of a message on the wire, accurate enough for bandwidth."""
+    if isinstance(message, Append):
+        return HEADER_BYTES + sum([entry.size for entry in message.entries])
+    if isinstance(message, Packet):
+        return HEADER_BYTES + message.size
+    return HEADER_BYTES + (len(message.data) if isinstance(message, Install) else 0)
+
+
+def effects_of(changes: Mapping[str, Any]) -> set[str]:
+    """The effects that prove that these changes of a link's model were felt."""
+    signs = {"loss": LOSS, "duplicate": DUPLICATE, "bytes_per_s": THIN}
+    return {signs.get(name, SENT) for name, value in changes.items() if value not in (0, inf)}
 
 
 def zoned(

@@ -33,26 +33,14 @@ NAMES: Final[dict[type[Message], str]] = {
 PRE: Final = "pre-"  # before `vote` and `vote-reply` of a pre-vote
 KINDS: Final = (*NAMES.values(), HEARTBEAT, "pre-vote", "pre-vote-reply")
 
-
-def kind_of(message: Message) -> str:
-    if isinstance(message, Append) and not message.entries:
-        return HEARTBEAT
-    pre = PRE if isinstance(message, Vote | VoteReply) and message.pre else ""
-    return pre + NAMES[type(message)]
-
-
-def index_of(message: Message) -> int | None:
-    """The last log index that a message brings, asks with, acknowledges or refuses. None: it has no index."""
-    match message:
-        case Append():
-            return message.prev_index + len(message.entries)
-        case Vote():
-            return message.last_index
-        case Install():
-            return message.meta.index
-        case AppendReply() | InstallReply():
-            return message.index
-    return None
+OPERATORS: Final[dict[str, Callable[[int, int], bool]]] = {
+    ">=": operator.ge,
+    "<=": operator.le,
+    "==": operator.eq,
+    "!=": operator.ne,
+    ">": operator.gt,
+    "<": operator.lt,
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,16 +66,6 @@ class Match:
         return self.index is None or (index is not None and self.index(index))
 
 
-OPERATORS: Final[dict[str, Callable[[int, int], bool]]] = {
-    ">=": operator.ge,
-    "<=": operator.le,
-    "==": operator.eq,
-    "!=": operator.ne,
-    ">": operator.gt,
-    "<": operator.lt,
-}
-
-
 @dataclass(frozen=True, slots=True)
 class Comparison:
     """An operator and a whole number."""
@@ -100,3 +78,24 @@ class Comparison:
 
     def __str__(self) -> str:
         return f"{self.sign} {self.number}"
+
+
+def kind_of(message: Message) -> str:
+    if isinstance(message, Append) and not message.entries:
+        return HEARTBEAT
+    pre = PRE if isinstance(message, Vote | VoteReply) and message.pre else ""
+    return pre + NAMES[type(message)]
+
+
+def index_of(message: Message) -> int | None:
+    """The last log index that a message brings, asks with, acknowledges or refuses. None: it has no index."""
+    match message:
+        case Append():
+            return message.prev_index + len(message.entries)
+        case Vote():
+            return message.last_index
+        case Install():
+            return message.meta.index
+        case AppendReply() | InstallReply():
+            return message.index
+    return None

@@ -1,5 +1,8 @@
 """The data of a server on its disk: a segmented write-ahead log, snapshots, the server's identity, and a lock.
 
+Start with `data_dir.py`, which opens all of these. The log is in `wal.py`, and `log_recovery.py` reads it at startup.
+`snapshots.py` keeps the server's snapshots. `snapshot_archive.py` handles the archives that operators save and restore.
+
 Faults of the disk, and how the server reacts:
 
     no space, error on write or sync, read-only   the write fails, and all later ones (B40). The next start reads the

@@ -1,4 +1,4 @@
-"""Lists the content of the state in an archive, as counts and sizes or as plain data, and removes its secrets."""
+"""Lists the content of the state in an archive, as counts and sizes or as plain data."""
 
 from __future__ import annotations
 
@@ -35,13 +35,12 @@ def stats(state: Iterable[bytes], size: int) -> list[Stat]:
         count = count_of(rest)
     except ValueError:
         return [Stat(UNKNOWN, 1, size)]
+    session_rows = [session.row(id) for id, session in around.sessions.items()]
     outer_stats = [
         Stat("Access", len(around.access.tokens) + len(around.access.policies), _size(pack_access(around.access))),
         Stat("Autopilot", 1, _size(AUTOPILOT.head(around.autopilot))),
         Stat("Scheduler", 1, _size(SCHEDULER.head(around.scheduler))),
-        Stat(
-            "Sessions", len(around.sessions), _size(pack_table([each.row(id) for id, each in around.sessions.items()]))
-        ),
+        Stat("Sessions", len(around.sessions), _size(pack_table(session_rows))),
     ]
     stats = [Stat("Variables", count, size - sum(stat.size for stat in outer_stats)), *outer_stats]
     return sorted((stat for stat in stats if stat.size), key=lambda stat: (-stat.size, stat.name))

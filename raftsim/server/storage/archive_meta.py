@@ -16,7 +16,8 @@ from raftsim.raft.log import SnapshotMeta
 CANNOT_RESTORE: Final = "Raft error when restoring snapshot: "
 VERSION: Final = 2  # one that Nomad refuses: a server that fails in the middle of a restore never starts again
 _VERSIONS: Final = (0, 1, VERSION)  # versions that can be restored
-_VOTER, _NONVOTER = 0, 1
+_VOTER: Final = 0
+_NONVOTER: Final = 1
 _NUMBERS: Final = ("Version", "Index", "Term", "ConfigurationIndex", "Size")
 
 
@@ -98,7 +99,14 @@ def parse_meta(text: bytes) -> Meta:
     id = document.get("ID", "")
     if not isinstance(id, str):
         raise _undecodable("ID is not a string")
-    return Meta(document, numbers["Version"], id, numbers["Index"], numbers["Term"], numbers["Size"])
+    return Meta(
+        document=document,
+        version=numbers["Version"],
+        id=id,
+        index=numbers["Index"],
+        term=numbers["Term"],
+        size=numbers["Size"],
+    )
 
 
 def _undecodable(why: str) -> ArchiveError:

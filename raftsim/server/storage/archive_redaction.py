@@ -32,7 +32,7 @@ def redacted(state: Iterable[bytes], new_secret: Callable[[], str]) -> Iterator[
         AUTOPILOT.head(around.autopilot),
         SCHEDULER.head(around.scheduler),
         pack_table([]),
-        pack_state(index, len(variables), (_redacted(each, new_secret) for each in variables)),
+        pack_state(index, len(variables), (_redacted(variable, new_secret) for variable in variables)),
     )
 
 

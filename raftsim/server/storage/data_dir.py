@@ -41,7 +41,8 @@ class DataDir:
     """
 
     def __init__(self, lock: Lock, wal: Wal) -> None:
-        self.restored, wal.restored = wal.restored, Restored()
+        self.restored = wal.restored
+        wal.restored = Restored()  # so that the log doesn't keep the entries in memory
         self.notes = wal.notes
         self._lock = lock
         self._wal = wal

@@ -98,7 +98,10 @@ class OsFile:
     def pread(self, count: int, offset: int) -> bytes:
         with _naming(self._path):
             data: bytes = system.pread(self._fd, count, offset)
-            while len(data) < count and (more := system.pread(self._fd, count - len(data), offset + len(data))):
+            while len(data) < count:
+                more = system.pread(self._fd, count - len(data), offset + len(data))
+                if not more:
+                    break
                 data += more
             return data
 

@@ -36,7 +36,8 @@ class Gunzip:
 
     def read(self, size: int) -> bytes:
         """The next `size` bytes, fewer only at the end. Raises Damaged."""
-        pieces, missing = [], size
+        pieces = []
+        missing = size
         while missing and (piece := self._some(missing)):
             pieces.append(piece)
             missing -= len(piece)
@@ -50,7 +51,8 @@ class Gunzip:
             if self._whole:
                 if not self._input:
                     return b""
-                self._stream, self._whole = zlib.decompressobj(_GZIP), False
+                self._stream = zlib.decompressobj(_GZIP)
+                self._whole = False
             at_end = not self._input
             try:
                 piece = self._stream.decompress(self._input, most)

@@ -56,4 +56,13 @@ def _inspect(raft: Path) -> Inspection:
     restored = content.restored
     first = restored.base_index + 1 if restored.entries else 0
     last = restored.base_index + len(restored.entries)
-    return Inspection(directory.path, whose, restored, first, last, len(content.begins), facts, content.notes)
+    return Inspection(
+        path=directory.path,
+        identity=whose,
+        restored=restored,
+        first_index=first,
+        last_index=last,
+        segments=len(content.begins),
+        snapshots=facts,
+        notes=content.notes,
+    )

@@ -1,4 +1,4 @@
-"""The frames of the log, and their payload: the writes of one group commit, as MessagePack.
+"""The payload of a log frame (frames.py): the writes of one group commit, as MessagePack.
 
 A write is (vote record or nil, first index, entries, base term or nil). Entries replace the log from the first index
 on. Cutting and appending are one record, so a crash cannot separate them (B45), nor a term from its entries (B41). A
@@ -83,7 +83,8 @@ def split(writes: Sequence[Write], max_bytes: int) -> Iterator[Sequence[Write]]:
     """Split `writes` into groups of about `max_bytes`, in order, at least one write each. A chunk ends its group."""
     start = total = 0
     for count, write in enumerate(writes):
-        total += (size := _size(write))
+        size = _size(write)
+        total += size
         if count > start and (total > max_bytes or writes[count - 1].chunk is not None):
             yield writes[start:count]
             start, total = count, size

@@ -118,11 +118,13 @@ def segment_numbers(directory: Directory) -> list[int]:
 
 def _read_segments(directory: Directory, content: DiskContent) -> None:
     numbers = segment_numbers(directory)
-    for expected, number in zip([1, *(number + 1 for number in numbers)], numbers, strict=False):
+    expected = 1
+    for number in numbers:
         image = content.image = Image.read(directory, number)
         content.begins.append((number, image.position.index))
         if number != expected:
             _leap(directory, expected, image, content.restored)
+        expected = number + 1
         _replay(image, content.restored)
         if not image.rest():
             continue

@@ -123,7 +123,8 @@ def _read(raft: Path, whose: Identity) -> DiskContent:
 
 def _make(raft: Path, restored: Restored, members: Config, aside: str) -> None:
     draft = raft / _DRAFT
-    snapshot, base = restored.snapshot, restored.base_index
+    snapshot = restored.snapshot
+    base = restored.base_index
     snapshots = OsDirectory(draft / SNAPSHOTS)
     if snapshot is not None:
         state = Snapshots(OsDirectory(raft / SNAPSHOTS)).load(snapshot)

@@ -109,7 +109,8 @@ class Image:
         """The payload of the next frame, or None after the last valid one."""
         payload = frames.decode_frame(self.data, self.number, self.offset)
         if payload is not None:
-            self.last, self.offset = self.offset, self.offset + frames.frame_size(len(payload))
+            self.last = self.offset
+            self.offset = self.offset + frames.frame_size(len(payload))
         return payload
 
     def rest(self) -> int:

@@ -40,6 +40,10 @@ MAX_TRAILING_BYTES: Final = 64 << 20  # limit for counting unexpected bytes at t
 _FAILED: Final = "failed to read snapshot file: "
 _PLAIN_FILES: Final = (b"0", NUL)
 
+_KEY: Final = b"\x81\xa7Raftsim\xc0\xff\xc6"  # the header, the type, and the first byte of a value of up to 4 GiB
+_BEGIN_BYTES: Final = len(_KEY) + 4
+_LEVEL: Final = 3  # the compression level: fast
+
 
 def check_archive(file: BinaryIO, max_state_bytes: int) -> Generator[None, None, tuple[Meta, int]]:
     """Check the archive in `file` from its beginning, in slices. Raises ArchiveError, OSError.
@@ -47,7 +51,9 @@ def check_archive(file: BinaryIO, max_state_bytes: int) -> Generator[None, None,
     Returns the description of the state, and its actual size: see `Meta.check`.
     """
     sums = {name: sha256() for name in (META, STATE)}
-    meta, listed, size = b"", b"", 0
+    meta = b""
+    listed = b""
+    size = 0
     try:
         packed = _opened(file)
         for name, announced in _members(packed):
@@ -80,7 +86,8 @@ def archived_state(file: BinaryIO) -> Iterator[bytes]:
         pieces = _content(packed, size)
         first = next(pieces, b"")
         if name == STATE:
-            yield first[_BEGIN_BYTES if first.startswith(_KEY) else 0 :]
+            has_header = first.startswith(_KEY)
+            yield first[_BEGIN_BYTES:] if has_header else first
             yield from pieces
         else:
             for _ in pieces:
@@ -160,11 +167,6 @@ def _conclude(packed: Gunzip) -> Iterator[None]:
         raise ArchiveError(f"{count} unread uncompressed bytes remain")
 
 
-_KEY: Final = b"\x81\xa7Raftsim\xc0\xff\xc6"  # the header, the type, and the first byte of a value of up to 4 GiB
-_BEGIN_BYTES: Final = len(_KEY) + 4
-_LEVEL: Final = 3  # the compression level: fast
-
-
 def write_archive(
     file: BinaryIO, snapshot: SnapshotMeta, state: Iterator[bytes], wall_ns: int
 ) -> Generator[None, None, bytes]:
@@ -188,7 +190,8 @@ def write_described(
         aside.seek(0)
         aside.write(_KEY + (size - _BEGIN_BYTES).to_bytes(4, "big"))
         aside.seek(0)
-        meta, state_sum = describe(size), sha256()
+        meta = describe(size)
+        state_sum = sha256()
         seconds = wall_ns // 10**9
         target = _Summing(file)
         with gzip.GzipFile(fileobj=target, mode="wb", filename="", mtime=seconds, compresslevel=_LEVEL) as packed:
@@ -208,7 +211,9 @@ def write_described(
 
 def _header(name: str, size: int, seconds: int) -> bytes:
     member = TarInfo(name)
-    member.size, member.mode, member.mtime = size, 0o600, seconds
+    member.size = size
+    member.mode = 0o600
+    member.mtime = seconds
     return member.tobuf(USTAR_FORMAT)
 
 

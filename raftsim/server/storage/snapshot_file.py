@@ -121,8 +121,10 @@ class Reader:
         """Up to `max_bytes` of the state from `offset` on."""
         first = offset // self._block_bytes
         end = min(offset + max_bytes, self.length)
-        blocks = b"".join(self._block(number)[1] for number in range(first, -(-end // self._block_bytes)))
-        return blocks[offset - first * self._block_bytes :][: max(0, end - offset)]
+        end_block = -(-end // self._block_bytes)  # rounded up
+        blocks = b"".join(self._block(number)[1] for number in range(first, end_block))
+        start = offset - first * self._block_bytes
+        return blocks[start : start + max(0, end - offset)]
 
     def blocks(self) -> Iterator[bytes]:
         """The whole state. At the end the checksum of the whole file is verified, too."""

@@ -117,7 +117,8 @@ class Snapshots:
             self._directory.remove(name)
 
     def _publish(self, writer: Writer) -> None:
-        meta, directory = writer.meta, self._directory
+        meta = writer.meta
+        directory = self._directory
         with self._lock:
             directory.rename(writer.name, name_of(meta.term, meta.index))
             directory.sync()

@@ -1,0 +1,56 @@
+"""The leader removes expired tokens only when two clocks agree."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from raftsim.machine.acl_commands import add_command, delete_command
+from raftsim.machine.acl_machine import WithAcl
+from raftsim.machine.acl_records import Token
+from raftsim.machine.standard import standard_machine
+from raftsim.server.requests import Command
+from raftsim.server.token_expiry import LATE_S, LOOK_S, TokenExpiry
+
+HOUR_S = 3600
+ACCESSOR = "00000001-2222-3333-4444-555555555555"
+
+
+class Clocks:
+    """The wall clock of a server may be wrong."""
+
+    def __init__(self) -> None:
+        self.now_s = 0.0
+        self.ahead_s = 0.0
+
+    def wall_ns(self) -> int:
+        return round((self.now_s + self.ahead_s) * 1e9)
+
+
+def removals(clocks: Clocks, made_s: float, hours: float) -> list[Any]:
+    """The commands of a leader within `hours`, while there is a token that lives for eight."""
+    acl, asked = WithAcl(standard_machine()), []
+    times = round(made_s * 1e9), round((made_s + 8 * HOUR_S) * 1e9)
+    token = Token(ACCESSOR, ACCESSOR, "", "client", ("p",), False, *times, 0, 0, 0)  # noqa: FBT003
+    acl.apply(2, add_command(token))
+    expiry = TokenExpiry(acl, clocks, lambda request, _: asked.append(request))  # type: ignore[arg-type]
+    while clocks.now_s < hours * HOUR_S:
+        expiry.tick(clocks.now_s)
+        clocks.now_s += LOOK_S
+    return asked
+
+
+def test_an_expired_token_is_removed_late() -> None:
+    late = LATE_S / HOUR_S
+    assert removals(Clocks(), 0, 8 + late) == []
+    assert removals(Clocks(), 0, 8 + late + 0.1)[0] == Command(delete_command([ACCESSOR]))
+
+
+def test_the_wrong_clock_of_a_leader_removes_nothing() -> None:
+    clocks = Clocks()
+    clocks.ahead_s = 9 * HOUR_S
+    assert removals(clocks, 0, 8) == []
+
+
+def test_the_wrong_clock_of_another_server_removes_nothing() -> None:
+    """The token was made by a clock that is ahead, so it still lives for the leader when its life has passed."""
+    assert removals(Clocks(), 9 * HOUR_S, 17) == []
