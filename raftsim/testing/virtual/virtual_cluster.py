@@ -239,4 +239,5 @@ class VirtualCluster:
         else:
             process = RUNNING
         addresses = self.http_address(name).removeprefix("http://"), self.rpc_address(name)
-        return NodeStatus(name, None, process, *addresses, self._world.status(name) if process == RUNNING else None)
+        status = self._world.status(name) if process == RUNNING else None
+        return NodeStatus(name, None, process, *addresses, None if status is None else dict(status))
