@@ -22,5 +22,8 @@ Producing a result:
 
 - `judgement.py`: runs seeds until one fails; `sweep_subject.py` lets several processes run them
 - `shortest_run.py`: removes the faults that a failure doesn't need, and records the run
-- `browser_editor.py`: does the same for the web UI's editor
+- `failure_page.py`: writes the page that shows the failure
+- `browser_editor.py`: does all of this for the web UI's editor
+
+`judge_file.py` implements `raftsim judge`, which checks a recorded trace or history.
 """

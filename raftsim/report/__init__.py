@@ -6,6 +6,7 @@
 - `scenario_steps.py`: the scenario's steps with their output
 - `story.py`: the run in a few sentences
 - `report_page.py` and `sweep_page.py`: the pages, assembled from `sections.py`, `*_section.py`, and `*_diagram.py`
+- `report_files.py`: writes the page and the JSON to disk
 - `embedded_player.py` and `recording.py`: the web UI and the traces inside a report
 - `html.py`, `html_document.py`, `widgets.py`, `formatting.py`: building blocks
 """

@@ -17,11 +17,16 @@ _INTERNAL = {"internal": True}  # marks a field that report.json omits
 
 @dataclass(frozen=True, slots=True)
 class Told:
-    """One line of a step's output. `wrong`: the line gives the reason why the run did not pass."""
+    """One line of a step's output. `wrong`: the line gives the reason why the run did not pass.
+
+    `verb` is the keyword of the step that the line announces, and `role` is the new role that it reports, if any.
+    """
 
     time_s: float
     text: str
     wrong: bool = False
+    verb: str = field(default="", metadata=_INTERNAL)
+    role: str = field(default="", metadata=_INTERNAL)
 
 
 @dataclass(frozen=True, slots=True)

@@ -65,14 +65,15 @@ def story(trace: Trace) -> tuple[list[Told], int]:
 
 def steps_told(facts: Facts) -> tuple[list[Told], int]:
     """The same for real processes, whose events are not recorded: steps that changed the cluster, and its leaders."""
-    lines = [line for step in facts.steps for line in step.told if not line.wrong and _matters(line.text)]
+    lines = [line for step in facts.steps for line in step.told if not line.wrong and _matters(line)]
     return lines[:MAX_TOLD], len(lines[MAX_TOLD:])
 
 
-def _matters(line: str) -> bool:
-    """Whether a line of output tells of a new leader, as `n2 LEADER term 1`, or of a step that can do harm."""
-    first, second = (*line.split(" ", 2), "")[:2]
-    return second == LEADER.upper() or not (first.rstrip(":") in HARMLESS or second.isupper())
+def _matters(line: Told) -> bool:
+    """Return whether a line belongs in the story. Harmless steps and roles other than leader don't."""
+    if line.role:
+        return line.role == LEADER
+    return line.verb not in HARMLESS
 
 
 def _first_leader(trace: Trace) -> Iterator[_Weighed]:

@@ -33,7 +33,7 @@ def page_of(scenario: Scenario, report: Report, options: RunOptions, lines: Sequ
 
 
 def _facts(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Facts:
-    output = [(line.step, Told(line.time_s, line.text)) for line in lines]
+    output = [(line.step, Told(line.time_s, line.text, verb=line.verb, role=line.role)) for line in lines]
     if report.reason:
         output.append((report.line, Told(lines[-1].time_s if lines else 0.0, report.reason, wrong=True)))
     return Facts(
