@@ -24,8 +24,8 @@ from benchmarks.systems import START_TIMEOUT_S, BenchmarkError
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.credentials import NO_CREDENTIALS
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
-from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.machine.standard import standard_machine
 from raftsim.raft.log import HardState, SnapshotMeta
 from raftsim.raft.output import Chunk, Write

@@ -23,7 +23,7 @@ from benchmarks.systems import (
 from raftsim.agent.config_sources import check_layer
 from raftsim.local_cluster.cluster import LEADER, LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
-from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.machine.variable_commands import put_command
 from raftsim.network.wire.client_protocol import encode_request
 from raftsim.server.requests import Command

@@ -24,7 +24,7 @@ from benchmarks.raftsim_system import DEFAULTS
 from benchmarks.report import Cells, Row, progress, publish
 from benchmarks.systems import START_TIMEOUT_S, BenchmarkError
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.raft.log import COMMAND, Entry, HardState
 from raftsim.raft.output import Write
 

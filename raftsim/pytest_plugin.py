@@ -71,7 +71,7 @@ def raftsim_cluster(
     During the test, NO_PROXY excludes the servers from the proxies of the environment.
     """
     from raftsim.agent.client_environment import reach_loopback
-    from raftsim.local_cluster.state_folder import ClusterError
+    from raftsim.local_cluster.errors import ClusterError
     from raftsim.testing.failure_report import recorded
 
     spec, how = _cluster_options(request.node.get_closest_marker("raftsim"), request.path.parent)
@@ -90,7 +90,7 @@ def raftsim_cluster(
 
 
 def _on_product(spec: ClusterSpec, on: str, *, in_process: bool) -> ClusterSpec:
-    from raftsim.local_cluster.state_folder import ClusterError
+    from raftsim.local_cluster.errors import ClusterError
     from raftsim.products.programs import find_program
 
     if spec.machine or in_process:

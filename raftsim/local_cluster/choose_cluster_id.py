@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.raft.config import Config, Server
 from raftsim.server.cluster_id import new_cluster_id
 from raftsim.server.storage.errors import StorageError

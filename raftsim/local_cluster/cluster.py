@@ -1,9 +1,9 @@
 """A local cluster: its directory and the processes of its nodes.
 
-    DIRECTORY/cluster.json      the plan of the cluster (plan.py)
+    DIRECTORY/cluster.json      the plan of the cluster (cluster_spec.py)
     DIRECTORY/owner             the process that the nodes are tied to, if there is one
     DIRECTORY/lock              held while a process starts or stops nodes
-    DIRECTORY/doings.jsonl      the log of actions on the nodes
+    DIRECTORY/doings.jsonl      the log of actions on the nodes (action_log.py)
     DIRECTORY/tls/              the certificates of a cluster with TLS
     DIRECTORY/token             the owner's token, of a cluster with ACLs: see credentials.py
     DIRECTORY/gossip-key        the key with which the servers know each other
@@ -30,21 +30,26 @@ from raftsim.agent.client_environment import client_environment
 from raftsim.agent.config_values import new_gossip_key
 from raftsim.agent.process import DEAD, PAUSED, RUNNING, ProcessId, poll_until
 from raftsim.base import system
-from raftsim.local_cluster import local_node
+from raftsim.local_cluster import action_log
+from raftsim.local_cluster.certificates import Certificates
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan, load_plan, make_plan
-from raftsim.local_cluster.cluster_status import FREE_PORTS, NodeStatus, ask_all, explain_start
-from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, Certificates, Credentials, read_secret, write_secret
+from raftsim.local_cluster.cluster_status import NodeStatus, ask_all
+from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, Credentials, read_secret, write_secret
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.local_cluster.port_conflicts import FREE_PORTS, explain_start
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.local_cluster.server_starters import CAN_FORK, ForkingProcess, execute
-from raftsim.local_cluster.state_folder import ClusterError, other_folder, unwritable
+from raftsim.local_cluster.state_folder import other_folder, unwritable
 from raftsim.machine.acl_records import digest
 
 READY_TIMEOUT_S = 30.0
 STOP_TIMEOUT_S = 5.0
 _POLL_S = 0.05
 _NOT_UTF_8 = re.compile(r"[\udc80-\udcff]")  # stand for the bytes of a file name that are not UTF-8
-LEADER, FOLLOWER = SELECTORS = ("leader", "follower")  # as in scenarios
+LEADER = "leader"
+FOLLOWER = "follower"
+SELECTORS = (LEADER, FOLLOWER)  # as in scenarios
 
 MakeNode = Callable[[NodePlan, Path], ClusterNode]
 AdapterLookup = Callable[[str], type[ProductNode]]  # from a program to the node class that runs it
@@ -74,7 +79,7 @@ class LocalCluster:
         if adapter is not None:
             self._make_node = partial(adapter, spec=plan.spec, nodes=lambda: [*self.nodes.values()])
         self.nodes: dict[str, ClusterNode] = {
-            one.name: self._make_node(one, directory / one.name) for one in plan.nodes
+            node.name: self._make_node(node, directory / node.name) for node in plan.nodes
         }
         self._tied = tied
         self._certificates = Certificates(directory) if plan.spec.tls else None
@@ -139,12 +144,12 @@ class LocalCluster:
             dead = [node for node in self.nodes.values() if node.state() == DEAD]
             try:
                 self._start(dead)
-                if dead and isinstance(first := dead[0], ProductNode):
-                    first.await_formed()
+                if dead and isinstance(dead[0], ProductNode):
+                    dead[0].await_formed()
             except ClusterError as error:
                 raise ClusterError(explain_start(self.directory, self.plan, str(error))) from None
         names = [node.plan.name for node in dead]
-        self._note(local_node.START, *names)
+        self._note(action_log.START, *names)
         return names
 
     def stop(self) -> None:
@@ -153,7 +158,7 @@ class LocalCluster:
         with self._alone():
             running = [name for name, node in self.nodes.items() if node.state() != DEAD]
             self._stop(list(self.nodes.values()))
-        self._note(local_node.STOP, *running)
+        self._note(action_log.STOP, *running)
 
     def kill_all(self) -> None:
         for node in self.nodes.values():
@@ -170,14 +175,14 @@ class LocalCluster:
         node = self.select(selector)
         if not node.kill():
             raise ClusterError(f"{node.plan.name} is not running")
-        return self._done(local_node.KILL, node)
+        return self._done(action_log.KILL, node)
 
     def stop_node(self, selector: str) -> str:
         """Stop one node with SIGTERM, and after `STOP_TIMEOUT_S` with SIGKILL."""
         node = self.select(selector)
         with self._alone():
             self._stop([node])
-        return self._done(local_node.STOP, node)
+        return self._done(action_log.STOP, node)
 
     def add(self, name: str = "", prepare: Callable[[], object] = lambda: None) -> NodePlan:
         """Start one more node, which waits until an operator adds it to the cluster.
@@ -201,7 +206,7 @@ class LocalCluster:
             except OSError as error:
                 raise ClusterError(f"{error.filename or self.directory}: {error.strerror}") from None
             self._start([node])
-        self._note(local_node.START, added.name)
+        self._note(action_log.START, added.name)
         return added
 
     def readdress(self, selector: str, rpc_port: int = 0) -> NodePlan:
@@ -217,7 +222,7 @@ class LocalCluster:
             except OSError as error:
                 raise ClusterError(f"{error.filename or self.directory}: {error.strerror}") from None
             self._start([node])
-        self._note(local_node.READDRESS, node.plan.name)
+        self._note(action_log.READDRESS, node.plan.name)
         return node.plan
 
     def wipe(self, selector: str) -> str:
@@ -225,7 +230,7 @@ class LocalCluster:
         node = self.select(selector)
         node.kill()
         node.wipe()
-        return self._done(local_node.WIPE, node)
+        return self._done(action_log.WIPE, node)
 
     def restart(self, selector: str) -> str:
         """Restart a node with its data, or start it if it is down."""
@@ -236,22 +241,22 @@ class LocalCluster:
         with self._alone():
             self._stop([node])
             self._start([node])
-        return self._done(local_node.RESTART, node)
+        return self._done(action_log.RESTART, node)
 
     def pause(self, selector: str) -> str:
         """Freeze a node's process with SIGSTOP. Its connections stay open."""
-        return self._done(local_node.PAUSE, self._signal(selector, system.SIGSTOP, RUNNING, PAUSED))
+        return self._done(action_log.PAUSE, self._signal(selector, system.SIGSTOP, RUNNING, PAUSED))
 
     def resume(self, selector: str) -> str:
         """Continue a paused node."""
-        return self._done(local_node.RESUME, self._signal(selector, system.SIGCONT, PAUSED, RUNNING))
+        return self._done(action_log.RESUME, self._signal(selector, system.SIGCONT, PAUSED, RUNNING))
 
     def isolate(self, selector: str) -> str:
         """Cut all links of a node to other nodes, until `heal` or its next start. Clients still reach it."""
         node = self.select(selector)
         others = [other.plan.id for other in self.nodes.values() if other is not node]
         node.block(others, self.credentials)
-        return self._done(local_node.ISOLATE, node)
+        return self._done(action_log.ISOLATE, node)
 
     def heal(self) -> list[str]:
         """Remove all link faults between running nodes; returns their names."""
@@ -261,7 +266,7 @@ class LocalCluster:
             node.faults_path.unlink(missing_ok=True)  # otherwise the next start would restore the faults
             node.block([], self.credentials)
             node.change_faults({"links": {"cuts": [], "clogs": [], "models": {}}}, self.credentials)
-        self._note(local_node.HEAL, *running[:1])
+        self._note(action_log.HEAL, *running[:1])
         return running
 
     def select(self, selector: str) -> ClusterNode:
@@ -319,7 +324,7 @@ class LocalCluster:
     def _note(self, what: str, *names: str) -> None:
         """Log an action. `raftsim record` makes a scenario from this log."""
         for name in names:
-            local_node.note(self.directory, local_node.Action(time.time(), what, name))
+            action_log.note(self.directory, action_log.Action(time.time(), what, name))
 
     def _done(self, what: str, node: ClusterNode) -> str:
         """Log an action on one node, and return its name."""

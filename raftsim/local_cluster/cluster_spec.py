@@ -14,7 +14,7 @@ from raftsim.agent import ConfigError
 from raftsim.agent.config_values import MAX_SERVERS, format_duration
 from raftsim.agent.free_ports import free_ports
 from raftsim.agent.server_files import NODE_ID, read_node_id
-from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.network.addresses import HTTP_PORT, LOOPBACK, MAX_PORT, RPC_PORT, join_address
 from raftsim.raft.config import Server
 from raftsim.raft.settings import Settings
@@ -87,7 +87,8 @@ class Plan:
 
     def agent_config(self, node: NodePlan, cluster_id: str = "") -> dict[str, Any]:
         """The configuration file of one node. A node that was added needs the `cluster_id`."""
-        spec, first = self.spec, self.nodes[: self.spec.nodes]
+        spec = self.spec
+        first = self.nodes[: self.spec.nodes]
         server: dict[str, Any] = {"enabled": True, "raft_protocol": spec.raft_protocol}
         beginning: dict[str, Any]
         if node in first:
@@ -115,7 +116,8 @@ class Plan:
         }
         for key, value in spec.config.items():
             block, _, name = key.rpartition(".")
-            (config.setdefault(block, {}) if block else config)[name] = value
+            section = config.setdefault(block, {}) if block else config
+            section[name] = value
         return config
 
     def with_one_more(self, directory: Path, name: str = "", *, ids_are_names: bool = False) -> Plan:

@@ -1,22 +1,16 @@
-"""The status of a cluster's nodes, and why they cannot start."""
+"""Queries the status of a cluster's nodes."""
 
 from __future__ import annotations
 
-import errno
-import os
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from dataclasses import asdict, dataclass
-from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.agent.process import DEAD, RUNNING
-from raftsim.local_cluster.cluster_spec import Plan, load_plan
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.local_node import ClusterNode
-from raftsim.local_cluster.state_folder import ClusterError, cluster_dir, cluster_names
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,25 +69,3 @@ def _ask(node: ClusterNode, credentials: Credentials) -> NodeStatus:
         rpc_address=node.plan.rpc_address,
         raft=node.status(credentials) if state == RUNNING else None,
     )
-
-
-# Explains why the servers of a cluster cannot listen, and what to do.
-
-FREE_PORTS: Final = "choose free ports with -http-port=0 -rpc-port=0"
-
-
-def explain_start(directory: Path, plan: Plan, failure: str) -> str:
-    """The `failure` to start the servers of this `plan`, in other words if another cluster has one of their ports."""
-    wanted = {port for node in plan.nodes for port in (node.http_port, node.rpc_port)}
-    for name in cluster_names():
-        other = cluster_dir(name)
-        if other == directory:
-            continue
-        with suppress(ClusterError):  # a damaged plan tells nothing
-            for node in load_plan(other).nodes:
-                taken = wanted & {node.http_port, node.rpc_port}
-                if taken and ClusterNode(node, other / node.name, tied=False).state() != DEAD:
-                    is_tied = (other / "owner").exists()
-                    end = "press Ctrl-C in its terminal" if is_tied else f"run 'raftsim cluster stop -name={name}'"
-                    return f"cluster {name} has port {min(taken)}: {end}, or {FREE_PORTS}"
-    return f"{failure}: {FREE_PORTS}" if os.strerror(errno.EADDRINUSE) in failure else failure

@@ -14,7 +14,6 @@ import signal
 import time
 from collections.abc import Mapping
 from contextlib import closing, suppress
-from dataclasses import asdict, dataclass
 from http.client import HTTPException, HTTPMessage, IncompleteRead
 from pathlib import Path
 from typing import Any, Final
@@ -25,54 +24,8 @@ from raftsim.agent.startup_text import ERROR_PREFIX, STARTING, STOPS
 from raftsim.base import system
 from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.credentials import Credentials
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.server_starters import Child, Start, execute
-from raftsim.local_cluster.state_folder import ClusterError
-
-# The log of actions on the nodes of a cluster (start, stop, kill, ...): a file with one line of JSON for each.
-
-START: Final = "start"  # also after a stop or a crash
-STOP: Final = "stop"
-KILL: Final = "kill"
-RESTART: Final = "restart"
-PAUSE: Final = "pause"
-RESUME: Final = "resume"
-WIPE: Final = "wipe"
-READDRESS: Final = "readdress"
-ISOLATE: Final = "isolate"
-HEAL: Final = "heal"  # heals all servers, though the line names one of them
-
-MAX_BYTES: Final = 1 << 20  # some ten thousand actions; later ones are not logged
-_FILE: Final = "doings.jsonl"
-
-
-@dataclass(frozen=True, slots=True)
-class Action:
-    time: float  # seconds since 1970
-    what: str
-    node: str
-
-
-def note(directory: Path, doing: Action) -> None:
-    """Append a line. An error is ignored, so that the action itself does not fail."""
-    path = directory / _FILE
-    with suppress(OSError):
-        if not path.exists() or path.stat().st_size < MAX_BYTES:
-            with path.open("a", encoding="utf-8") as file:
-                file.write(json.dumps(asdict(doing)) + "\n")
-
-
-def read(directory: Path) -> list[Action]:
-    """All actions, in order. Incomplete lines are skipped."""
-    try:
-        lines = (directory / _FILE).read_text(encoding="utf-8").splitlines()
-    except OSError:
-        return []
-    actions = []
-    for line in lines:
-        with suppress(ValueError, TypeError):
-            actions.append(Action(**json.loads(line)))
-    return actions
-
 
 KILL_WAIT_S = 10.0
 _MAX_LOG_BYTES = 10 << 20  # a longer log is moved to agent.log.1 at the next start
@@ -163,7 +116,8 @@ class ClusterNode:
 
     def sockets(self) -> set[str]:
         """The sockets of the process, as Linux names them: `socket:[INODE]`."""
-        found, process = set(), self.process()
+        found = set()
+        process = self.process()
         with suppress(OSError), os.scandir(f"/proc/{process.pid if process else 0}/fd") as files:
             for file in files:
                 with suppress(OSError):  # closed meanwhile
@@ -183,8 +137,11 @@ class ClusterNode:
         log_path = self.log_path
         if log_path.exists() and log_path.stat().st_size > _MAX_LOG_BYTES:
             log_path.replace(log_path.with_suffix(".log.1"))
-        arguments = ["agent", f"-config={self.directory / 'agent.json'}", *(["-die-with-parent"] if self._tied else [])]
-        arguments += [] if '"same_origin"' in config else ["-same-origin"]
+        arguments = ["agent", f"-config={self.directory / 'agent.json'}"]
+        if self._tied:
+            arguments.append("-die-with-parent")
+        if '"same_origin"' not in config:
+            arguments.append("-same-origin")
         ready, theirs = os.pipe()
         try:
             with log_path.open("ab") as log:

@@ -3,104 +3,29 @@
 from __future__ import annotations
 
 import json
-import re
 import secrets
 import threading
 import time
 from collections.abc import Generator, Iterator
 from contextlib import closing, suppress
-from dataclasses import dataclass
-from datetime import datetime
 from http.client import HTTPException
-from pathlib import Path
 from queue import SimpleQueue
 from typing import Any, Final, Self
 
 from raftsim import __version__
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
-from raftsim.local_cluster import cluster_faults, local_node
+from raftsim.local_cluster import cluster_faults
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_faults import LinkFaults, ServerFaults, server_changes, server_faults
-from raftsim.local_cluster.cluster_spec import Plan
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.server.secret_filter import SecretFilter
-from raftsim.trace.events import COMMIT, CONFIG, CRASH, FAULT, PAUSE, RESUME, START, SYNCED
+from raftsim.trace.events import COMMIT, CONFIG, CRASH, FAULT, PAUSE, RESUME, ROLE, START, SYNCED
 from raftsim.trace.file import Header
 from raftsim.trace.kept_events import KeptEvents, without_number
 from raftsim.trace.merge import Merge, Record
 from raftsim.trace.state_so_far import StateSoFar
-
-# The history of a local cluster, from the log of actions on its nodes and from the logs of its servers.
-
-ROLE: Final = "role"  # `detail` is the new role of the server
-REQUEST: Final = "request"  # a client's request: `detail` is method, path and status
-MEMBERS: Final = "members"  # `detail` is the logged configuration
-RECOVERY: Final = "recovery"  # the server started from the members in `detail`, a peers.json
-
-_TIME: Final = r"^ *(\S+) \[[A-Z]+\] +"
-_LINES: Final = {
-    ROLE: re.compile(_TIME + r"[\w.]+\.raft: entering (\S+) state:"),
-    REQUEST: re.compile(_TIME + r"raftsim\.http: answered: method=(\S+ path=\S+ status=\d+)"),
-    MEMBERS: re.compile(_TIME + r"raftsim\.raft: configuration in force: (index=\d+ .*)"),
-    RECOVERY: re.compile(
-        _TIME + r"(?:raftsim\.agent: (?=.*: followed\. )|\S+ (?=found |raft recovery))(.*peers\.json)"
-    ),
-}
-
-
-@dataclass(frozen=True, slots=True)
-class HistoryEvent:
-    """One event. `what` is an action in local_node.py, or one of the above from the log of server `node`."""
-
-    time: float  # seconds since 1970
-    what: str
-    node: str
-    detail: str = ""
-
-
-def moments(directory: Path, plan: Plan) -> list[HistoryEvent]:
-    """The whole history, in order."""
-    events = [HistoryEvent(doing.time, doing.what, doing.node) for doing in local_node.read(directory)]
-    for node in plan.nodes:
-        for name in ("agent.log.1", "agent.log"):  # the older one first
-            events += _logged(directory / node.name / name, node.name)
-    return sorted(events, key=lambda moment: moment.time)
-
-
-def _logged(path: Path, node: str) -> Iterator[HistoryEvent]:
-    try:
-        with path.open(encoding="utf-8", errors="replace") as log:
-            for line in log:
-                for what, pattern in _LINES.items():
-                    if match := pattern.match(line):
-                        yield HistoryEvent(datetime.fromisoformat(match[1]).timestamp(), what, node, match[2])
-    except FileNotFoundError:
-        return
-
-
-@dataclass(frozen=True, slots=True)
-class Membership:
-    """A logged configuration, by server ids."""
-
-    index: int
-    voters: frozenset[str]
-    others: frozenset[str]
-
-    @property
-    def all(self) -> frozenset[str]:
-        return self.voters | self.others
-
-
-def membership(detail: str) -> Membership | None:
-    """The configuration in a MEMBERS event. None for a joint one, during which the one before still counts."""
-    parts = dict(word.partition("=")[::2] for word in detail.split())
-    if "outgoing" in parts:
-        return None
-    voters, others = (frozenset(filter(None, parts.get(key, "").split(","))) for key in ("voters", "non-voters"))
-    return Membership(int(parts["index"]), voters, others)
-
 
 PATH: Final = "/v1/raftsim/events"
 LATE_S: Final = 0.09  # and a window later all servers have reported an event
@@ -206,7 +131,8 @@ class MergedEvents:
             links_before, links = links, cluster_faults.link_faults(self._cluster)
             changes = list(cluster_faults.link_changes(links_before, links))
             for name, node in list(self._cluster.nodes.items()):
-                before, servers[name] = servers.get(name, ServerFaults()), server_faults(node)
+                before = servers.get(name, ServerFaults())
+                servers[name] = server_faults(node)
                 changes += server_changes(name, before, servers[name], began, time.monotonic())
             for words in changes:
                 self._received.put(("", _seen("", FAULT, words, time.time())))
@@ -228,8 +154,11 @@ class MergedEvents:
         while not self._ended.wait(POLL_S if self._kept.followed else IDLE_FAULTS_S):
             if node.state() == RUNNING and (status := node.status(self._cluster.credentials)):
                 facts = _facts(status)
-                if process != (process := node.process()):
-                    told, hard = {}, {"type": "HardState", "term": status["term"], "vote": None}
+                previous_process = process
+                process = node.process()
+                if process != previous_process:
+                    told = {}
+                    hard = {"type": "HardState", "term": status["term"], "vote": None}
                     log = {"entries": [], "base_index": 0, "base_term": 0, "snapshot": None}
                     facts = {START: {"type": "Restored", "hard": hard, **log}, **facts}
                 for kind, fields in facts.items():
@@ -243,15 +172,17 @@ class MergedEvents:
 
         Only an open page gets the heartbeats of an idle cluster, which cost more than the cluster itself.
         """
-        followed, asked = self._kept.followed, time.monotonic()
+        followed = self._kept.followed
+        asked = time.monotonic()
         for lines in _said(node.plan.http_port, self._cluster.credentials, last, heartbeats=followed):
             for line in lines:
                 if line.startswith(b"data: "):
-                    self._received.put((node.plan.name, said := json.loads(line[6:])))
+                    said = json.loads(line.removeprefix(b"data: "))
+                    self._received.put((node.plan.name, said))
                     if said.get("kind") in _NEWS:
                         self.news.set()
                 elif line.startswith(b"id: "):
-                    last = line[4:].decode()
+                    last = line.removeprefix(b"id: ").decode()
             if followed != self._kept.followed:
                 return last
             is_behind = time.monotonic() - asked < AT_ONCE_S  # there may be more that waits to be read
@@ -283,7 +214,8 @@ class _Watch:
             self._durable = record["fields"]
 
     def look(self) -> Iterator[dict[str, Any]]:
-        name, now_s = self._node.plan.name, time.time()
+        name = self._node.plan.name
+        now_s = time.time()
         if self._ended is not None:
             earliest_s, latest_s = self._ended
             yield _seen(name, CRASH, self._durable, min(max(earliest_s, self._last_s), latest_s))
@@ -300,19 +232,20 @@ class _Watch:
 
 def _facts(status: dict[str, Any]) -> dict[str, Any]:
     """The fields of the events that lead to a status, by their kind."""
-    role, servers = {"role": status["role"], "term": status["term"]}, status["configuration"]["servers"]
+    role = {"role": status["role"], "term": status["term"]}
+    servers = status["configuration"]["servers"]
     config = {
         "type": "Config",
-        "voters": [one["id"] for one in servers if one["voter"]],
+        "voters": [server["id"] for server in servers if server["voter"]],
         "outgoing": [],
-        "learners": [one["id"] for one in servers if not one["voter"]],
-        "servers": [{"type": "Server", "id": one["id"], "address": one["address"]} for one in servers],
+        "learners": [server["id"] for server in servers if not server["voter"]],
+        "servers": [{"type": "Server", "id": server["id"], "address": server["address"]} for server in servers],
     }
     changed = {"type": "ConfigChanged", "index": status["configuration"]["index"], "config": config}
-    return ({CONFIG: changed} if servers else {}) | {
-        ROLE: {"type": "RoleChanged", **role, "leader": status["leader"]},
-        COMMIT: {"type": "Committed", "index": status["commit_index"], **role},
-    }
+    facts: dict[str, Any] = {CONFIG: changed} if servers else {}
+    facts[ROLE] = {"type": "RoleChanged", **role, "leader": status["leader"]}
+    facts[COMMIT] = {"type": "Committed", "index": status["commit_index"], **role}
+    return facts
 
 
 def _seen(name: str, kind: str, fields: object, time_s: float) -> dict[str, Any]:

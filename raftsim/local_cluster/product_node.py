@@ -24,9 +24,9 @@ from raftsim.agent.process import DEAD, RUNNING, ProcessId
 from raftsim.base import system
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
 from raftsim.local_cluster.credentials import NO_CREDENTIALS, Credentials
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import BLOCKED, STATUS_TIMEOUT_S, ClusterNode, blocked_peers, write_whole
 from raftsim.local_cluster.server_starters import Start, execute
-from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.network.addresses import LOOPBACK
 from raftsim.raft.roles import CANDIDATE, LEADER, PRE_CANDIDATE
 
@@ -213,7 +213,11 @@ class ProductNode(ClusterNode, ABC):
         """Wait until all nodes have a vote, and this one takes writes. Raises ClusterError."""
         for node in (self, *self.peers):
             self.await_member(node.plan.id, voter=True)
-        self.retry(lambda: (self.put(PROBE, "-", None), self.delete(PROBE)), "takes no write")
+        self.retry(self._probe_write, "takes no write")
+
+    def _probe_write(self) -> None:
+        self.put(PROBE, "-", None)
+        self.delete(PROBE)
 
     def has_majority(self, timeout_s: float) -> bool:
         """Whether this server gets a change committed in time. The change leaves no value."""
@@ -224,12 +228,14 @@ class ProductNode(ClusterNode, ABC):
         return True
 
     def wait(self, timeout_s: float) -> bool:
-        if (ended := super().wait(timeout_s)) and self.relay is not None:
+        ended = super().wait(timeout_s)
+        if ended and self.relay is not None:
             self.relay.join()
         return ended
 
     def move_to(self, plan: NodePlan) -> None:
-        self.plan, self.has_moved = plan, True
+        self.plan = plan
+        self.has_moved = True
 
     def wipe(self) -> None:
         shutil.rmtree(self.plan.data_dir, ignore_errors=True)
@@ -262,14 +268,16 @@ class ProductNode(ClusterNode, ABC):
     def _appended_by(self, fact: str, value: object, state: RaftState) -> int:
         """The end of the log when the fact first had this value. No product tells the index of the entry itself."""
         seen, index = self._first_seen.get(fact, (None, 0))
-        self._first_seen[fact] = value, min(index, state.last_log_index) if seen == value else state.last_log_index
-        return self._first_seen[fact][1]
+        index = min(index, state.last_log_index) if seen == value else state.last_log_index
+        self._first_seen[fact] = value, index
+        return index
 
     def change_faults(self, wishes: Mapping[str, Any], credentials: Credentials) -> dict[str, Any]:  # noqa: ARG002
         """The relays take the faults from `faults_path`."""
-        for node in (self, *self.peers) if wishes else ():
-            if node.relay is not None:
-                node.relay.read_faults()
+        if wishes:
+            for node in (self, *self.peers):
+                if node.relay is not None:
+                    node.relay.read_faults()
         effects = dict(self.relay.effects) if self.relay else {}
         links = [[*effect, count] for effect, count in effects.items()]
         return {"links": links, "holds": {}, "disk": {}, "applied_slowly": 0, "messages": 0}
@@ -311,7 +319,8 @@ class ProductNode(ClusterNode, ABC):
         states = []
         for node in (self, *self.peers):
             with suppress(*FAILURES):
-                states += [(node, node.raft_state(STATUS_TIMEOUT_S))] if node.state() == RUNNING else []
+                if node.state() == RUNNING:
+                    states.append((node, node.raft_state(STATUS_TIMEOUT_S)))
         if leaders := [(node, state) for node, state in states if state.role == LEADER]:
             return max(leaders, key=lambda leader: leader[1].term)
         raise LookupError("there is no leader")
@@ -320,8 +329,10 @@ class ProductNode(ClusterNode, ABC):
         """Wait until the leader has added a running server, as it does by itself. Raises ClusterError."""
 
         def added() -> Answer:
-            if not any(one.id == id and one.voter >= voter for one in self.leader()[1].members):
-                raise LookupError(f"the leader has not added it{' as a voter' * voter}")
+            _, state = self.leader()
+            if not any(member.id == id and (member.voter or not voter) for member in state.members):
+                role = " as a voter" if voter else ""
+                raise LookupError(f"the leader has not added it{role}")
             return 200, b""
 
         return self.retry(added, f"waits in vain for {self.node_of(id).plan.name}")

@@ -29,7 +29,9 @@ from raftsim.server.faults.link_model import CLOG, CUT, SENT, THIN, Link, Networ
 
 _LOOK_S: Final = 0.05
 _READ_S: Final = 0.5  # for the faults that other commands set
-_AF_NETLINK, _NETLINK_SOCK_DIAG, _SOCK_DIAG_BY_FAMILY = 16, 4, 20
+_AF_NETLINK: Final = 16
+_NETLINK_SOCK_DIAG: Final = 4
+_SOCK_DIAG_BY_FAMILY: Final = 20
 _CONNECT_S: Final = 15.0  # the products have given up a connection by then
 _CHUNK_BYTES: Final = 1 << 16
 _CHUNKS: Final = 64  # on their way in one direction of a connection
@@ -44,7 +46,9 @@ class Relay(Thread):
     def __init__(self, node: ClusterNode, nodes: Callable[[], Iterable[ClusterNode]]) -> None:
         super().__init__(name=f"relay of {node.plan.name}", daemon=True)
         self.effects: Counter[tuple[str, str, str]] = Counter()  # by source, target and effect
-        self._node, self._nodes, self._rng = node, nodes, Random()
+        self._node = node
+        self._nodes = nodes
+        self._rng = Random()
         self._free_at: defaultdict[Link, float] = defaultdict(float)  # when a link has sent all that is queued
         self._connections: set[asyncio.Task[None]] = set()
         self._reading = Lock()  # an older reading must not replace a newer one
@@ -63,12 +67,15 @@ class Relay(Thread):
         models: dict[Link, NetworkModel] = {}
         with self._reading:
             for node in self._nodes():
-                links, id = faults_file_of(node).get("links", {}), node.plan.id
+                links = faults_file_of(node).get("links", {})
+                id = node.plan.id
                 cuts.update(map(tuple, links.get("cuts", ())))
                 cuts.update(link for peer in blocked_peers(node) for link in ((id, peer), (peer, id)))
                 clogs.update(((src, dst), until) for src, dst, until in links.get("clogs", ()))
                 models.update(((id, peer), model_of(model)) for peer, model in links.get("models", {}).items())
-            self._cuts, self._clogs, self._models = cuts, clogs, models
+            self._cuts = cuts
+            self._clogs = clogs
+            self._models = models
 
     def run(self) -> None:
         try:
@@ -77,9 +84,10 @@ class Relay(Thread):
             self.close()
 
     async def _serve(self) -> None:
-        process, read_at = self._node.process(), 0.0
+        process = self._node.process()
+        read_at = 0.0
         asyncio.get_running_loop().add_reader(self.packets, self._pass_packet)
-        servers = [await asyncio.start_server(self._connected, sock=one) for one in self._listeners]
+        servers = [await asyncio.start_server(self._connected, sock=listener) for listener in self._listeners]
         while process is not None and process.state() != DEAD:
             await asyncio.sleep(_LOOK_S)
             if time.monotonic() > read_at + _READ_S:
@@ -101,12 +109,14 @@ class Relay(Thread):
                     asyncio.get_running_loop().call_at(self._arrival(link, len(data)), send)
 
     def _connected(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        self._connections.add(task := asyncio.create_task(self._pass_connection(reader, writer)))
+        task = asyncio.create_task(self._pass_connection(reader, writer))
+        self._connections.add(task)
         task.add_done_callback(self._connections.discard)
         task.add_done_callback(lambda _: writer.close())
 
     async def _pass_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        source, target = writer.get_extra_info("peername"), writer.get_extra_info("sockname")
+        source = writer.get_extra_info("peername")
+        target = writer.get_extra_info("sockname")
         with suppress(OSError, ExceptionGroup):  # one side has reset the connection, or given it up
             there = await asyncio.to_thread(self._sender, source, target), self._node.plan.id
             back = there[1], there[0]
@@ -142,17 +152,23 @@ class Relay(Thread):
             await asyncio.sleep(_LOOK_S)
 
     def _is_held(self, link: Link, *, counts: bool = True) -> bool:
-        effect = CUT if link in self._cuts else CLOG if self._clogs.get(link, 0.0) > time.monotonic() else ""
-        if effect and counts:
+        if link in self._cuts:
+            effect = CUT
+        elif self._clogs.get(link, 0.0) > time.monotonic():
+            effect = CLOG
+        else:
+            return False
+        if counts:
             self.effects[*link, effect] += 1
-        return bool(effect)
+        return True
 
     def _arrival(self, link: Link, size: int) -> float:
-        now, model = time.monotonic(), self._models.get(link)
+        now = time.monotonic()
+        model = self._models.get(link)
         if model is None:
             return now
         self.effects[*link, SENT] += 1
-        self.effects[*link, THIN] += model.bytes_per_s < inf
+        self.effects[*link, THIN] += 1 if model.bytes_per_s < inf else 0
         self._free_at[link] = max(now, self._free_at[link]) + size / model.bytes_per_s
         return self._free_at[link] + model.delay.draw(self._rng)
 

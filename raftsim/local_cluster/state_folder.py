@@ -6,12 +6,7 @@ import os
 import re
 from pathlib import Path
 
-# The error of the package `cluster`.
-
-
-class ClusterError(Exception):
-    """An action on a cluster failed; the message is one sentence for the user."""
-
+from raftsim.local_cluster.errors import ClusterError
 
 DEFAULT_NAME = "default"
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")

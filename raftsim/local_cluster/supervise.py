@@ -10,7 +10,7 @@ from typing import Final, NoReturn
 
 from raftsim.base import system
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.cluster_faults import StatusChanges
+from raftsim.local_cluster.status_changes import StatusChanges
 
 _POLL_S: Final = 0.1
 _QUIET_AFTER_S: Final = 3.0  # without activity for this long, polling slows down

@@ -7,9 +7,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 from urllib.parse import parse_qs, urlsplit
 
-from raftsim.local_cluster import local_node, merged_events
+from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.cluster_spec import Plan
-from raftsim.local_cluster.merged_events import HistoryEvent, Membership
+from raftsim.local_cluster.history import HistoryEvent, Membership
 from raftsim.raft.roles import LEADER
 from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, hand_to
 from raftsim.scenario.language.yaml_output import Step
@@ -17,24 +17,24 @@ from raftsim.scenario.language.yaml_output import Step
 _TRANSFER: Final = "/v1/operator/raft/transfer-leadership"
 _MEMBERSHIP: Final = ("/v1/operator/raft/peer", "/v1/raftsim/members")  # the logged configurations show their effect
 _ENDS_LEADERSHIP: Final = (
-    local_node.KILL,
-    local_node.STOP,
-    local_node.PAUSE,
-    local_node.WIPE,
-    local_node.ISOLATE,
-    local_node.RESTART,
-    local_node.READDRESS,
-    merged_events.ROLE,
+    action_log.KILL,
+    action_log.STOP,
+    action_log.PAUSE,
+    action_log.WIPE,
+    action_log.ISOLATE,
+    action_log.RESTART,
+    action_log.READDRESS,
+    history.ROLE,
 )
 _VERBS: Final = {
-    local_node.START: "restart",
-    local_node.STOP: "stop",
-    local_node.KILL: "crash",
-    local_node.WIPE: "wipe",
-    local_node.PAUSE: "pause",
-    local_node.RESUME: "resume",
-    local_node.READDRESS: "readdress",
-    local_node.ISOLATE: "isolate",
+    action_log.START: "restart",
+    action_log.STOP: "stop",
+    action_log.KILL: "crash",
+    action_log.WIPE: "wipe",
+    action_log.PAUSE: "pause",
+    action_log.RESUME: "resume",
+    action_log.READDRESS: "readdress",
+    action_log.ISOLATE: "isolate",
 }
 
 
@@ -54,7 +54,7 @@ class ScenarioFromLog(RecordedSteps):
         elections = 0  # that were won
         for moment in moments:
             self.add(self._deed(moment), moment.time, self._leader, elections)
-            if moment.what == merged_events.ROLE and moment.detail == LEADER:
+            if moment.what == history.ROLE and moment.detail == LEADER:
                 self._leader, elections = moment.node, elections + 1
             elif moment.node == self._leader and moment.what in _ENDS_LEADERSHIP:
                 self._leader = None
@@ -67,27 +67,27 @@ class ScenarioFromLog(RecordedSteps):
     def _deed(self, moment: HistoryEvent) -> Iterator[Step]:
         """The steps for an event; most events need none."""
         name, was_up = moment.node, moment.node in self._up
-        if moment.what in (local_node.START, local_node.RESTART, local_node.READDRESS):
+        if moment.what in (action_log.START, action_log.RESTART, action_log.READDRESS):
             self._up.add(name)
-            if moment.what == local_node.START and name not in self._began:
+            if moment.what == action_log.START and name not in self._began:
                 self._began.add(name)
                 return  # a scenario begins with running servers
-        elif moment.what in (local_node.STOP, local_node.KILL, local_node.WIPE):
+        elif moment.what in (action_log.STOP, action_log.KILL, action_log.WIPE):
             self._up.discard(name)
-        if moment.what == merged_events.REQUEST:
+        if moment.what == history.REQUEST:
             yield from self._request(moment.detail)
-        elif moment.what == merged_events.MEMBERS:
+        elif moment.what == history.MEMBERS:
             yield from self._members(moment.detail)
-        elif moment.what == local_node.RESTART:
+        elif moment.what == action_log.RESTART:
             if was_up:
                 yield {"stop": name}
             yield {"restart": name}
             if name in self._isolated:  # a new process is not isolated
                 yield from self._heal()
-        elif moment.what == local_node.HEAL:
+        elif moment.what == action_log.HEAL:
             yield from self._heal()
         elif moment.what in _VERBS:
-            if moment.what == local_node.ISOLATE:
+            if moment.what == action_log.ISOLATE:
                 self._isolated.add(name)
             yield {_VERBS[moment.what]: name}
 
@@ -109,7 +109,7 @@ class ScenarioFromLog(RecordedSteps):
             self.left_out.append(f"{match[1]} {url.path}")
 
     def _members(self, detail: str) -> Iterator[Step]:
-        now, before = merged_events.membership(detail), self._membership
+        now, before = history.membership(detail), self._membership
         if now is None or (before is not None and now.index <= before.index):
             return  # a server that starts logs the configuration it knows, which may be old
         self._membership = now

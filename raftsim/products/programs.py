@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Final
 
 from raftsim.base import system
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.product_node import ProductNode
-from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.products.consul.node import Consul
 from raftsim.products.etcd.node import Etcd
 from raftsim.products.nomad.node import Nomad

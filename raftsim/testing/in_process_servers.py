@@ -24,9 +24,9 @@ from raftsim.agent.logs import Logs
 from raftsim.agent.process import DEAD, RUNNING, ProcessId
 from raftsim.base import system
 from raftsim.local_cluster.cluster_spec import NodePlan
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.server_starters import Start, execute
-from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.server.storage.errors import StorageError
 
 T = TypeVar("T")

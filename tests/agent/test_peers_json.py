@@ -22,7 +22,7 @@ from raftsim.agent.peers_json import (
     refuse_misplaced,
 )
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan
-from raftsim.local_cluster.merged_events import RECOVERY, moments
+from raftsim.local_cluster.history import RECOVERY, moments
 from raftsim.raft.config import Config, Server, of
 from raftsim.raft.log import COMMAND, CONFIG, NOOP, Entry, HardState, Restored, SnapshotMeta, bootstrapped
 from raftsim.raft.output import Write

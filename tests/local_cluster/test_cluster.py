@@ -17,7 +17,8 @@ import pytest
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec
-from raftsim.local_cluster.state_folder import ClusterError, cluster_dir
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.state_folder import cluster_dir
 from tests.agent.processes import PATIENCE_S, alive, wait_until
 
 pytestmark = pytest.mark.live

@@ -14,8 +14,8 @@ import pytest
 from raftsim.local_cluster import local_node
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.server_starters import ForkingProcess
-from raftsim.local_cluster.state_folder import ClusterError
 from tests.agent.processes import PATIENCE_S, alive, wait_until
 
 pytestmark = pytest.mark.live

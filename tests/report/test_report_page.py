@@ -2,27 +2,18 @@
 
 from __future__ import annotations
 
-import gzip
 import re
-from collections import Counter
 from dataclasses import replace
 from html import unescape
 from html.parser import HTMLParser
-from pathlib import Path
 
 import pytest
 
-from raftsim.report import recording as recordings
 from raftsim.report.html import tag, text
-from raftsim.report.recording import recording
-from raftsim.report.report_model import Run, Span, Step, Told
+from raftsim.report.report_model import Run, Span
 from raftsim.report.report_page import page
-from raftsim.report.scenario_steps import scenario_steps
 from raftsim.report.sweep_page import index
-from raftsim.trace.events import DELIVER, SEND
-from raftsim.trace.excerpt import excerpt
 from tests.report.runs import broken, from_text, played, saying, trace
-from tests.trace import runs
 
 HOSTILE = (
     "<script>alert(1)</script>",
@@ -157,76 +148,3 @@ def test_a_sweep_that_was_stopped_has_not_passed() -> None:
     text = Structure(index(found, {})).text
     assert "STOPPED swarm" in text
     assert "8 of 8 seeds passed, 0 failed, 0 prove nothing, 2 not done." in text
-
-
-# The steps of a scenario file, with their output.
-
-TEXT = """\
-name: x
-steps:
-  - run: 1s
-  # Whoever leads
-  # is lost.
-  - crash: leader
-    as: old
-
-  - check:
-      - {leader: one}
-      - {voters: 3}
-  - run: 2s
-expect:
-  - {acked: present}
-"""
-
-
-def test_output_belongs_to_its_step() -> None:
-    """Output of a part of a step belongs to the step. A final expectation is not a step, but its output is shown as
-    well.
-    """
-    told = [Told(float(time), f"line {line}") for time, line in enumerate((0, 3, 6, 10, 11, 14))]
-    account = list(zip((0, 3, 6, 10, 11, 14), told, strict=True))
-    assert scenario_steps(TEXT, [3, 6, 9, 12], {3: 0.0, 6: 1.0, 9: 1.5}, account) == [
-        Step(3, "", "run: 1s", 0.0, (told[1],)),
-        Step(6, "Whoever leads is lost.", "crash: leader\nas: old", 1.0, (told[2],)),
-        Step(9, "", "check:\n  - {leader: one}\n  - {voters: 3}", 1.5, (told[3], told[4])),
-        Step(12, "", "run: 2s", None, ()),
-        Step(14, "", "{acked: present}", 5.0, (told[5],)),
-    ]
-
-
-# The trace inside a report: complete, an excerpt, or none.
-
-
-def test_a_small_trace_is_complete(trace: Path) -> None:
-    found = recording(str(trace))
-    assert found is not None
-    assert found.whole
-    assert gzip.decompress(found.packed) == gzip.decompress(trace.read_bytes())
-
-
-@pytest.mark.slow
-def test_a_large_trace_becomes_an_excerpt(trace: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(recordings, "MOST_BYTES", trace.stat().st_size * 3 // 4)
-    found = recording(str(trace))
-    assert found is not None
-    assert not found.whole
-    assert gzip.decompress(found.packed).decode().splitlines() == list(excerpt(str(trace)))
-    monkeypatch.setattr(recordings, "MOST_BYTES", 1000)
-    assert recording(str(trace)) is None
-
-
-def test_an_excerpt_is_a_trace(trace: Path, tmp_path: Path) -> None:
-    """An excerpt lacks only messages. Deliveries have their send, and elections their votes."""
-    path = tmp_path / "excerpt.jsonl"
-    path.write_text("".join(f"{line}\n" for line in excerpt(str(trace))))
-    whole, part = runs.read(trace), runs.read(path)
-    kinds, kept = Counter(record.kind for record in whole), Counter(record.kind for record in part)
-    assert kept[SEND] < kinds[SEND] / 2
-    assert {kind for kind in kinds if kept[kind] < kinds[kind]} <= {SEND, DELIVER, "drop", "duplicate"}
-    for record in part:
-        cause = part[record.cause - 1] if record.cause else None
-        if record.kind == DELIVER and cause is not None and cause.kind == SEND:
-            assert cause.fields == record.fields
-        if record.kind == "role" and record.fields["role"] == "leader":
-            assert cause is not None
-            assert cause.kind == DELIVER

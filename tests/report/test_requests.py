@@ -5,15 +5,13 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from raftsim.check import Judgement
 from raftsim.machine.sessions import session_command
 from raftsim.machine.variable_commands import decode_command, delete_command, put_command
-from raftsim.report.client_results import clients
 from raftsim.report.report_model import Clients
 from raftsim.report.requests import Requests
 from raftsim.trace.events import APPLY, OUTCOME, REQUEST
 from raftsim.trace.file import Record, TraceReader
-from tests.report.runs import GOES_BACK, gone_back, played
+from tests.report.runs import played
 
 
 class Story:
@@ -164,35 +162,3 @@ def test_a_client_that_gave_up_does_not_wait() -> None:
 
 def test_a_trace_without_requests() -> None:
     assert Requests().result(1.0, decode_command) is None
-
-
-# the client part of a report
-
-
-def test_a_history_that_goes_back_in_time() -> None:
-    """The smallest illegal history has only the operations that are needed. Its last one contradicts the others."""
-    found = gone_back()
-    assert (found.verdict, found.reason) == ("violated", "3 operations")
-    assert [(one.client, one.function, one.key, one.value) for one in found.illegal] == [
-        ("app-1", "put", "x", "old"),
-        ("app-1", "put", "x", "new"),
-        ("app-2", "get", "x", "old"),
-    ]
-
-
-def test_each_client_by_its_name() -> None:
-    waits = {client.name: client for client in gone_back().clients}
-    assert set(waits) == {"app-1", "app-2", "app-3"}
-    assert (waits["app-1"].ok, waits["app-1"].unknown) == (2, 1)
-    assert (waits["app-1"].since_s, waits["app-1"].longest_s, waits["app-1"].served_again) == (5.5, 3.5, False)
-
-
-def test_a_run_without_clients() -> None:
-    assert clients({}, None, 1.0) is None
-    assert clients({"app": []}, Judgement("ok", 0), 1.0) is None
-
-
-def test_a_run_that_ended_before_its_clients_were_judged() -> None:
-    found = clients({"app": GOES_BACK}, None, 9.0)
-    assert found is not None
-    assert found.verdict == "violated"

@@ -31,7 +31,7 @@ def program_of(on: str) -> str:
     """The path of the program that -on names, "" for raftsim itself. Raises Failure."""
     if on in ("", "raftsim"):
         return ""
-    from raftsim.local_cluster.state_folder import ClusterError
+    from raftsim.local_cluster.errors import ClusterError
     from raftsim.products.programs import find_program
 
     with failing(ClusterError, "-on", code=BAD_INPUT):

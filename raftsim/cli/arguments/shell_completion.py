@@ -136,7 +136,8 @@ def nodes(ctx: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
     """The nodes of the cluster of -name, by default of the only cluster, and `leader` and `follower`."""
     from raftsim.local_cluster.cluster import SELECTORS
     from raftsim.local_cluster.cluster_spec import load_plan
-    from raftsim.local_cluster.state_folder import ClusterError, existing_cluster
+    from raftsim.local_cluster.errors import ClusterError
+    from raftsim.local_cluster.state_folder import existing_cluster
 
     try:
         plan = load_plan(existing_cluster(ctx.params.get("name")))

@@ -19,14 +19,8 @@ from raftsim.cli.printing.cluster_output import export_line
 from raftsim.cli.printing.tables import columnize, show_json
 from raftsim.local_cluster.cluster import LocalCluster, entry_point, owner_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec
-from raftsim.local_cluster.state_folder import (
-    DEFAULT_NAME,
-    ClusterError,
-    cluster_dir,
-    cluster_names,
-    existing_cluster,
-    only_cluster,
-)
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.state_folder import DEFAULT_NAME, cluster_dir, cluster_names, existing_cluster, only_cluster
 from raftsim.products.programs import adapter_of
 
 _LEADER_WAIT_S = 30.0

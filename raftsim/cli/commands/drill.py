@@ -61,7 +61,8 @@ def drill(
     The exit code is 0 when the cluster was repaired, 1 when it was not, 2 for bad input, 4 when the cluster cannot be
     started, 130 after Ctrl-C, which removes the cluster.
     """
-    from raftsim.local_cluster.state_folder import ClusterError, cluster_dir
+    from raftsim.local_cluster.errors import ClusterError
+    from raftsim.local_cluster.state_folder import cluster_dir
     from raftsim.ops.drill import session as drills
     from raftsim.scenario.live.on_product import on_product
 
@@ -129,7 +130,7 @@ def _introduce(running: Drill, limit: str) -> None:
 
 def _tell(running: Drill, scenario: Scenario, course: Course, seed: int, *, as_json: bool) -> int:
     from raftsim.base.manual import guide_to
-    from raftsim.local_cluster.merged_events import moments
+    from raftsim.local_cluster.history import moments
     from raftsim.ops.drill.debrief import debrief, summary_lines
     from raftsim.ops.drill.session import MARK
 

@@ -48,8 +48,9 @@ def record(*, name: str | None, file: str) -> None:
     cluster.
     """
     from raftsim.local_cluster.cluster_spec import load_plan
-    from raftsim.local_cluster.merged_events import moments
-    from raftsim.local_cluster.state_folder import ClusterError, existing_cluster
+    from raftsim.local_cluster.errors import ClusterError
+    from raftsim.local_cluster.history import moments
+    from raftsim.local_cluster.state_folder import existing_cluster
     from raftsim.ops.record_cluster import ScenarioFromLog
 
     with failing(ClusterError, code=UNREACHABLE):

@@ -9,8 +9,8 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import unquote
 
-from raftsim.local_cluster import local_node, merged_events
-from raftsim.local_cluster.merged_events import HistoryEvent
+from raftsim.local_cluster import action_log, history
+from raftsim.local_cluster.history import HistoryEvent
 from raftsim.raft.roles import LEADER
 
 if TYPE_CHECKING:
@@ -23,12 +23,12 @@ OUTAGE_S: Final = 1.5  # without an answer for longer, the service counts as los
 GRADES: Final = "ABCD"  # late detection, a late repair and wrong commands cost one grade each
 FAILED: Final = "F"  # not mended
 _SWITCHES: Final = "path=/v1/raftsim/fault"  # fault requests; 'raftsim cluster' notes them as actions, too
-_STOPS: Final = (local_node.KILL, local_node.STOP)
-_HARM: Final = (*_STOPS, local_node.PAUSE, local_node.WIPE, local_node.ISOLATE)
+_STOPS: Final = (action_log.KILL, action_log.STOP)
+_HARM: Final = (*_STOPS, action_log.PAUSE, action_log.WIPE, action_log.ISOLATE)
 _DONE: Final = {
-    local_node.START: "started", local_node.STOP: "stopped", local_node.KILL: "killed", local_node.RESTART: "restarted",
-    local_node.PAUSE: "paused", local_node.RESUME: "resumed", local_node.WIPE: "wiped", local_node.READDRESS: "moved",
-    local_node.ISOLATE: "isolated", local_node.HEAL: "healed the links, asked through",
+    action_log.START: "started", action_log.STOP: "stopped", action_log.KILL: "killed", action_log.RESTART: "restarted",
+    action_log.PAUSE: "paused", action_log.RESUME: "resumed", action_log.WIPE: "wiped", action_log.READDRESS: "moved",
+    action_log.ISOLATE: "isolated", action_log.HEAL: "healed the links, asked through",
 }  # fmt: skip
 
 
@@ -67,12 +67,12 @@ def debrief(course: Course, moments: Sequence[HistoryEvent], ended: float, mark:
     began, lines, wrong = course.broken, [(0.0, re.sub(r" \(as \S+\)$", "", text)) for text in course.told], 0
     detected: float | None = None
     # A server reads its peers.json when it starts, so the trainee had to stop it first.
-    recovered = {moment.node: moment.time for moment in moments if moment.what == merged_events.RECOVERY}
+    recovered = {moment.node: moment.time for moment in moments if moment.what == history.RECOVERY}
     for moment in moments:
         since = round(moment.time - began, 1)
         if not began < moment.time <= ended or mark in moment.detail or _SWITCHES in moment.detail:
             continue
-        if moment.what in (merged_events.REQUEST, *_DONE) and detected is None and not unseen:
+        if moment.what in (history.REQUEST, *_DONE) and detected is None and not unseen:
             detected = since
             lines.append((since, "first look"))
         if text := _text(moment):
@@ -107,11 +107,11 @@ def _text(moment: HistoryEvent) -> str:
     """The line for an action, a request for a change, or a new leader; "" for any other event."""
     if moment.what in _DONE:
         return f"{_DONE[moment.what]} {moment.node}"
-    if moment.what == merged_events.RECOVERY:
+    if moment.what == history.RECOVERY:
         return f"{moment.node} started from its peers.json"
-    if moment.what == merged_events.ROLE:
+    if moment.what == history.ROLE:
         return f"{moment.node} leads" if moment.detail == LEADER else ""
-    if moment.what == merged_events.REQUEST and not moment.detail.startswith(("GET ", "HEAD ")):
+    if moment.what == history.REQUEST and not moment.detail.startswith(("GET ", "HEAD ")):
         return f"asked {moment.node}: " + unquote(re.sub(r"path=(\S+) status=(\d+)", r"\1 -> \2", moment.detail))
     return ""
 

@@ -14,9 +14,9 @@ from typing import Any, Final
 from raftsim.agent.process import RUNNING
 from raftsim.local_cluster.cluster import LocalCluster, entry_point, remove_abandoned
 from raftsim.local_cluster.credentials import NO_CREDENTIALS
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import ProductNode
-from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.products.programs import adapter_of
 from raftsim.report.story import HARMLESS
 from raftsim.scenario import runner

@@ -131,7 +131,8 @@ def _local_cluster(address: str) -> LocalCluster | None:
     """The local cluster of raftsim's own servers that has one with this HTTP address."""
     from raftsim.local_cluster.cluster import LocalCluster
     from raftsim.local_cluster.cluster_spec import load_plan
-    from raftsim.local_cluster.state_folder import ClusterError, cluster_dir, cluster_names
+    from raftsim.local_cluster.errors import ClusterError
+    from raftsim.local_cluster.state_folder import cluster_dir, cluster_names
 
     for name in cluster_names():
         with suppress(ClusterError):

@@ -9,8 +9,8 @@ from typing import Any, Final
 
 from raftsim.agent.process import RUNNING
 from raftsim.local_cluster.cluster_spec import BEHIND
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.product_node import FAILURES, REQUEST_S, Answer, Member, ProductNode, RaftState
-from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.raft.roles import FOLLOWER, LEADER
 
 _NOT_YET: Final = (b"unhealthy cluster", b"in sync with leader")

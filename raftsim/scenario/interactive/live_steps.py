@@ -10,10 +10,10 @@ from typing import Final, NamedTuple
 
 from raftsim.agent.process import DEAD, PAUSED
 from raftsim.base.errors import Refused
-from raftsim.local_cluster import local_node
+from raftsim.local_cluster import action_log
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_faults import CUT, LinkFaults, link_faults
-from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.scenario.interactive.recorded_steps import cluster_of
 from raftsim.scenario.interactive.user_steps import NAME, InteractiveSteps
 from raftsim.scenario.language.read_scenario import headed
@@ -96,7 +96,7 @@ class LiveInteractiveSteps:
             self._seen = seen(self._cluster, link_faults(self._cluster))
         isolated = {fault.server for fault in table.of("links") if fault.server}
         for name in sorted(isolated - now.isolated):  # the cluster itself records the other actions
-            local_node.note(self._cluster.directory, local_node.Action(time.time(), local_node.ISOLATE, name))
+            action_log.note(self._cluster.directory, action_log.Action(time.time(), action_log.ISOLATE, name))
         return reply
 
 

@@ -13,8 +13,8 @@ from typing import Any, Final
 
 from raftsim.agent.process import DEAD, RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import write_whole
-from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.server.faults.clock_model import TRUE, ClockModel
 from raftsim.server.faults.fault_json import plain_model
 from raftsim.server.faults.link_model import Link, NetworkModel

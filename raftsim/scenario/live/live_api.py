@@ -9,9 +9,9 @@ from http.client import HTTPException
 from urllib.parse import parse_qsl
 
 from raftsim.local_cluster.credentials import Credentials
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import FAILURES, Answer, ProductNode
-from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.scenario.model.operator_calls import OUTCOME, Call, Reply, outcome_of
 from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, UNREACHABLE
 from raftsim.server.status_types import ServerStatus

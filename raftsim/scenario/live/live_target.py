@@ -18,8 +18,8 @@ from raftsim.agent.import_state_machine import NamedMachine, absolute, import_st
 from raftsim.agent.process import DEAD, RUNNING, poll_until
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import MACHINE, ClusterSpec
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.product_node import ProductNode
-from raftsim.local_cluster.state_folder import ClusterError
 from raftsim.products.programs import adapter_of
 from raftsim.raft.roles import LEADER
 from raftsim.scenario.live.live_api import STATUS_TIMEOUT_S, StatusReader, call

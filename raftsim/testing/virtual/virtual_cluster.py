@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.local_cluster.cluster_status import NodeStatus
-from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.raft.quorum import vote_result
 from raftsim.raft.roles import FOLLOWER
 from raftsim.server.faults.delays import Uniform

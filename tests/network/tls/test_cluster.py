@@ -14,7 +14,7 @@ import pytest
 from raftsim.client import Client, ClientTls
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
-from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.pem_files import issuing
 from raftsim.network.wire.refusal import encode_refusal

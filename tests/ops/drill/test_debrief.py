@@ -6,10 +6,10 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.local_cluster import local_node, merged_events
+from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan
-from raftsim.local_cluster.merged_events import HistoryEvent
+from raftsim.local_cluster.history import HistoryEvent
 from raftsim.ops.drill.debrief import debrief, summary_lines
 from raftsim.ops.drill.session import MARK, Course
 from raftsim.ops.record_cluster import ScenarioFromLog
@@ -18,9 +18,9 @@ from raftsim.scenario.language.load import load
 
 PLAN = Plan(ClusterSpec(), tuple(NodePlan(f"n{i}", f"id{i}", 4000 + i, 5000 + i, "") for i in (1, 2, 3, 4)))
 BEGIN = [
-    HistoryEvent(0.1, merged_events.MEMBERS, "n1", "index=1 voters=id1,id2,id3"),
-    HistoryEvent(1.0, merged_events.ROLE, "n1", "leader"),
-    *(HistoryEvent(1.1, local_node.START, name) for name in ("n1", "n2", "n3")),
+    HistoryEvent(0.1, history.MEMBERS, "n1", "index=1 voters=id1,id2,id3"),
+    HistoryEvent(1.0, history.ROLE, "n1", "leader"),
+    *(HistoryEvent(1.1, action_log.START, name) for name in ("n1", "n2", "n3")),
 ]
 
 
@@ -33,11 +33,11 @@ def told(*moments: HistoryEvent) -> list[str]:
 
 def test_recorded_steps_keep_names_and_leaders() -> None:
     assert told(
-        HistoryEvent(5.0, local_node.KILL, "n1"),
-        HistoryEvent(6.0, merged_events.ROLE, "n3", "candidate"),
-        HistoryEvent(6.1, merged_events.ROLE, "n3", "leader"),
-        HistoryEvent(9.0, local_node.RESTART, "n1"),
-        HistoryEvent(90.0, local_node.PAUSE, "n2"),
+        HistoryEvent(5.0, action_log.KILL, "n1"),
+        HistoryEvent(6.0, history.ROLE, "n3", "candidate"),
+        HistoryEvent(6.1, history.ROLE, "n3", "leader"),
+        HistoryEvent(9.0, action_log.RESTART, "n1"),
+        HistoryEvent(90.0, action_log.PAUSE, "n2"),
     ) == [
         "until {'leader': 'one'}",
         "transfer n1",
@@ -56,14 +56,14 @@ def test_recorded_steps_keep_names_and_leaders() -> None:
 def test_membership_changes_are_recorded() -> None:
     transfer = "PUT path=/v1/operator/raft/transfer-leadership?address=127.0.0.1%3A5002 status="
     story = told(
-        HistoryEvent(2.0, merged_events.REQUEST, "n1", f"{transfer}500"),
-        HistoryEvent(3.0, merged_events.REQUEST, "n1", f"{transfer}200"),
-        HistoryEvent(3.1, merged_events.ROLE, "n1", "follower"),
-        HistoryEvent(3.2, merged_events.ROLE, "n2", "leader"),
-        HistoryEvent(4.2, merged_events.MEMBERS, "n2", "index=7 voters=id1,id2,id3 non-voters=id4"),
-        HistoryEvent(5.2, merged_events.MEMBERS, "n2", "index=8 voters=id2,id3,id4 outgoing=id1,id2,id3"),
-        HistoryEvent(5.2, merged_events.MEMBERS, "n2", "index=9 voters=id2,id3,id4"),
-        HistoryEvent(5.2, merged_events.MEMBERS, "n3", "index=7 voters=id1,id2,id3 non-voters=id4"),
+        HistoryEvent(2.0, history.REQUEST, "n1", f"{transfer}500"),
+        HistoryEvent(3.0, history.REQUEST, "n1", f"{transfer}200"),
+        HistoryEvent(3.1, history.ROLE, "n1", "follower"),
+        HistoryEvent(3.2, history.ROLE, "n2", "leader"),
+        HistoryEvent(4.2, history.MEMBERS, "n2", "index=7 voters=id1,id2,id3 non-voters=id4"),
+        HistoryEvent(5.2, history.MEMBERS, "n2", "index=8 voters=id2,id3,id4 outgoing=id1,id2,id3"),
+        HistoryEvent(5.2, history.MEMBERS, "n2", "index=9 voters=id2,id3,id4"),
+        HistoryEvent(5.2, history.MEMBERS, "n3", "index=7 voters=id1,id2,id3 non-voters=id4"),
     )
     assert story == [
         "transfer n2",
@@ -79,7 +79,7 @@ def test_membership_changes_are_recorded() -> None:
 def test_a_pause_is_never_shorter_than_it_was() -> None:
     times = (2.0, 2.003, 2.103, 2.2031, 3.4)
     story = told(
-        *(HistoryEvent(time_s, (local_node.PAUSE, local_node.RESUME)[i % 2], "n2") for i, time_s in enumerate(times))
+        *(HistoryEvent(time_s, (action_log.PAUSE, action_log.RESUME)[i % 2], "n2") for i, time_s in enumerate(times))
     )
     assert story[3:] == [
         "pause n2", "run 100ms", "resume n2", "run 100ms", "pause n2", "run 100ms", "resume n2", "run 1.2s", "pause n2"
@@ -87,22 +87,20 @@ def test_a_pause_is_never_shorter_than_it_was() -> None:
 
 
 def test_steps_without_a_counterpart_are_named_and_the_length_is_limited() -> None:
-    other = HistoryEvent(
-        2.0, merged_events.REQUEST, "n1", "PUT path=/v1/operator/autopilot/configuration?cas=3 status=200"
-    )
+    other = HistoryEvent(2.0, history.REQUEST, "n1", "PUT path=/v1/operator/autopilot/configuration?cas=3 status=200")
     assert ScenarioFromLog(PLAN, [*BEGIN, other]).left_out == ["PUT /v1/operator/autopilot/configuration"]
-    endless = [HistoryEvent(2.0 + i, (local_node.PAUSE, local_node.RESUME)[i % 2], "n2") for i in range(100)]
+    endless = [HistoryEvent(2.0 + i, (action_log.PAUSE, action_log.RESUME)[i % 2], "n2") for i in range(100)]
     assert ScenarioFromLog(PLAN, [*BEGIN, *endless]).deeds == MAX_DEEDS
 
 
 def test_the_action_log_has_a_limit_and_may_be_torn(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(local_node, "MAX_BYTES", 100)
+    monkeypatch.setattr(action_log, "MAX_BYTES", 100)
     for second in range(10):
-        local_node.note(tmp_path, local_node.Action(second, local_node.KILL, "n1"))
-    found = local_node.read(tmp_path)
+        action_log.note(tmp_path, action_log.Action(second, action_log.KILL, "n1"))
+    found = action_log.read(tmp_path)
     assert 1 < len(found) < 5
     (tmp_path / "doings.jsonl").write_text('{"time": 1, "what": "kill", "node": "n1"}\n{"time": 2, "wh')
-    assert local_node.read(tmp_path) == [local_node.Action(1, local_node.KILL, "n1")]
+    assert action_log.read(tmp_path) == [action_log.Action(1, action_log.KILL, "n1")]
 
 
 @pytest.mark.slow
@@ -147,7 +145,7 @@ def test_record_a_real_cluster(
 
 def request(time: float, text: str, status: int = 200) -> HistoryEvent:
     method, path = text.split()
-    return HistoryEvent(time, merged_events.REQUEST, "n2", f"{method} path={path} status={status}")
+    return HistoryEvent(time, history.REQUEST, "n2", f"{method} path={path} status={status}")
 
 
 def test_a_debriefing() -> None:
@@ -160,11 +158,11 @@ def test_a_debriefing() -> None:
             request(161.0, "GET /v1/raftsim/status"),
             request(165.0, "GET /v1/status/leader"),
             request(170.0, "DELETE /v1/operator/raft/peer?id=x%3A1", 500),
-            HistoryEvent(171.0, local_node.KILL, "n3"),
-            HistoryEvent(180.0, local_node.RESTART, "n1"),
-            HistoryEvent(181.0, merged_events.ROLE, "n2", "leader"),
-            HistoryEvent(182.0, merged_events.ROLE, "n1", "follower"),
-            HistoryEvent(999.0, local_node.KILL, "n2"),
+            HistoryEvent(171.0, action_log.KILL, "n3"),
+            HistoryEvent(180.0, action_log.RESTART, "n1"),
+            HistoryEvent(181.0, history.ROLE, "n2", "leader"),
+            HistoryEvent(182.0, history.ROLE, "n1", "follower"),
+            HistoryEvent(999.0, action_log.KILL, "n2"),
         ],
         190.0,
         MARK,
@@ -190,13 +188,13 @@ def test_a_debriefing() -> None:
 
 def test_a_survivor_may_be_stopped_to_read_its_peers_json() -> None:
     course = Course(100.0, ["wipe others: survivor = n1, n3"], 120.0, [99.9])
-    recovery = HistoryEvent(112.0, merged_events.RECOVERY, "n2", "/x/peers.json")
-    stops = [HistoryEvent(110.0, local_node.KILL, "n2"), HistoryEvent(111.0, local_node.START, "n2")]
+    recovery = HistoryEvent(112.0, history.RECOVERY, "n2", "/x/peers.json")
+    stops = [HistoryEvent(110.0, action_log.KILL, "n2"), HistoryEvent(111.0, action_log.START, "n2")]
     found = debrief(course, [*stops, recovery], 120.0, MARK)
     assert (found.wrong, found.grade) == (0, "A")
     assert "  00:12  n2 started from its peers.json" in summary_lines(found)
     assert debrief(course, stops, 120.0, MARK).wrong == 1
-    late = HistoryEvent(113.0, local_node.KILL, "n2")
+    late = HistoryEvent(113.0, action_log.KILL, "n2")
     assert debrief(course, [*stops, recovery, late], 120.0, MARK).wrong == 1
 
 

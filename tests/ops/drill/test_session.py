@@ -15,7 +15,7 @@ import pytest
 
 from raftsim.agent.process import RUNNING
 from raftsim.cli.main import main
-from raftsim.local_cluster.merged_events import moments
+from raftsim.local_cluster.history import moments
 from raftsim.ops.drill import session as drills
 from raftsim.ops.drill.debrief import debrief
 from raftsim.ops.drill.session import DRILLS, MARK, Drill, NoDrill, broken_by, is_well

@@ -15,7 +15,7 @@ from raftsim.cli.commands.fidelity import _cells
 from raftsim.local_cluster import product_node
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
-from raftsim.local_cluster.state_folder import ClusterError
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.machine.variable_commands import put_command
 from raftsim.measure.product_fidelity import Course
 from raftsim.products.programs import adapter_of

@@ -1,0 +1,50 @@
+"""The trace inside a report: complete, an excerpt, or none."""
+
+from __future__ import annotations
+
+import gzip
+from collections import Counter
+from pathlib import Path
+
+import pytest
+
+from raftsim.report import recording as recordings
+from raftsim.report.recording import recording
+from raftsim.trace.events import DELIVER, SEND
+from raftsim.trace.excerpt import excerpt
+from tests.trace import runs
+
+
+def test_a_small_trace_is_complete(trace: Path) -> None:
+    found = recording(str(trace))
+    assert found is not None
+    assert found.whole
+    assert gzip.decompress(found.packed) == gzip.decompress(trace.read_bytes())
+
+
+@pytest.mark.slow
+def test_a_large_trace_becomes_an_excerpt(trace: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(recordings, "MOST_BYTES", trace.stat().st_size * 3 // 4)
+    found = recording(str(trace))
+    assert found is not None
+    assert not found.whole
+    assert gzip.decompress(found.packed).decode().splitlines() == list(excerpt(str(trace)))
+    monkeypatch.setattr(recordings, "MOST_BYTES", 1000)
+    assert recording(str(trace)) is None
+
+
+def test_an_excerpt_is_a_trace(trace: Path, tmp_path: Path) -> None:
+    """An excerpt lacks only messages. Deliveries have their send, and elections their votes."""
+    path = tmp_path / "excerpt.jsonl"
+    path.write_text("".join(f"{line}\n" for line in excerpt(str(trace))))
+    whole, part = runs.read(trace), runs.read(path)
+    kinds, kept = Counter(record.kind for record in whole), Counter(record.kind for record in part)
+    assert kept[SEND] < kinds[SEND] / 2
+    assert {kind for kind in kinds if kept[kind] < kinds[kind]} <= {SEND, DELIVER, "drop", "duplicate"}
+    for record in part:
+        cause = part[record.cause - 1] if record.cause else None
+        if record.kind == DELIVER and cause is not None and cause.kind == SEND:
+            assert cause.fields == record.fields
+        if record.kind == "role" and record.fields["role"] == "leader":
+            assert cause is not None
+            assert cause.kind == DELIVER
