@@ -21,8 +21,18 @@ class Violation:
     sentence: str
     shown: int = 0
 
+    @property
+    def detail(self) -> str:
+        """The time and the description, without the name of the invariant."""
+        return f"at {self.time:.6f} s: {self.sentence}"
+
     def __str__(self) -> str:
-        return f"{self.invariant}, at {self.time:.6f} s: {self.sentence}"
+        return f"{self.invariant}, {self.detail}"
+
+
+def violation_message(invariant: str, detail: str) -> str:
+    """Return the message of a run that violated an invariant. Failure signatures rely on its one format."""
+    return f"invariant {invariant}, {detail}"
 
 
 class InvariantViolated(AssertionError):

@@ -26,7 +26,7 @@ from raftsim.server.faults.link_model import CUT, DOWN
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.requests import LINK_LOST, NOT_LEADER, OK, REFUSED, UNKNOWN, UNREACHABLE, Outcome
 from raftsim.sim.server_clock import SimClock
-from raftsim.sim.simulation import PendingOutcome
+from raftsim.sim.simulation import PendingOutcome, notify
 from raftsim.trace import events
 from raftsim.trace.event_json import compact
 from raftsim.trace.events import Event
@@ -70,11 +70,7 @@ class UserHost:
 
     def emit(self, kind: str, subject: object) -> None:
         """Call the listeners with an event of this server."""
-        listeners = self._listeners[kind]
-        if listeners:
-            event = Event(self._timeline.now, self.name, kind, subject)
-            for listener in listeners:
-                listener(event)
+        notify(self._listeners[kind], self._timeline.now, self.name, kind, subject)
 
     # life and death
 

@@ -8,6 +8,7 @@ from time import perf_counter
 from typing import TYPE_CHECKING, Final, Protocol
 
 from raftsim.check import UNKNOWN, Judgement
+from raftsim.check.violation import violation_message
 from raftsim.scenario.language.load import drawn
 from raftsim.scenario.language.python_scenario import error_text, line_in
 from raftsim.scenario.model.scenario_model import Scenario
@@ -73,7 +74,7 @@ async def play(scenario: Scenario, context: RunContext, before_step: Callable[[]
             report.judge = ""
     except InvariantBroken as broken:
         report.verdict = VIOLATED
-        report.problem = f"invariant {broken}"
+        report.problem = violation_message(broken.violation.invariant, broken.violation.detail)
         report.violation = broken.violation
         report.judge = broken.violation.invariant
     except TargetError as error:

@@ -16,7 +16,7 @@ from typing import Any, Final, Protocol
 
 from raftsim.server.faults.link_model import CUT, LinkModel
 from raftsim.server.peer_messages import Packet
-from raftsim.sim.simulation import Simulation
+from raftsim.sim.simulation import Simulation, notify
 from raftsim.trace.events import CRASH, DELIVER, SEND, Event
 
 # kinds of packets
@@ -52,8 +52,7 @@ class Client:
         self._simulation = simulation
 
     def emit(self, kind: str, subject: object) -> None:
-        for listener in self._simulation.listeners[kind]:
-            listener(Event(self._simulation.now, self.id, kind, subject))
+        notify(self._simulation.listeners[kind], self._simulation.now, self.id, kind, subject)
 
     def run_external(self, act: Callable[[], None]) -> None:
         act()

@@ -43,7 +43,7 @@ from raftsim.trace.file import Header, TraceWriter
 from tests.check.story import BREAKING, Story, command
 from tests.check.test_all_checkers import MODULES
 from tests.check.test_logs import commit_index_falls, term_falls
-from tests.check.test_messages import leader_takes_more_when_some_is_committed
+from tests.check.test_queues import leader_takes_more_when_some_is_committed
 from tests.grader.planted_bugs import MY_RAFT
 
 ROOM, REQUESTS = 10, 2  # the limits in the traces of tests/check

@@ -11,10 +11,29 @@ from raftsim.raft.messages import TimeoutNow
 from raftsim.raft.roles import LEADER
 from raftsim.server.requests import Command, Outcome, Query
 from raftsim.trace.events import OUTCOME, READ, REQUEST
-from tests.check import test_commitment, test_elections, test_logs, test_messages
+from tests.check import (
+    test_commitment,
+    test_elections,
+    test_logs,
+    test_membership,
+    test_messages,
+    test_queues,
+    test_reads,
+    test_server_errors,
+)
 from tests.check.story import BREAKING, Story, command, meta
 
-MODULES = (test_commitment, test_elections, test_logs, test_messages)  # an import registers their traces
+# Importing them registers their traces.
+MODULES = (
+    test_commitment,
+    test_elections,
+    test_logs,
+    test_messages,
+    test_membership,
+    test_queues,
+    test_reads,
+    test_server_errors,
+)
 
 
 def test_a_server_that_contradicts_itself_is_named_once() -> None:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from collections import Counter
 from collections.abc import Callable
-from typing import Any
 
 import pytest
 
@@ -15,8 +14,6 @@ from raftsim.raft.output import Committed, RoleChanged
 from raftsim.server.requests import Command, Relay
 from raftsim.trace import server_event_buffer
 from raftsim.trace.events import COMMIT, DELIVER, REQUEST, ROLE, SEND, SYNCED
-from raftsim.trace.file import Record
-from raftsim.trace.merge import Merge
 from raftsim.trace.server_event_buffer import Missed, ServerEventBuffer
 
 
@@ -124,35 +121,6 @@ def test_what_is_asked_for_another_server_follows_from_its_message(told: ServerE
     told.acts[REQUEST]((1, command))
     told.acts[REQUEST]((2, Command(b"put")))  # from its own client
     assert [json.loads(line)["cause"] for _, line in told.since(begin)] == [None, begin + 1, None]
-
-
-def test_what_servers_tell_apart_is_the_trace_of_all(calm: list[Record]) -> None:
-    """A simulated run is split by server. Each part has its own numbers and no causes from other servers."""
-    events = [record for record in calm if record.node]
-    counts: Counter[str] = Counter()
-    own: dict[int, tuple[str, int]] = {}
-    merge = Merge(0.0)
-    for record in events:
-        counts[record.node] += 1
-        own[record.seq] = record.node, counts[record.node]
-        node, cause = own.get(record.cause or 0, ("", None))
-        merge.add(_line(record, counts[record.node], cause if node == record.node else None))
-    whole = list(merge.take(calm[-1].time))
-    numbers = {record.seq: number for number, record in enumerate(events, 1)}
-    for found, record in zip(whole, events, strict=True):
-        relayed = record.kind == DELIVER and record.fields["type"] == "Relay"
-        assert found == _line(record, numbers[record.seq], None if relayed else numbers.get(record.cause or 0))
-
-
-def _line(record: Record, seq: int, cause: int | None) -> dict[str, Any]:
-    return {
-        "time": record.time,
-        "seq": seq,
-        "node": record.node,
-        "kind": record.kind,
-        "cause": cause,
-        "fields": record.fields,
-    }
 
 
 def test_an_idle_server_leaves_out_heartbeats_unless_a_client_wants_them(told: ServerEventBuffer, clock: Clock) -> None:

@@ -18,18 +18,36 @@ IGNORED: Final = frozenset(
     {
         # of a server
         "__weakref__",
-        "settings", "rng", "started", "leader_contact", "election_deadline", "heartbeat_deadline", "transfer_deadline",
-        "deadline", "timeout_deadline",
-        "round", "round_began", "old_rounds", "announced", "last_election", "refusals", "uncommitted_bytes",
-        "outbox", "messages_after_sync", "events",
+        "settings",
+        "rng",
+        "started",
+        "leader_contact",
+        "election_deadline",
+        "heartbeat_deadline",
+        "transfer_deadline",
+        "deadline",
+        "timeout_deadline",
+        "round",
+        "round_began",
+        "old_rounds",
+        "announced",
+        "last_election",
+        "refusals",
+        "uncommitted_bytes",
+        "outbox",
+        "messages_after_sync",
+        "events",
         # of a follower's progress
-        "contact", "chunk_asked", "catch_up", "inflight_bytes",
+        "contact",
+        "chunk_asked",
+        "catch_up",
+        "inflight_bytes",
         # of a message
         "reason",
         # of the disk: the number of writes
         "last_seq",
     }
-)  # fmt: skip
+)
 Frozen = Hashable
 
 

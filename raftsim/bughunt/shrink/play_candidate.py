@@ -31,6 +31,7 @@ class Played:
     seed: int
     judge: str
     reason: str
+    problem: str  # `reason` without the cluster state
     step: int | None
     demand: str
     account: tuple[str, ...]
@@ -40,7 +41,7 @@ class Played:
     @property
     def signature(self) -> str:
         """See `seed_result.signature`: a sweep groups failures by it."""
-        return signature(self.judge, self.reason)
+        return signature(self.judge, self.problem)
 
 
 Play = Callable[[str, int], Played | None]  # the text of a scenario, a seed -> None: the text is no scenario
@@ -68,6 +69,7 @@ def play(text: str, seed: int) -> Played | None:
         seed=seed,
         judge=report.judge if violated else "",
         reason=report.reason if violated else "",
+        problem=report.problem if violated else "",
         step=step,
         demand=demand,
         account=tuple(account),

@@ -18,6 +18,7 @@ from raftsim.bughunt.sweep.seed_result import signature
 from raftsim.check.client_history.client_guarantees import DURABILITY as LOST
 from raftsim.check.client_history.client_guarantees import HISTORY_RULES
 from raftsim.check.ddmin import ddmin
+from raftsim.check.violation import violation_message
 from raftsim.scenario.language.read_steps import MAX_STEPS
 from raftsim.scenario.language.yaml_output import Step, write
 
@@ -109,13 +110,13 @@ class SwarmShrinker:
         result = run(self._runner)
         if result is None or result.judge != self.judge:
             return None
-        same = self.judge in OF_THE_END.values() or signature(result.judge, result.reason) == self._signature
+        same = self.judge in OF_THE_END.values() or result.signature == self._signature
         return result if same and self._runner.is_to_blame(self.judge, run) else None
 
 
 def _signature(recording: Recording) -> str:
     judge = OF_THE_END.get(recording.judge, recording.judge)
-    return signature(judge, f"invariant {judge}, {recording.text}")
+    return signature(judge, violation_message(judge, recording.text))
 
 
 def first_that_replays(

@@ -9,8 +9,9 @@ from typing import Any, Final
 from raftsim.bughunt.shrink.swarm_recording import LEAD, MERGED, Act
 from raftsim.bughunt.swarm import cluster_queries, final_repair
 from raftsim.bughunt.swarm.cluster_queries import raft_of, wipeable
+from raftsim.bughunt.sweep.seed_result import signature
 from raftsim.check.client_history.client_guarantees import DURABILITY as LOST
-from raftsim.check.violation import InvariantViolated
+from raftsim.check.violation import InvariantViolated, violation_message
 from raftsim.machine.variable_commands import put_command
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import Document, write
@@ -46,6 +47,11 @@ class Replayed:
     reason: str
     acts: tuple[Act, ...]
 
+    @property
+    def signature(self) -> str:
+        """See `seed_result.signature`."""
+        return signature(self.judge, self.reason)
+
 
 Replay = Callable[[Document, Sequence[Act], int, str], Replayed]
 
@@ -67,7 +73,8 @@ def replay(head: Document, acts: Sequence[Act], seed: int, judge: str) -> Replay
             done += [act for act in mending(world) if perform(world, act)]
             failed = _end(world)
     except InvariantViolated as violated:
-        failed, reason = violated.violation.invariant, f"invariant {violated.violation}"
+        failed = violated.violation.invariant
+        reason = violation_message(failed, violated.violation.detail)
     return Replayed(seed, failed, reason, tuple(done))
 
 

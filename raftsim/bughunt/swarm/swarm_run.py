@@ -25,7 +25,7 @@ from raftsim.bughunt.swarm.slow_network import fail_over_on_slow_network
 from raftsim.bughunt.swarm.stale_data import maybe_restart_with_stale_data
 from raftsim.check import UNKNOWN, Map, linearizable
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, freshness, lost_writes
-from raftsim.check.violation import InvariantViolated, Violation
+from raftsim.check.violation import InvariantViolated, Violation, violation_message
 from raftsim.machine.base import Machine
 from raftsim.server.requests import OK, TransferLeadership
 from raftsim.sim.clients import Clients, Load
@@ -108,7 +108,7 @@ def play_traced(
         run = Run(seed, [trace], machine=machine)
         ending = run.play(for_s)
         broken = ending.verdict == "violated"
-        reason = f"invariant {ending.judge}, {ending.text}" if broken else ending.text
+        reason = violation_message(ending.judge, ending.text) if broken else ending.text
         trace.end(ending.verdict, reason, run.world.judged)
     return ending, next(iter(run.world.violations), None)
 
@@ -159,7 +159,7 @@ class Run:
             violation = violated.violation
             verdict = "violated"
             judge = violation.invariant
-            text = f"at {violation.time:.6f} s: {violation.sentence}"
+            text = violation.detail
             if beyond := self.storm.losses.beyond:
                 verdict = "unrecoverable"
                 text = f"{beyond}; {text}"

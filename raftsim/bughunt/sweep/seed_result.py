@@ -13,7 +13,6 @@ VACUOUS: Final = "vacuous"  # the run proves nothing, or could not be decided
 BLOCKED: Final = "blocked"  # a membership change blocked the cluster, and no leader could have avoided that
 
 _SHOWN: Final = 160  # characters of a signature
-_STATE: Final = "; there is: "  # the rest of the text describes the cluster at that moment
 _QUOTED: Final = re.compile(r"b?'(?:[^'\\]|\\.)*'|b?\"(?:[^\"\\]|\\.)*\"")
 _NAME: Final = re.compile(
     r"\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b"  # an id in raft protocol 3
@@ -42,20 +41,26 @@ class Result:
     virtual_s: float = 0.0
     digest: str = ""
     wall_s: float = 0.0
+    problem: str | None = None  # `text` without the cluster state, if it has one; not part of the JSON
 
     @property
     def signature(self) -> str:
         """The judge, and the text without the details that differ between two seeds with the same bug."""
-        return signature(self.judge, self.text)
+        return signature(self.judge, self.text if self.problem is None else self.problem)
 
     def plain(self) -> dict[str, Any]:
         """The result as JSON values."""
-        return {"schema": "raftsim.seed/1", "signature": self.signature, **asdict(self)}
+        values = asdict(self)
+        del values["problem"]
+        return {"schema": "raftsim.seed/1", "signature": self.signature, **values}
 
 
 def signature(judge: str, text: str) -> str:
-    """`judge: text` in one line, with `#` for every number, name, id and quoted value, or a row of them, even none."""
-    text = " ".join(text.partition(_STATE)[0].split())
+    """`judge: text` in one line, with `#` for every number, name, id and quoted value, or a row of them, even none.
+
+    Pass a `text` without the cluster state, which differs between runs with the same bug.
+    """
+    text = " ".join(text.split())
     text = _RUN.sub("#", _NAME.sub("#", _QUOTED.sub("#", text))).replace("()", "(#)")
     whole = f"{judge}: {text}"
     return whole if len(whole) <= _SHOWN else f"{whole[: _SHOWN - 1]}…"

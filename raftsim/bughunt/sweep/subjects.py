@@ -24,7 +24,6 @@ from raftsim.scenario.steps import run_report as reports
 SWARM: Final = "swarm"
 EXCEPTION: Final = "exception"
 _VERDICTS: Final = {reports.PASS: PASS, reports.VIOLATED: FAILED}  # a run with another verdict proves nothing
-_INVARIANT: Final = "invariant "
 
 
 class Subject(Protocol):
@@ -124,16 +123,15 @@ class Story:
         coverage = Coverage()
         scenario = _parsed(self.text, self.file)
         report = player(self.mutant)(scenario, seed, lambda _: None, [coverage.observe])
-        invariant = report.reason.startswith(_INVARIANT)
         judge = (report.judge or report.verdict) if report.reason else ""
-        if report.line and not invariant:
+        if report.line and report.violation is None:
             judge += f", line {report.line}"
-        text = report.reason.removeprefix(f"{_INVARIANT}{report.judge}, ")
         return Result(
             seed,
             _VERDICTS.get(report.verdict, VACUOUS),
             judge=judge,
-            text=text,
+            text=reports.with_state(report.detail, report.state),
+            problem=report.detail,
             facts=dict(sorted(coverage.seen.items())),
             events=report.events or 0,
             virtual_s=report.virtual_s or 0.0,

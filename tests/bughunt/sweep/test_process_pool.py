@@ -14,10 +14,9 @@ from pathlib import Path
 import pytest
 
 from raftsim.agent.process import ProcessId
-from raftsim.bughunt.sweep.named_executors import BadExecutor, executor_of
+from raftsim.bughunt.sweep.named_executors import executor_of
 from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
-from raftsim.bughunt.sweep.saved_state import BadState, Folder
-from raftsim.bughunt.sweep.seed_result import FAILED, PASS, Result
+from raftsim.bughunt.sweep.seed_result import FAILED
 from raftsim.bughunt.sweep.subjects import Story, Subject, Swarm
 from raftsim.bughunt.sweep.tally import Tally
 from tests.bughunt.sweep import planted
@@ -80,50 +79,6 @@ def test_an_interruption_cancels_waiting_jobs() -> None:
     with pytest.raises(KeyboardInterrupt):
         spread(CRASH, range(1_000_000), planted.interrupted(), 2, tally.add)
     assert tally.done == set(range(4))
-
-
-@pytest.mark.parametrize(
-    ("name", "why"),
-    [
-        ("nothing", "neither dask://HOST:PORT nor module:factory"),
-        (":factory", "neither"),
-        ("no.such.module:x", "cannot import no.such.module: ModuleNotFoundError"),
-        ("tests.bughunt.sweep.planted:absent", "has no factory called absent"),
-        ("tests.bughunt.sweep.planted:failing", "it failed: OSError: no workers today"),
-        ("tests.bughunt.sweep.planted:nothing", "it made a object, which is no concurrent.futures.Executor"),
-    ],
-)
-def test_an_invalid_executor_is_refused(name: str, why: str) -> None:
-    with pytest.raises(BadExecutor, match=why), executor_of(name):
-        pass
-
-
-def test_dask_that_is_not_installed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(__import__("sys").modules, "distributed", None)
-    with pytest.raises(BadExecutor, match="pip install"), executor_of("dask://127.0.0.1:1"):
-        pass
-
-
-@pytest.mark.parametrize("text", ["", "[]", "{}", '{"schema": 1, "sweep": {}, "tally": {"done": 3}}', "\x00"])
-def test_a_damaged_state_is_refused(tmp_path: Path, text: str) -> None:
-    folder = Folder(tmp_path, SHORT, range(3))
-    (tmp_path / "state.json").write_text(text)
-    with pytest.raises(BadState, match="not the state of a sweep"):
-        folder.load()
-
-
-def test_the_state_of_another_sweep_is_refused(tmp_path: Path) -> None:
-    tally = Tally()
-    tally.add(Result(0, PASS))
-    Folder(tmp_path, SHORT, range(3)).save(tally)
-    assert Folder(tmp_path, SHORT, range(3)).load().done == {0}
-    for subject, seeds, what in (
-        (SHORT, range(4), "seeds"),
-        (Swarm(5.0), range(3), "storm_s"),
-        (CRASH, range(3), "text"),
-    ):
-        with pytest.raises(BadState, match=f"differs in: .*{what}"):
-            Folder(tmp_path, subject, seeds).load()
 
 
 def _plain(tally: Tally) -> object:

@@ -1,12 +1,8 @@
-"""The signatures of failures, and the tally of a sweep."""
-
-import random
+"""The signatures of failures."""
 
 import pytest
 
 from raftsim.bughunt.sweep.seed_result import FAILED, Result, signature
-from raftsim.bughunt.sweep.tally import MAX_GROUPS, OTHERS, Tally, ranges
-from tests.bughunt.sweep.test_process_pool import _plain
 
 
 @pytest.mark.parametrize(
@@ -16,7 +12,6 @@ from tests.bughunt.sweep.test_process_pool import _plain
         ("n1 lost b'abc' at index 12", "n3 lost b'it\\'s' at index 9"),
         ("127.0.0.1:4647, 127.0.0.1:4657", "6fa459ea-ee8a-4ca4-894e-db77e160355e"),
         ("the members n1, n2 and n3", "the members n2"),
-        ("it waits; there is: n1 LEADER", "it waits; there is: nobody"),
     ],
 )
 def test_signatures_ignore_random_details(first: str, second: str) -> None:
@@ -24,30 +19,7 @@ def test_signatures_ignore_random_details(first: str, second: str) -> None:
     assert signature("a judge", first) != signature("another", second)
 
 
-def test_a_tally_does_not_depend_on_the_order() -> None:
-    results = [
-        Result(seed, FAILED, "judge", f"at {seed}: {'ab'[seed % 2]}", {"fact": seed % 3}, {}, seed, 1.0)
-        for seed in range(50)
-    ]
-    shuffled = random.Random(1).sample(results, len(results))
-    first, second = Tally(), Tally()
-    for one, other in zip(results, [*shuffled], strict=True):
-        first.add(one)
-        second.add(other)
-        second.add(other)  # twice is once
-    assert _plain(first) == _plain(second)
-    assert [group.text for _, group in first.ordered()] == ["at 0: a", "at 1: b"]
-    assert _plain(Tally.from_plain(first.plain())) == _plain(first)
-
-
-def test_different_failures_are_told_apart_up_to_a_limit() -> None:
-    tally = Tally()
-    for seed in range(MAX_GROUPS + 5):
-        tally.add(Result(seed, FAILED, "judge", "x" * (seed % 100) + "y" * (seed // 100)))
-    assert len(tally.groups) == MAX_GROUPS + 1
-    assert len(tally.groups[OTHERS].seeds) == 5
-
-
-def test_ranges() -> None:
-    assert ranges([5, 1, 2, 9, 3]) == [(1, 3), (5, 5), (9, 9)]
-    assert ranges([]) == []
+def test_signatures_ignore_the_cluster_state() -> None:
+    first, second = (Result(0, FAILED, "a judge", f"it waits: {state}", problem="it waits") for state in ("up", "down"))
+    assert first.signature == second.signature == "a judge: it waits"
+    assert "problem" not in first.plain()

@@ -1,5 +1,5 @@
 /**
- * The faults of servers and links that are in force, computed from `fault` events. Pure; `trace/state_so_far.py` does the
+ * The faults of servers and links that are in force, computed from `fault` events. Pure; `trace/active_faults.py` does the
  * same.
  */
 

@@ -1,0 +1,35 @@
+"""State files from which a sweep must not resume."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from raftsim.bughunt.sweep.saved_state import BadState, Folder
+from raftsim.bughunt.sweep.seed_result import PASS, Result
+from raftsim.bughunt.sweep.subjects import Swarm
+from raftsim.bughunt.sweep.tally import Tally
+from tests.bughunt.sweep.test_process_pool import CRASH, SHORT
+
+
+@pytest.mark.parametrize("text", ["", "[]", "{}", '{"schema": 1, "sweep": {}, "tally": {"done": 3}}', "\x00"])
+def test_a_damaged_state_is_refused(tmp_path: Path, text: str) -> None:
+    folder = Folder(tmp_path, SHORT, range(3))
+    (tmp_path / "state.json").write_text(text)
+    with pytest.raises(BadState, match="not the state of a sweep"):
+        folder.load()
+
+
+def test_the_state_of_another_sweep_is_refused(tmp_path: Path) -> None:
+    tally = Tally()
+    tally.add(Result(0, PASS))
+    Folder(tmp_path, SHORT, range(3)).save(tally)
+    assert Folder(tmp_path, SHORT, range(3)).load().done == {0}
+    for subject, seeds, what in (
+        (SHORT, range(4), "seeds"),
+        (Swarm(5.0), range(3), "storm_s"),
+        (CRASH, range(3), "text"),
+    ):
+        with pytest.raises(BadState, match=f"differs in: .*{what}"):
+            Folder(tmp_path, subject, seeds).load()
