@@ -51,8 +51,6 @@ def test_a_turn_asked_for_twice_is_taken_once() -> None:
     assert turns == [0.0, 0.0]
 
 
-
-
 class Watch:
     """A clock that records the true time of every turn, and the time it shows then."""
 

@@ -9,7 +9,7 @@ from typing import Final, get_args
 import msgpack
 import pytest
 
-from raftsim.grader import state_facts
+from raftsim.grader import message_forms
 from raftsim.grader.message_forms import CustomMessage
 from raftsim.machine import locks, variable_commands
 from raftsim.machine.acl_commands import bootstrap_command
@@ -17,7 +17,7 @@ from raftsim.machine.autopilot_config import AUTOPILOT
 from raftsim.machine.sessions import close_command, register_command, session_command
 from raftsim.machine.variable_commands import delete_command, put_command
 from raftsim.raft import config, log, messages
-from raftsim.server import ports, requests
+from raftsim.server import peer_messages, requests
 from raftsim.server.peer_messages import Packet, PeerMessage
 from raftsim.trace.command_text import command
 from raftsim.trace.event_json import recorded_name
@@ -86,7 +86,7 @@ def test_no_kind_and_no_message_is_forgotten() -> None:
 
 
 def test_shapes_ask_for_what_there_is() -> None:
-    rooms = (config, log, messages, messages, ports, requests, state_facts)
+    rooms = (config, log, messages, peer_messages, requests, message_forms)
     found = [value for room in rooms for value in vars(room).values() if isinstance(value, type)]
     classes = {recorded_name(cls): cls for cls in found if is_dataclass(cls)}
     for name, shape in OBJECTS.items():
