@@ -1,5 +1,6 @@
 """Shrinking: from a run that fails to the smallest scenario found that still fails by the same judge.
 
+- `shrink_subject.py`: the entry point, for a scenario or the swarm
 - `shrinker.py`: the search. It drops steps with `check/ddmin.py` and tries the variants from `simplifications.py`.
 - `candidate_runner.py`: runs candidates with or without a mutant
 - `play_candidate.py`: runs one candidate and compares its failure with the original, using `fault_meter.py`

@@ -1,6 +1,8 @@
 """Sweeps: run many seeds of a scenario or of the swarm in parallel, and summarize the results.
 
 - `subjects.py`: what a sweep can run
+- `sweep_job.py`: runs one sweep; `sweep_report.py`: its HTML reports
+- `many_scenarios.py`: runs several scenarios in parallel, once each
 - `process_pool.py`: runs the seeds in parallel; `named_executors.py`: Dask and custom executors
 - `seed_result.py`: the result of one seed, and the signature that groups failures
 - `tally.py`: the combined results; `saved_state.py`: the files from which a sweep resumes

@@ -12,6 +12,7 @@ from raftsim.ops.plan.further_failures import ZONE, Failure
 from raftsim.ops.plan.plan import Plan, words
 from raftsim.ops.plan.rehearsal import Members, Moment, rehearse
 from raftsim.products.facts import RAFTSIM
+from raftsim.scenario.language.yaml_output import Step, verb_of
 from raftsim.scenario.model.scenario_model import Cluster
 
 MOST_PARTS: Final = 4  # in which the further failures of one seed are played at once
@@ -56,6 +57,7 @@ class Row:
     with_failure: Pause | None = None
     zone_pauses_s: tuple[float, ...] = ()
     lost_zone: Problem | None = None
+    verb: str = ""  # the scenario keyword of the step, such as "join" for `add n6`
 
     @property
     def spare(self) -> int:
@@ -119,14 +121,14 @@ def assess(plan: Plan, seeds: Sequence[int], workers: int, tell: Callable[[int],
 
 
 def _rows(plan: Plan, moments_of: dict[int, list[list[Moment]]]) -> tuple[Row, ...]:
-    steps = ["", *(words(plan.steps[number]) for number in plan.acts)]
+    steps = [None, *(plan.steps[number] for number in plan.acts)]
     runs = [(seed, moments) for seed in sorted(moments_of) for moments in moments_of[seed]]
     count = min(len(moments) for _, moments in runs)
     cluster = plan.cluster
     return tuple(_row(step, cluster, [(seed, run[at]) for seed, run in runs]) for at, step in enumerate(steps[:count]))
 
 
-def _row(step: str, cluster: Cluster, moments: Sequence[tuple[int, Moment]]) -> Row:
+def _row(step: Step | None, cluster: Cluster, moments: Sequence[tuple[int, Moment]]) -> Row:
     ended = [(one.failure, one.pause_s) for _, moment in moments for one in moment.outcomes if one.pause_s is not None]
     zone_pauses = tuple(pause_s for failure, pause_s in ended if _is_zone(failure))
     pauses = tuple(pause_s for failure, pause_s in ended if not _is_zone(failure))
@@ -138,7 +140,17 @@ def _row(step: str, cluster: Cluster, moments: Sequence[tuple[int, Moment]]) -> 
     stops = not planned or any(moment.stops for _, moment in moments)
     pause = None if stops else _pause(step, cluster, max(planned), new_leader=new_leader)
     with_failure = None if problem else _election(cluster, max(pauses))  # the worst failure is the leader's death
-    return Row(step, moments[0][1].members, pauses, problem, pause, with_failure, zone_pauses, lost_zone)
+    return Row(
+        step="" if step is None else words(step),
+        verb="" if step is None else verb_of(step),
+        members=moments[0][1].members,
+        pauses_s=pauses,
+        problem=problem,
+        pause=pause,
+        with_failure=with_failure,
+        zone_pauses_s=zone_pauses,
+        lost_zone=lost_zone,
+    )
 
 
 def _pause(step: str, cluster: Cluster, played_s: float, *, new_leader: bool) -> Pause:

@@ -51,7 +51,7 @@ def consequence(row: Row) -> str:
         return f"{problem.unmet}."
     failure = problem.failure
     condition = f"if {event(failure)} then, " if failure is not None else ""
-    if row.step.startswith("readdress "):
+    if row.verb == "readdress":
         return f"{condition}writes stop, because the others look for a moved server at its old address."
     enough = row.members.spare >= (0 if failure is None else 1)
     # A lost disk is the first problem only if the cluster survives the death of the same server.
