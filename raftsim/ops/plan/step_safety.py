@@ -138,11 +138,12 @@ def _row(step: Step | None, cluster: Cluster, moments: Sequence[tuple[int, Momen
     problem = next((one for one in problems if not _is_zone(one.failure)), None)
     new_leader = any(moment.new_leader for _, moment in moments)
     stops = not planned or any(moment.stops for _, moment in moments)
-    pause = None if stops else _pause(step, cluster, max(planned), new_leader=new_leader)
+    verb = "" if step is None else verb_of(step)
+    pause = None if stops else _pause(verb, cluster, max(planned), new_leader=new_leader)
     with_failure = None if problem else _election(cluster, max(pauses))  # the worst failure is the leader's death
     return Row(
         step="" if step is None else words(step),
-        verb="" if step is None else verb_of(step),
+        verb=verb,
         members=moments[0][1].members,
         pauses_s=pauses,
         problem=problem,
@@ -153,9 +154,9 @@ def _row(step: Step | None, cluster: Cluster, moments: Sequence[tuple[int, Momen
     )
 
 
-def _pause(step: str, cluster: Cluster, played_s: float, *, new_leader: bool) -> Pause:
+def _pause(verb: str, cluster: Cluster, played_s: float, *, new_leader: bool) -> Pause:
     """The runs show whether the step changes the leader. The product decides how, and how long that takes."""
-    verb, product = step.partition(" ")[0], cluster.product
+    product = cluster.product
     if not new_leader:
         return Pause(0.0, played_s)
     is_own = verb in ("leave", "remove", "demote", "change") and product.title == RAFTSIM
