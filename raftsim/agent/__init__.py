@@ -1,9 +1,9 @@
-"""One server process: its configuration, its identity, the server and the operator API in it, its signals.
+"""The agent: one server process, with its configuration, identity, logs, and signals.
 
-`main.py` runs the process, and `agent.py` makes the server and its API. A configuration is parsed by `file_formats.py`,
-checked against the keys in `config_schema.py` and merged by `config_sources.py`; `config.py` has the result. Until the
-agent knows its cluster, the `WaitingServer` of `joining.py` takes the place of the server. The package `cluster` runs
-local clusters of such processes.
+`main.py` runs the process, and `agent.py` builds the server and its HTTP API. The `formats` package parses
+configuration files, `config_schema.py` defines their keys, `config_sources.py` merges them, and `config.py` has the
+result. Until the agent knows its cluster, `waiting_server.py` stands in for the server. `raftsim.local_cluster` runs
+clusters of agents.
 """
 
 from __future__ import annotations

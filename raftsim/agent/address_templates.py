@@ -63,14 +63,19 @@ def expand_templates(text: str, *, anywhere: bool = False) -> str:
 def _address(template: re.Match[str], anywhere: bool) -> str:
     calls = [_CALL.fullmatch(call) for call in re.findall(r'(?:"[^"]*"|`[^`]*`|[^|"`])+', template[1])]
     try:
-        words = [(call[1], re.findall(r'"[^"]*"|`[^`]*`|[0-9]+', call[2])) for call in calls if call]
-        return _evaluated([(name, [word.strip('"`') for word in some]) for name, some in words], len(calls))
+        parsed = [(call[1], _arguments(call[2])) for call in calls if call]
+        return _evaluated(parsed, len(calls))
     except _Unknown:
         raise ValueError(f"the template {template[0]} is not known: {_KNOWN}") from None
     except NotHere:
         if not anywhere:
             raise
         return _ELSEWHERE[0]
+
+
+def _arguments(text: str) -> list[str]:
+    """Return the arguments of a template function, without their quotes."""
+    return [word.strip('"`') for word in re.findall(r'"[^"]*"|`[^`]*`|[0-9]+', text)]
 
 
 def _evaluated(calls: list[tuple[str, list[str]]], count: int) -> str:
@@ -87,7 +92,8 @@ def _evaluated(calls: list[tuple[str, list[str]]], count: int) -> str:
     if source not in _SOURCES or arguments or not filters:
         raise _Unknown
     ipv6 = any(f"{name} {' '.join(words)}".lower() in _ASKS_FOR_IPV6 for name, words in filters)
-    interfaces = [one for one in (_ipv6_interfaces() if ipv6 else _interfaces()) if _SOURCES[source](one)]
+    candidates = _ipv6_interfaces() if ipv6 else _interfaces()
+    interfaces = [interface for interface in candidates if _SOURCES[source](interface)]
     *filters, (last, wanted) = filters
     for name, words in filters:
         if name == "limit" and len(words) == 1 and words[0].isdecimal():
@@ -154,17 +160,20 @@ def _interfaces() -> list[Interface]:
     interfaces = []
     for _, name in socket.if_nameindex():
         try:
-            address, flags = socket.inet_ntoa(_asked(name, SIOCGIFADDR)[20:24]), _asked(name, SIOCGIFFLAGS)[16]
+            address = socket.inet_ntoa(_ioctl(name, SIOCGIFADDR)[20:24])
+            flags = _ioctl(name, SIOCGIFFLAGS)[16]
         except OSError:  # it has no such address
             continue
-        interfaces.append(Interface(name, address, bool(flags & _IFF_UP), address == default))
+        interfaces.append(Interface(name, address, is_up=bool(flags & _IFF_UP), is_default=address == default))
     return sorted(interfaces, key=lambda interface: not interface.is_default)
 
 
 def _ipv6_interfaces() -> list[Interface]:
     """The IPv6 addresses that Linux lists. It lists those of interfaces that are up."""
     default = {interface.name for interface in _interfaces() if interface.is_default}
-    rows = map(str.split, _IPV6_TABLE.read_text("utf-8", errors="replace").splitlines() if _IPV6_TABLE.exists() else ())
+    if not _IPV6_TABLE.exists():
+        return []
+    rows = [line.split() for line in _IPV6_TABLE.read_text("utf-8", errors="replace").splitlines()]
     found = [(row[-1], str(IPv6Address(int(row[0], 16)))) for row in rows]
     return [Interface(name, address, is_up=True, is_default=name in default) for name, address in found]
 
@@ -191,12 +200,12 @@ def _private() -> str:
 
 def _of_interface(name: str) -> str:
     try:
-        return socket.inet_ntoa(_asked(name, SIOCGIFADDR)[20:24])
+        return socket.inet_ntoa(_ioctl(name, SIOCGIFADDR)[20:24])
     except OSError as error:
         raise NotHere(f'GetInterfaceIP "{name}": {error.strerror}') from None
 
 
-def _asked(name: str, request: int) -> bytes:
+def _ioctl(name: str, request: int) -> bytes:
     """The kernel's answer about an interface, a struct ifreq. Raises OSError, on Windows always."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         return bytes(system.fcntl.ioctl(probe, request, name.encode()[:_NAME_BYTES].ljust(40, b"\0")))

@@ -36,19 +36,20 @@ def read_cluster_file(server_dir: Path) -> Decision | None:
 
 def has_other_settings(server_dir: Path, settings: Mapping[str, Any]) -> bool:
     """Whether the decision in the file was made with other settings. Earlier releases wrote none."""
-    return bool(
-        json.loads(read_file(server_dir / CLUSTER_FILE, MAX_FILE_BYTES) or "{}").get("settings", settings) != settings
-    )
+    content = read_file(server_dir / CLUSTER_FILE, MAX_FILE_BYTES)
+    recorded = json.loads(content or "{}").get("settings", settings)
+    return bool(recorded != settings)
 
 
 def write_cluster_file(server_dir: Path, decision: Decision, settings: Mapping[str, Any] | None = None) -> None:
     """Write the decision durably. Raises OSError."""
     servers = decision.first.servers if decision.first else ()
-    plain = {
+    plain: dict[str, Any] = {
         "cluster_id": decision.cluster_id,
         "first_servers": [{"id": server.id, "address": server.address} for server in servers],
-        **({} if settings is None else {"settings": settings}),
     }
+    if settings is not None:
+        plain["settings"] = settings
     write_durably(server_dir / CLUSTER_FILE, json.dumps(plain, indent=2) + "\n")
 
 

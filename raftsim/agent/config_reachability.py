@@ -24,10 +24,13 @@ def unlikely(resolved: Resolved) -> Iterator[str]:
     """Settings that are right in rare cases only."""
     from difflib import get_close_matches
 
-    region, usual = resolved.said["region"], str(KEYS["region"].default)
+    region = resolved.said["region"]
+    usual = str(KEYS["region"].default)
     if not region.value.startswith(usual) and get_close_matches(region.value, [usual], 1, 0.8):
         yield f'{region.place}: region: {region.value}: did you mean "{usual}"? Servers of two regions form no cluster'
-    name, port, servers = (resolved.said.get(key) for key in ("name", "ports.rpc", "raftsim.servers"))
+    name = resolved.said.get("name")
+    port = resolved.said.get("ports.rpc")
+    servers = resolved.said.get("raftsim.servers")
     if "advertise.rpc" in resolved.said or port is None or servers is None:
         return
     own_name = name.value if name else socket.gethostname()

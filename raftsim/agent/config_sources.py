@@ -99,7 +99,8 @@ def resolve(layers: Sequence[Layer]) -> Resolved:
                 value = before.value | said.value
                 said = SourcedValue(value, value, f"{before.place}, {said.place}")
             elif before is not None and said.adds:
-                place, written = f"{before.place}, {said.place}", [*dict.fromkeys([*before.written, *said.written])]
+                place = f"{before.place}, {said.place}"
+                written = [*dict.fromkeys([*before.written, *said.written])]
                 said = SourcedValue(check_value(place, key, written), written, place)
             merged[key] = said
     warnings = [warning for layer in layers for warning in layer.warnings]
@@ -115,7 +116,8 @@ def resolve(layers: Sequence[Layer]) -> Resolved:
 
 def _weak_tls(merged: Mapping[str, SourcedValue]) -> Iterator[str]:
     """Warnings about versions and cipher suites that Nomad would accept."""
-    version, suites = merged.get("tls.tls_min_version"), merged.get("tls.tls_cipher_suites")
+    version = merged.get("tls.tls_min_version")
+    suites = merged.get("tls.tls_cipher_suites")
     if version and version.written in OLD_VERSIONS:
         yield f"{version.place}: tls.tls_min_version: {version.written} is too old, so {version.value} is used"
     if suites:
@@ -219,7 +221,8 @@ class _Reader:
         around = [".".join(parts[:end]) for end in range(1, len(parts) + 1)]
         reasons = [UNUSED[block] for block in around if block in UNUSED]
         if not reasons:
-            (self.warnings if self._lenient else self.problems).append(f"{where}: {key}: no such key{hint}")
+            messages = self.warnings if self._lenient else self.problems
+            messages.append(f"{where}: {key}: no such key{hint}")
         else:
             why = f": {reasons[-1]}" if reasons[-1] else hint
             self.warnings.append(f"{where}: {key} is not used by raftsim{why}")

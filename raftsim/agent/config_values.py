@@ -18,6 +18,21 @@ from raftsim.http import go_values
 from raftsim.network.addresses import RPC_PORT, endpoint, host_of, join_address, split_address
 from raftsim.network.tls.settings import CIPHER_SUITES, OLD_VERSIONS, VERSIONS, WEAK_SUITES
 
+LOG_LEVELS = ("TRACE", "DEBUG", "INFO", "WARN", "ERROR", "OFF")
+MAX_SERVERS = 25
+MAX_MULTIPLIER = 10
+MAX_RESPONSE_HEADERS = 32
+MAX_HOSTS = 16
+GOSSIP_KEY_BYTES = (16, 24, 32)
+MAX_CONNECTIONS = 1 << 16
+MIN_TIMEOUT_S = 1
+MAX_TIMEOUT_S = 86_400
+RETRY_INTERVAL = "30s"  # also the meaning of 0s
+_SHOWN_CHARS = 64  # of a text that is no duration
+_FLAGS = {"true": True, "1": True, "false": False, "0": False}
+# Headers that delimit a response or name the server.
+_OWN_HEADERS = {"connection", "content-encoding", "content-length", "date", "raftsim", "transfer-encoding"}
+
 
 def expand_home(path: str) -> str:
     """Expands `~` in paths. Shells do so for `-config ~/a.hcl`, but not for `-config=~/a.hcl`, nor in files.
@@ -25,9 +40,6 @@ def expand_home(path: str) -> str:
     A path that exists as it is written stays: earlier versions made directories with the name `~`.
     """
     return path if os.path.exists(path) else os.path.expanduser(path)
-
-
-_SHOWN_CHARS = 64  # of a text that is no duration
 
 
 def parse_duration(text: str) -> float:
@@ -41,20 +53,6 @@ def parse_duration(text: str) -> float:
 def format_duration(seconds: float) -> str:
     """The duration in milliseconds, in the notation that `parse_duration` reads."""
     return f"{seconds * 1000:.6f}".rstrip("0").removesuffix(".") + "ms"
-
-
-LOG_LEVELS = ("TRACE", "DEBUG", "INFO", "WARN", "ERROR", "OFF")
-MAX_SERVERS = 25
-MAX_MULTIPLIER = 10
-MAX_RESPONSE_HEADERS = 32
-MAX_HOSTS = 16
-GOSSIP_KEY_BYTES = (16, 24, 32)
-MAX_CONNECTIONS = 1 << 16
-MIN_TIMEOUT_S, MAX_TIMEOUT_S = 1, 86_400
-RETRY_INTERVAL = "30s"  # also the meaning of 0s
-_FLAGS = {"true": True, "1": True, "false": False, "0": False}
-# Headers that delimit a response or name the server.
-_OWN_HEADERS = {"connection", "content-encoding", "content-length", "date", "raftsim", "transfer-encoding"}
 
 
 def show(value: object) -> str:

@@ -12,6 +12,8 @@ from raftsim.network.discovery_request import addresses_of
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import unresolved
 
+LOOK_S: Final = 1.0  # interval between two checks whether this server is cut off
+
 _logger: Final = logging.getLogger("raftsim.agent")
 
 
@@ -91,10 +93,9 @@ async def _error_of(contact: Callable[[str], Awaitable[str]], given: str, addres
 def _reason(error: Exception) -> str:
     if isinstance(error, TimeoutError):
         return "no answer in time"
-    return (error.strerror if isinstance(error, OSError) else None) or str(error) or type(error).__name__
-
-
-LOOK_S: Final = 1.0  # interval between two checks whether this server is cut off
+    if isinstance(error, OSError) and error.strerror:
+        return error.strerror
+    return str(error) or type(error).__name__
 
 
 async def log_progress(waits_for: Callable[[], str | None]) -> None:

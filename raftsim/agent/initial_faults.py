@@ -17,25 +17,26 @@ from raftsim.network.faults import Faults
 from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
 
+T = TypeVar("T", Settings, NodeSettings)
+
 
 def read_initial_faults(
     server_dir: Path, settings: Settings, node_settings: NodeSettings
 ) -> tuple[Faults, Settings, NodeSettings]:
     """Read the faults and settings for a start. Call it in a running loop. Raises ConfigError for a malformed file."""
-    path, faults = server_dir / FAULTS, Faults()
+    path = server_dir / FAULTS
+    faults = Faults()
     try:
         document = json.loads(path.read_bytes())
         given = document.pop("settings", {})
-        settings, node_settings = _changed(settings, given), _changed(node_settings, given)
+        settings = _changed(settings, given)
+        node_settings = _changed(node_settings, given)
         faults.change(document)
     except FileNotFoundError:
         pass
     except (OSError, ValueError, TypeError, AttributeError) as error:
         raise ConfigError(f"{path}: {error}") from None
     return faults, settings, node_settings
-
-
-T = TypeVar("T", Settings, NodeSettings)
 
 
 def _changed(settings: T, given: Mapping[str, Any]) -> T:

@@ -38,8 +38,11 @@ class LogFollower:
     def take(self) -> bytes:
         """The lines since the last call, and after them the number of dropped lines."""
         with self._lock:
-            waiting, dropped = self._waiting, self._dropped
-            self._waiting, self._size, self._dropped = [], 0, 0
+            waiting = self._waiting
+            dropped = self._dropped
+            self._waiting = []
+            self._size = 0
+            self._dropped = 0
         if dropped:
             waiting.append(b"[WARN] Monitor dropped %d logs during monitor request\n" % dropped)
         return b"".join(waiting)

@@ -49,10 +49,11 @@ class _JsonFormatter(_LineFormatter):
         return json.dumps(line)
 
 
-LAYOUTS: Final = {
-    (as_json, location): (_JsonFormatter if as_json else _LineFormatter)(location=location)
-    for as_json in (False, True)
-    for location in (False, True)
+LAYOUTS: Final = {  # by (as_json, location)
+    (False, False): _LineFormatter(location=False),
+    (False, True): _LineFormatter(location=True),
+    (True, False): _JsonFormatter(location=False),
+    (True, True): _JsonFormatter(location=True),
 }
 
 

@@ -12,8 +12,10 @@ Acts = Mapping[str, Callable[[Any], None]]  # the handlers of one observer, by k
 
 def combined(*observers: Acts) -> Observer:
     """An observer that passes each event to the handlers for its kind, in the order given."""
-    kinds = dict.fromkeys(kind for acts in observers for kind in acts)
-    table = {kind: tuple(acts[kind] for acts in observers if kind in acts) for kind in kinds}
+    table: dict[str, list[Callable[[Any], None]]] = {}
+    for acts in observers:
+        for kind, act in acts.items():
+            table.setdefault(kind, []).append(act)
 
     def observe(kind: str, subject: object) -> None:
         for act in table.get(kind, ()):

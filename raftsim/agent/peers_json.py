@@ -94,7 +94,9 @@ def recover(server_dir: Path, raft_protocol: int, identity: Identity) -> list[st
 def refuse_misplaced(data_dir: Path | None, server_dir: Path) -> None:
     """Raise ConfigError for a peers.json where Consul and Vault read it, or beside the right directory."""
     right = server_dir / "raft" / PEERS_JSON
-    places = [server_dir, *([data_dir / "raft", data_dir] if data_dir else [])]
+    places = [server_dir]
+    if data_dir:
+        places += [data_dir / "raft", data_dir]
     for path in (place / PEERS_JSON for place in places):
         if path != right and path.exists():
             raise ConfigError(f"{path}: this file is read in {right.parent}: move it there, or remove it")
@@ -167,7 +169,9 @@ def _object(entry: Any) -> tuple[Server, bool]:
     if not isinstance(entry, dict):
         raise ValueError('raft_protocol is 3, so each server is an object with "id", "address" and "non_voter"')
     fields = {key.lower(): value for key, value in entry.items()}  # like Go, with which Nomad reads the file
-    id, address, non_voter = fields.get("id"), fields.get("address"), fields.get("non_voter", False)
+    id = fields.get("id")
+    address = fields.get("address")
+    non_voter = fields.get("non_voter", False)
     if not isinstance(id, str) or not isinstance(address, str) or not isinstance(non_voter, bool):
         raise ValueError("id and address must be text, non_voter true or false")
     endpoint(address)

@@ -32,7 +32,12 @@ class Conflict(ClientError):
     found, 0 if there is no variable or if it is locked."""
 
     def __init__(self, path: str, index: int, *, locked: bool = False) -> None:
-        state = f"at index {index}" if index else ("locked" if locked else "not there")
+        if index:
+            state = f"at index {index}"
+        elif locked:
+            state = "locked"
+        else:
+            state = "not there"
         super().__init__(f"{path} is {state}")
         self.path = path
         self.index = index

@@ -90,9 +90,8 @@ class Connections:
         try:
             answer = await link.call(request, self._settings.answer_timeout_s + wait_s)
         except LinkLost:
-            self._leave(
-                link
-            )  # a server with a stalled disk accepts the next connection, but won't respond there either
+            # A server with a stalled disk accepts the next connection, but won't respond there either.
+            self._leave(link)
             return Outcome(UNKNOWN if isinstance(request, Command) else REFUSED, reason=requests.LINK_LOST)
         if answer.leader_address:
             self._follow(answer.leader_address)

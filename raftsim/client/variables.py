@@ -38,11 +38,11 @@ class Deleted:
 def from_plain(plain: Mapping[str, Any]) -> Variable:
     """A variable from its form in an answer of the machine (raftsim/machine/variable_records.py)."""
     return Variable(
-        plain["Namespace"],
-        plain["Path"],
-        plain["CreateIndex"],
-        plain["CreateTime"],
-        plain["ModifyIndex"],
-        plain["ModifyTime"],
-        plain.get("Items", {}),
+        namespace=plain["Namespace"],
+        path=plain["Path"],
+        create_index=plain["CreateIndex"],
+        create_time_ns=plain["CreateTime"],
+        modify_index=plain["ModifyIndex"],
+        modify_time_ns=plain["ModifyTime"],
+        items=plain.get("Items", {}),
     )

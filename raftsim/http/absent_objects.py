@@ -4,98 +4,218 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Final, NamedTuple
 
 ENTERPRISE: Final = "Nomad Enterprise only endpoint"
+_READ_COMMANDS: Final = ("", "get", "info", "inspect", "list", "policy", "status")
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Absent:
-    """One kind of objects.
-
-    `commands`: the first words of Nomad's commands about them, separated by commas. `lists`, `others`: paths below
-    /v1/, the first with a list, the others for one of them; a slash at the end means all below. `one`: Nomad's name in
-    an error. `none`, `unknown`: what Nomad's command prints for an empty list and for a name. `always`: descriptions of
-    those that every cluster has, by name. `index`: that of the last change, as an empty Nomad tells it.
-    """
+    """A kind of Nomad object that raftsim doesn't have. Paths are under /v1/, and a trailing slash means a subtree."""
 
     name: str
-    commands: str
-    lists: str = ""
-    others: str = ""
-    one: str = ""
-    none: str = ""
-    unknown: str = ""
-    always: Mapping[str, str] = field(default_factory=dict)
-    index: int = 0
+    commands: tuple[str, ...] = ()  # the first words of Nomad's commands for these objects
+    list_paths: tuple[str, ...] = ()
+    item_paths: tuple[str, ...] = ()
+    singular: str = ""  # what Nomad's errors call one object
+    empty_message: str = ""  # what Nomad's command prints for an empty list
+    not_found_message: str = ""  # what it prints for an unknown name, which replaces {}
+    built_in: Mapping[str, str] = field(default_factory=dict)  # descriptions of the objects that every cluster has
+    index: int = 0  # the index of the last change, as an empty Nomad cluster reports it
+    has_uuids: bool = False  # objects are identified by UUID, so Nomad validates the `prefix` parameter
+    list_accepts_writes: bool = False  # Nomad accepts methods other than GET at `list_paths`
+    enterprise: bool = False  # only Nomad Enterprise has these objects
 
     @property
     def reason(self) -> str:
-        return self.name if self.name == ENTERPRISE else f"raftsim has no {self.name}"
+        return ENTERPRISE if self.enterprise else f"raftsim has no {self.name}"
 
 
-# fmt: off
+class CommandResult(NamedTuple):
+    """What the CLI prints for a Nomad command that raftsim doesn't have."""
+
+    message: str
+    exit_code: int
+    only_on_raftsim: bool  # the message describes raftsim's servers, and may be wrong for a real Nomad cluster
+
+
 ABSENT: Final = (
-    Absent("jobs", "job,run,plan,stop,start,init,inspect,validate,action", "jobs jobs/statuses",
-           "job/ jobs/parse validate/job", "job", "No running jobs", 'No job(s) with prefix or ID "{}" found'),
-    Absent("evaluations", "eval", "evaluations", "evaluation/ evaluations/count", "eval", "No evals found",
-           'No evaluation(s) with prefix or id "{}" found'),
-    Absent("deployments", "deployment", "deployments", "deployment/", "deployment", "No deployments found",
-           'Error retrieving deployment: Deployment ID "{}" matched no deployments'),
-    Absent("allocations", "alloc,exec,logs,fs", "allocations", "allocation/ client/allocation/ client/fs/", "alloc",
-           unknown='No allocation(s) with prefix or id "{}" found'),
-    Absent("services", "service", "services", "service/", "service", "No service registrations found", index=1,
-           unknown='Error listing service registrations: No service registrations with prefix "{}" found'),
-    Absent("plugins", "plugin", "plugins", "plugin/", "plugin", "Container Storage Interface\nNo CSI plugins",
-           'Error listing plugins: no plugins with prefix or ID "{}" found'),
-    Absent("volumes", "volume", "volumes", "volume/ volumes/external volumes/snapshot", "volume",
-           "Dynamic Host Volumes\nNo dynamic host volumes\n\nContainer Storage Interface\nNo CSI volumes",
-           'Error listing volumes: no volumes with prefix or ID "{}" found'),
-    Absent("node pools", "node pool", "node/pools", "node/pool/", "node pool", index=1,
-           unknown='Error retrieving node pool: No node pool with prefix "{}" found',
-           always={"all": "Node pool with all nodes in the cluster.", "default": "Default node pool."}),
-    Absent("client nodes", "node,client-config,operator client-state", "nodes", "node/ client/", "node",
-           "No nodes registered", 'No node(s) with prefix "{}" found'),
-    Absent("scaling policies", "scaling", "scaling/policies", "scaling/policy/", "policy", index=1,
-           none="No policies found"),
-    Absent("auth methods", "acl auth-method", "acl/auth-methods", index=1,
-           others="acl/auth-method acl/auth-method/ acl/oidc/ acl/login", one="ACL auth-method",
-           none="No ACL auth methods found"),
-    Absent("binding rules", "acl binding-rule", "acl/binding-rules", "acl/binding-rule acl/binding-rule/",
-           "ACL binding rule", "No ACL binding rules found", index=1),
-    Absent("auth methods", "login,logout", unknown="Must specify an auth method name, no default found"),
-    Absent("schedulers", "", others="agent/schedulers agent/schedulers/config"),
-    Absent("debug archives", "operator debug"),
-    Absent("profiles of Go", "", others="agent/pprof/"),
-    Absent("job files", "fmt"),
-    Absent("workload identities", "setup", others="operator/upgrade-check/"),
-    Absent(ENTERPRISE, "quota,sentinel,recommendation,operator utilization",
-           others="quotas quota quota/ quota-usages quota/usage/ sentinel/policies sentinel/policy/ recommendations"
-           " recommendation recommendation/ operator/utilization"),
-    Absent(ENTERPRISE, "license", unknown=f"Error getting license: {ENTERPRISE}"),
+    Absent(
+        name="jobs",
+        commands=("job", "run", "plan", "stop", "start", "init", "inspect", "validate", "action"),
+        list_paths=("jobs", "jobs/statuses"),
+        item_paths=("job/", "jobs/parse", "validate/job"),
+        singular="job",
+        empty_message="No running jobs",
+        not_found_message='No job(s) with prefix or ID "{}" found',
+        list_accepts_writes=True,
+    ),
+    Absent(
+        name="evaluations",
+        commands=("eval",),
+        list_paths=("evaluations",),
+        item_paths=("evaluation/", "evaluations/count"),
+        singular="eval",
+        empty_message="No evals found",
+        not_found_message='No evaluation(s) with prefix or id "{}" found',
+        has_uuids=True,
+    ),
+    Absent(
+        name="deployments",
+        commands=("deployment",),
+        list_paths=("deployments",),
+        item_paths=("deployment/",),
+        singular="deployment",
+        empty_message="No deployments found",
+        not_found_message='Error retrieving deployment: Deployment ID "{}" matched no deployments',
+        has_uuids=True,
+    ),
+    Absent(
+        name="allocations",
+        commands=("alloc", "exec", "logs", "fs"),
+        list_paths=("allocations",),
+        item_paths=("allocation/", "client/allocation/", "client/fs/"),
+        singular="alloc",
+        not_found_message='No allocation(s) with prefix or id "{}" found',
+        has_uuids=True,
+    ),
+    Absent(
+        name="services",
+        commands=("service",),
+        list_paths=("services",),
+        item_paths=("service/",),
+        singular="service",
+        empty_message="No service registrations found",
+        not_found_message='Error listing service registrations: No service registrations with prefix "{}" found',
+        index=1,
+    ),
+    Absent(
+        name="plugins",
+        commands=("plugin",),
+        list_paths=("plugins",),
+        item_paths=("plugin/",),
+        singular="plugin",
+        empty_message="Container Storage Interface\nNo CSI plugins",
+        not_found_message='Error listing plugins: no plugins with prefix or ID "{}" found',
+    ),
+    Absent(
+        name="volumes",
+        commands=("volume",),
+        list_paths=("volumes",),
+        item_paths=("volume/", "volumes/external", "volumes/snapshot"),
+        singular="volume",
+        empty_message="Dynamic Host Volumes\nNo dynamic host volumes\n\nContainer Storage Interface\nNo CSI volumes",
+        not_found_message='Error listing volumes: no volumes with prefix or ID "{}" found',
+    ),
+    Absent(
+        name="node pools",
+        commands=("node pool",),
+        list_paths=("node/pools",),
+        item_paths=("node/pool/",),
+        singular="node pool",
+        not_found_message='Error retrieving node pool: No node pool with prefix "{}" found',
+        built_in={"all": "Node pool with all nodes in the cluster.", "default": "Default node pool."},
+        index=1,
+    ),
+    Absent(
+        name="client nodes",
+        commands=("node", "client-config", "operator client-state"),
+        list_paths=("nodes",),
+        item_paths=("node/", "client/"),
+        singular="node",
+        empty_message="No nodes registered",
+        not_found_message='No node(s) with prefix "{}" found',
+        has_uuids=True,
+    ),
+    Absent(
+        name="scaling policies",
+        commands=("scaling",),
+        list_paths=("scaling/policies",),
+        item_paths=("scaling/policy/",),
+        singular="policy",
+        empty_message="No policies found",
+        index=1,
+    ),
+    Absent(
+        name="auth methods",
+        commands=("acl auth-method",),
+        list_paths=("acl/auth-methods",),
+        item_paths=("acl/auth-method", "acl/auth-method/", "acl/oidc/", "acl/login"),
+        singular="ACL auth-method",
+        empty_message="No ACL auth methods found",
+        index=1,
+    ),
+    Absent(
+        name="binding rules",
+        commands=("acl binding-rule",),
+        list_paths=("acl/binding-rules",),
+        item_paths=("acl/binding-rule", "acl/binding-rule/"),
+        singular="ACL binding rule",
+        empty_message="No ACL binding rules found",
+        index=1,
+    ),
+    Absent(
+        name="auth methods",
+        commands=("login", "logout"),
+        not_found_message="Must specify an auth method name, no default found",
+    ),
+    Absent(name="schedulers", item_paths=("agent/schedulers", "agent/schedulers/config")),
+    Absent(name="debug archives", commands=("operator debug",)),
+    Absent(name="profiles of Go", item_paths=("agent/pprof/",)),
+    Absent(name="job files", commands=("fmt",)),
+    Absent(
+        name="workload identities",
+        commands=("setup",),
+        item_paths=("operator/upgrade-check/",),
+    ),
+    Absent(
+        name="Nomad Enterprise features",
+        enterprise=True,
+        commands=("quota", "sentinel", "recommendation", "operator utilization"),
+        item_paths=(
+            "quotas",
+            "quota",
+            "quota/",
+            "quota-usages",
+            "quota/usage/",
+            "sentinel/policies",
+            "sentinel/policy/",
+            "recommendations",
+            "recommendation",
+            "recommendation/",
+            "operator/utilization",
+        ),
+    ),
+    Absent(
+        name="Nomad Enterprise features",
+        enterprise=True,
+        commands=("license",),
+        not_found_message=f"Error getting license: {ENTERPRISE}",
+    ),
 )
 
-_LOOK_UP: Final = ("", "get", "info", "inspect", "list", "policy", "status")  # commands that only read
 
-def nomad_command(words: Sequence[str]) -> tuple[str, int, bool] | None:
-    """What the command line says to a command of Nomad that raftsim does not have, and the exit code.
-
-    True: this is so on raftsim's servers only. None: Nomad has no such command either.
-    """
+def nomad_command(words: Sequence[str]) -> CommandResult | None:
+    """Return the result of a Nomad command that raftsim doesn't have, or None if Nomad doesn't have it either."""
     line = " ".join(words)
     for kind in ABSENT:
-        for command in filter(None, kind.commands.split(",")):
+        for command in kind.commands:
             if f"{line} ".startswith(f"{command} "):
-                return _said(kind, line.removeprefix(command).split())
+                return _result(kind, line.removeprefix(command).split())
     return None
 
-def _said(kind: Absent, rest: list[str]) -> tuple[str, int, bool]:
-    given = [word for word in rest if not word.startswith("-")]
-    names = [word for word in given if word not in _LOOK_UP]
-    if not names and kind.always:
-        return "\n".join(["Name     Description", *(f"{name:9}{text}" for name, text in kind.always.items())]), 0, True
-    if not names and kind.none:
-        return kind.none, 0, True
-    if kind.unknown and len(names) <= 1 and (names != given or not given):
-        return kind.unknown.format(*names, ""), 1, True
-    return f"{kind.reason}. See what there is: raftsim help", 1, False
+
+def _result(kind: Absent, rest: list[str]) -> CommandResult:
+    arguments = [word for word in rest if not word.startswith("-")]
+    names = [word for word in arguments if word not in _READ_COMMANDS]
+    if not names and kind.built_in:
+        rows = [f"{name:9}{description}" for name, description in kind.built_in.items()]
+        return CommandResult("\n".join(["Name     Description", *rows]), exit_code=0, only_on_raftsim=True)
+    if not names and kind.empty_message:
+        return CommandResult(kind.empty_message, exit_code=0, only_on_raftsim=True)
+    only_reads = names != arguments or not arguments
+    if kind.not_found_message and len(names) <= 1 and only_reads:
+        name = names[0] if names else ""
+        return CommandResult(kind.not_found_message.format(name), exit_code=1, only_on_raftsim=True)
+    return CommandResult(f"{kind.reason}. See what there is: raftsim help", exit_code=1, only_on_raftsim=False)

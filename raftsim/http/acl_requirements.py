@@ -41,7 +41,12 @@ class Requirement:
 
 def by_method(otherwise: Allows, **methods: Allows) -> Requirement:
     """A requirement for each HTTP method; `otherwise` for all other methods."""
-    return Requirement(lambda access, request: methods.get(request.method, otherwise)(access, request))
+
+    def allows(access: Access, request: HttpRequest) -> bool:
+        check = methods.get(request.method, otherwise)
+        return check(access, request)
+
+    return Requirement(allows)
 
 
 def _management(access: Access, _: HttpRequest) -> bool:
@@ -60,8 +65,17 @@ def _operator(level: str) -> Allows:
     return lambda access, _: access.operator(level)
 
 
+def _node_read(access: Access, _: HttpRequest) -> bool:
+    return access.node(READ)
+
+
+def _snapshot_save(access: Access, _: HttpRequest) -> bool:
+    return access.operator_capability(SNAPSHOT_SAVE)
+
+
 def _own_token(access: Access, request: HttpRequest) -> bool:
-    return access.management or access.accessor == request.path.removeprefix("/v1/acl/token/") != ""
+    accessor = request.path.removeprefix("/v1/acl/token/")
+    return access.management or (accessor != "" and accessor == access.accessor)
 
 
 def _own_policy(access: Access, request: HttpRequest) -> bool:
@@ -109,10 +123,10 @@ AGENT_READ: Final = Requirement(_agent(READ))
 AGENT_SELF: Final = Requirement(_agent(READ), malformed=_SELF_PROBLEM)
 FORCE_LEAVE: Final = Requirement(_agent(WRITE), first=True, malformed=(403, _NO_JWT), expired=(403, _EXPIRED))
 JOIN: Final = Requirement(_anybody, first=True, lenient=True)  # without the right it only adds a warning
-NODE_READ: Final = Requirement(lambda access, _: access.node(READ))
+NODE_READ: Final = Requirement(_node_read)
 OPERATOR: Final = by_method(_operator(WRITE), GET=_operator(READ))
 FAULTS: Final = Requirement(_operator(WRITE), first=True)
-SNAPSHOT: Final = by_method(_management, GET=lambda access, _: access.operator_capability(SNAPSHOT_SAVE))
+SNAPSHOT: Final = by_method(_management, GET=_snapshot_save)
 EVENTS: Final = Requirement(_events)
 NAMESPACE: Final = by_method(_management, GET=_namespace)
 VARIABLE: Final = by_method(_variable(WRITE), GET=_variable(READ), DELETE=_variable(DESTROY))

@@ -24,10 +24,11 @@ def compressed(response: HttpResponse, headers: Mapping[str, str]) -> Slices[Htt
 
     The first known coding in Accept-Encoding without a weight is used. A request with Upgrade gets no compression.
     """
-    wishes = headers.get("accept-encoding")
-    if wishes is None or "upgrade" in headers or len(response.body) > MAX_CODED_BYTES:
+    accepted = headers.get("accept-encoding")
+    if accepted is None or "upgrade" in headers or len(response.body) > MAX_CODED_BYTES:
         return response
-    coding = next((name for wish in wishes.split(",") if (name := wish.strip()) in _WINDOWS), None)
+    codings = (name.strip() for name in accepted.split(","))
+    coding = next((name for name in codings if name in _WINDOWS), None)
     if coding is None:
         return response
     fields = {**response.headers, "Content-Encoding": coding}

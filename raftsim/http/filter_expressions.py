@@ -35,11 +35,12 @@ class Fields(NamedTuple):
 
 
 VARIABLE: Final = Fields(
-    ("Namespace", "Path"),
-    ("CreateIndex", "CreateTime", "ModifyIndex", "ModifyTime"),
+    texts=("Namespace", "Path"),
+    numbers=("CreateIndex", "CreateTime", "ModifyIndex", "ModifyTime"),
     prefix="VariableMetadata.",  # Nomad wants it, earlier releases had only the bare names
 )
 _TOKEN: Final = re.compile(r'\s*(?:(==|!=|[()])|"([^"\\]*)"|`([^`]*)`|([\w/.~-]+))', re.ASCII)
+_KIND_OF_GROUP: Final = {1: "mark", 2: "quoted", 3: "quoted", 4: "word"}
 _END: Final = ("", "end")
 
 
@@ -86,19 +87,23 @@ class _Parser:
         tests = [self._both(depth)]
         while self._skip("or"):
             tests.append(self._both(depth))
-        return tests[0] if len(tests) == 1 else lambda record: any(test(record) for test in tests)
+        if len(tests) == 1:
+            return tests[0]
+        return lambda record: any(test(record) for test in tests)
 
     def _both(self, depth: int) -> Test:
-        tests = [self._one(depth)]
+        tests = [self._operand(depth)]
         while self._skip("and"):
-            tests.append(self._one(depth))
-        return tests[0] if len(tests) == 1 else lambda record: all(test(record) for test in tests)
+            tests.append(self._operand(depth))
+        if len(tests) == 1:
+            return tests[0]
+        return lambda record: all(test(record) for test in tests)
 
-    def _one(self, depth: int) -> Test:
+    def _operand(self, depth: int) -> Test:
         if depth > MAX_DEPTH:
             raise ValueError(f"the expression is nested deeper than {MAX_DEPTH}")
         if self._skip("not"):
-            return _negated(self._one(depth + 1))
+            return _negated(self._operand(depth + 1))
         if self._skip("(", "mark"):
             test = self.either(depth + 1)
             if not self._skip(")", "mark"):
@@ -143,8 +148,8 @@ class _Parser:
         token = _TOKEN.match(self._text, self._position)
         if token:
             self._position = token.end()
-            kind = ("mark", "quoted", "quoted", "word")[(token.lastindex or 1) - 1]
-            self.next = (token[token.lastindex or 1], kind)
+            group = token.lastindex or 1
+            self.next = (token[group], _KIND_OF_GROUP[group])
         elif rest := self._text[self._position :].strip():
             raise ValueError(f"cannot read {quote(rest[:20])}")
         else:
@@ -202,4 +207,6 @@ def _texts(value: str | list[str]) -> list[str]:
 
 
 def _negated(test: Test, *, yes: bool = True) -> Test:
-    return (lambda record: not test(record)) if yes else test
+    if not yes:
+        return test
+    return lambda record: not test(record)

@@ -5,6 +5,23 @@ from __future__ import annotations
 import re
 from typing import Final
 
+MAX_UINT64: Final = (1 << 64) - 1
+MAX_INT64: Final = (1 << 63) - 1
+MAX_DURATION_CHARS: Final = 100
+_FRACTION_DIGITS: Final = 13  # enough to give hours to the nanosecond
+_DURATION: Final = re.compile(r"[-+]?(?:(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:ns|us|µs|μs|ms|s|m|h))+")
+_DURATION_PART: Final = re.compile(r"([0-9]*)(?:\.([0-9]*))?(ns|us|µs|μs|ms|s|m|h)")
+_UNIT_NS: Final = {
+    "ns": 1,
+    "us": 1_000,
+    "µs": 1_000,  # U+00B5, the micro sign
+    "μs": 1_000,  # U+03BC, the Greek letter
+    "ms": 1_000_000,
+    "s": 1_000_000_000,
+    "m": 60_000_000_000,
+    "h": 3_600_000_000_000,
+}
+
 _SHORT: Final = {
     '"': '\\"',
     "\\": "\\\\",
@@ -20,7 +37,7 @@ _SHORT: Final = {
 
 def quote(text: str) -> str:
     """`text` in double quotes, with unprintable characters escaped."""
-    return '"' + "".join(_SHORT.get(char) or (char if char.isprintable() else _escape(char)) for char in text) + '"'
+    return '"' + "".join(map(_escape, text)) + '"'
 
 
 def duration(ns: int) -> str:
@@ -36,37 +53,6 @@ def duration(ns: int) -> str:
         return seconds
     hours, minutes = divmod(minutes, 60)
     return f"{hours}h{minutes}m{seconds}" if hours else f"{minutes}m{seconds}"
-
-
-def _decimal(value: int, unit: int) -> str:
-    whole, fraction = divmod(value, unit)
-    digits = f"{fraction:0{len(str(unit)) - 1}d}".rstrip("0") if fraction else ""
-    return f"{whole}.{digits}" if digits else str(whole)
-
-
-def _escape(char: str) -> str:
-    code = ord(char)
-    if code < 0x80:
-        return f"\\x{code:02x}"
-    return f"\\u{code:04x}" if code < 0x10000 else f"\\U{code:08x}"
-
-
-MAX_UINT64: Final = (1 << 64) - 1
-MAX_INT64: Final = (1 << 63) - 1
-MAX_DURATION_CHARS: Final = 100
-
-_DURATION: Final = re.compile(r"[-+]?(?:(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:ns|us|µs|μs|ms|s|m|h))+")
-_DURATION_PART: Final = re.compile(r"([0-9]*)(?:\.([0-9]*))?(ns|us|µs|μs|ms|s|m|h)")
-_UNIT_NS: Final = {
-    "ns": 1,
-    "us": 1_000,
-    "µs": 1_000,  # U+00B5, the micro sign
-    "μs": 1_000,  # U+03BC, the Greek letter
-    "ms": 1_000_000,
-    "s": 1_000_000_000,
-    "m": 60_000_000_000,
-    "h": 3_600_000_000_000,
-}
 
 
 def parse_bool(text: str) -> bool | None:
@@ -88,7 +74,8 @@ def parse_uint(text: str, maximum: int = MAX_UINT64) -> int | str:
 def parse_int(text: str, bits: int) -> int | str:
     """The signed number that fits into so many bits, or Go's error message."""
     negative = text.startswith("-")
-    value = parse_uint(text[1:] if text[:1] in ("+", "-") else text, (1 << bits - 1) - (not negative))
+    limit = 1 << (bits - 1)
+    value = parse_uint(_without_sign(text), limit if negative else limit - 1)
     return -value if negative and isinstance(value, int) else value
 
 
@@ -100,7 +87,9 @@ def parse_duration(text: str) -> int | None:
         return None
     total = 0
     for whole, fraction, unit in _DURATION_PART.findall(text):
-        total += int(whole or "0") * _UNIT_NS[unit] + int(f"{fraction:0<13.13}") * _UNIT_NS[unit] // 10**13
+        fraction_digits = fraction[:_FRACTION_DIGITS].ljust(_FRACTION_DIGITS, "0")
+        total += int(whole or "0") * _UNIT_NS[unit]
+        total += int(fraction_digits) * _UNIT_NS[unit] // 10**_FRACTION_DIGITS
     if total > MAX_INT64:
         return None
     return -total if text.startswith("-") else total
@@ -108,7 +97,7 @@ def parse_duration(text: str) -> int | None:
 
 def duration_problem(text: str) -> str:
     """Go's error message for a `text` that is no duration."""
-    rest = text[1:] if text[:1] in ("+", "-") else text
+    rest = _without_sign(text)
     while part := re.match(r"(?:[0-9]+\.?[0-9]*|\.[0-9]+)([^.0-9]*)", rest):
         if not part[1]:
             return f"time: missing unit in duration {quote(text)}"
@@ -116,3 +105,24 @@ def duration_problem(text: str) -> str:
             return f"time: unknown unit {quote(part[1])} in duration {quote(text)}"
         rest = rest[part.end() :]
     return f"time: invalid duration {quote(text)}"
+
+
+def _without_sign(text: str) -> str:
+    return text[1:] if text.startswith(("+", "-")) else text
+
+
+def _decimal(value: int, unit: int) -> str:
+    whole, fraction = divmod(value, unit)
+    digits = f"{fraction:0{len(str(unit)) - 1}d}".rstrip("0") if fraction else ""
+    return f"{whole}.{digits}" if digits else str(whole)
+
+
+def _escape(char: str) -> str:
+    if char in _SHORT:
+        return _SHORT[char]
+    if char.isprintable():
+        return char
+    code = ord(char)
+    if code < 0x80:
+        return f"\\x{code:02x}"
+    return f"\\u{code:04x}" if code < 0x10000 else f"\\U{code:08x}"

@@ -47,16 +47,18 @@ def _next(steps: Steps, outcome: Outcome | None) -> Answer:
     except StopIteration as end:
         answer: Answer = end.value
         return answer
-    go_on = partial(_next, steps)
+    resume = partial(_next, steps)
     if isinstance(asked, Attempt):
-        return NodeRequest(asked.request, go_on, renders_failures=True)
+        return NodeRequest(asked.request, resume, renders_failures=True)
     if isinstance(asked, Newer):
-        return NodeRequest(asked.request, go_on, older=asked.older)
-    return NodeRequest(asked, go_on)
+        return NodeRequest(asked.request, resume, older=asked.older)
+    return NodeRequest(asked, resume)
 
 
 def rendered(asked: NodeRequest, outcome: Outcome) -> Answer:
     """The next answer to an HTTP request after the node answered with `outcome`."""
     if asked.older is not None and outcome.reason == requests.TOO_OLD:
         return NodeRequest(asked.older, asked.render)
-    return asked.render(outcome) if asked.renders_failures or outcome.kind == OK else failure(outcome)
+    if asked.renders_failures or outcome.kind == OK:
+        return asked.render(outcome)
+    return failure(outcome)

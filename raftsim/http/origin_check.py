@@ -38,11 +38,15 @@ def foreign_header(host: str, origin: str, port: int, names: Collection[str] = (
             return ""
         page, page_port = _place(origin)
     except ValueError:
-        return f"Host: {host}" + f", Origin: {origin}" * bool(origin)
-    usual = _PORTS.get(urlsplit(origin).scheme, 0)
-    same = (page, page_port or usual) == (name, forwarded_port or usual)
-    here = page == _LOCAL or page in names or (_is_address(page) and ip_address(page).is_loopback)
-    return "" if page and (same or (here and (page_port or usual) == port)) else f"Origin: {origin}"
+        return f"Host: {host}, Origin: {origin}" if origin else f"Host: {host}"
+    default_port = _PORTS.get(urlsplit(origin).scheme, 0)
+    page_port = page_port or default_port
+    matches_host = page == name and page_port == (forwarded_port or default_port)
+    is_this_machine = page == _LOCAL or page in names or (_is_address(page) and ip_address(page).is_loopback)
+    is_this_server = is_this_machine and page_port == port
+    if page and (matches_host or is_this_server):
+        return ""
+    return f"Origin: {origin}"
 
 
 def _place(url: str) -> tuple[str, int]:

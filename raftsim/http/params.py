@@ -58,7 +58,7 @@ class ReadParams:
     next_token: str
     per_page: int  # 0 or less: everything
     index: int  # the client has seen the state of this index; 0: do not wait
-    wait_s: float  # for a newer state; 0 or less: MAX_WAIT_S
+    wait_s: float  # for a newer state; 0 or less: blocking_queries.MAX_WAIT_S
 
 
 def read_params(query: Query) -> ReadParams:
@@ -93,7 +93,8 @@ def regional_params(request: HttpRequest, facts: ServerInfo) -> ReadParams:
 
 def consistency_headers(index: int, params: ReadParams, facts: ServerInfo) -> dict[str, str]:
     """A read that is not stale was confirmed by the leader, so its last contact is 0 ms ago."""
-    known, contact_ms = True, 0
+    known = True
+    contact_ms = 0
     if params.stale:
         status = facts.node.status()
         known = status["leader"] is not None

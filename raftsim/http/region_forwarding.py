@@ -19,26 +19,47 @@ if TYPE_CHECKING:
     from aiohttp import ClientResponse, ClientSession
 
 CONNECT_S: Final = 5.0
-_REGIONAL: Final = (  # all others are about the agent that is asked
-    *("/v1/acl/", "/v1/agent/health", "/v1/agent/monitor", "/v1/event/stream", "/v1/nodes", "/v1/operator/"),
-    *("/v1/raftsim/members", "/v1/status/", "/v1/system/", "/v1/var"),
+_FORWARDED_PREFIXES: Final = (  # all others are about the agent that is asked
+    "/v1/acl/",
+    "/v1/agent/health",
+    "/v1/agent/monitor",
+    "/v1/event/stream",
+    "/v1/nodes",
+    "/v1/operator/",
+    "/v1/raftsim/members",
+    "/v1/status/",
+    "/v1/system/",
+    "/v1/var",
 )
 _VIA: Final = "1.1 raftsim"
 _ENDLESS: Final = ("/v1/agent/monitor", "/v1/event/stream")
 # Headers about one connection or its encoding, and those that each server adds itself.
-_OWN_OF_REQUESTS: Final = {
-    *("accept-encoding", "connection", "content-length", "expect", "host", "transfer-encoding", "via"),
+_DROPPED_REQUEST_HEADERS: Final = {
+    "accept-encoding",
+    "connection",
+    "content-length",
+    "expect",
+    "host",
+    "transfer-encoding",
+    "via",
 }
-_OWN_OF_RESPONSES: Final = {
-    *("connection", "content-encoding", "content-length", "date", "transfer-encoding", "vary"),
-    *("raftsim", "x-raft-commit-index", "x-raft-term"),
+_DROPPED_RESPONSE_HEADERS: Final = {
+    "connection",
+    "content-encoding",
+    "content-length",
+    "date",
+    "transfer-encoding",
+    "vary",
+    "raftsim",
+    "x-raft-commit-index",
+    "x-raft-term",
 }
 
 
 def forwarded(request: HttpRequest, facts: ServerInfo) -> BackgroundResponse | None:
     """The response of another region that this server knows; None if the request is not for one."""
     region = request.query.first("region")
-    if region in ("", facts.region) or not request.raw_path.startswith(_REGIONAL):
+    if region in ("", facts.region) or not request.raw_path.startswith(_FORWARDED_PREFIXES):
         return None
     if _VIA in request.headers.get("via", ""):  # it was forwarded already
         return None
@@ -63,7 +84,9 @@ async def _forward(
             yield failure(Outcome(REFUSED if request.method == "GET" else UNKNOWN, reason=LINK_LOST))
             return
         async with response:
-            headers = {name: text for name, text in response.headers.items() if name.lower() not in _OWN_OF_RESPONSES}
+            headers = {
+                name: text for name, text in response.headers.items() if name.lower() not in _DROPPED_RESPONSE_HEADERS
+            }
             if whole:
                 yield HttpResponse(response.status, headers, body)
                 return
@@ -77,7 +100,7 @@ async def _first_response(session: ClientSession, request: HttpRequest, region: 
     from aiohttp import ClientConnectorError, ConnectionTimeoutError
     from yarl import URL
 
-    headers = {name: text for name, text in request.headers.items() if name.lower() not in _OWN_OF_REQUESTS}
+    headers = {name: text for name, text in request.headers.items() if name.lower() not in _DROPPED_REQUEST_HEADERS}
     headers["Via"] = ", ".join(filter(None, (request.headers.get("via"), _VIA)))
     reasons = []
     for url in region.urls:

@@ -47,13 +47,11 @@ from raftsim.http.server_interface import ServerInfo
 Segments = tuple[str | None, ...]
 
 
-def _segments(path: str) -> Segments:
-    """Each segment is decoded alone, so an encoded slash never separates segments."""
-    return tuple(unescape(segment) for segment in path.split("/"))
-
-
 class Route(NamedTuple):
-    """Another method than the `methods` gets status 405. Without any, the handler decides: Nomad's errors differ."""
+    """An endpoint. `methods` are separated by spaces, and any other method gets status 405.
+
+    If `methods` is empty, the handler checks the method itself, because Nomad's errors differ between endpoints.
+    """
 
     methods: str
     requirement: Requirement
@@ -115,10 +113,15 @@ ROUTES: Final[dict[str, Route]] = {  # a path that ends in a slash is a subtree
     },
 }
 # Methods that pages of other sites may use (CORS).
-_SHARED: Final = {"/v1/vars": ("HEAD", "GET"), variables.PREFIX: ("HEAD", "GET", "PUT", "DELETE")}
+_CORS_METHODS: Final = {"/v1/vars": ("HEAD", "GET"), variables.PREFIX: ("HEAD", "GET", "PUT", "DELETE")}
 
 
-def _whole(path: str, route: Route) -> Handler:
+def _segments(path: str) -> Segments:
+    """Each segment is decoded alone, so an encoded slash never separates segments."""
+    return tuple(unescape(segment) for segment in path.split("/"))
+
+
+def _wrapped_handler(path: str, route: Route) -> Handler:
     """The handler of `route` with the check of the method, authorization and CORS headers."""
     methods = route.methods.split()
 
@@ -127,18 +130,22 @@ def _whole(path: str, route: Route) -> Handler:
         return route.handler(request, facts)
 
     handler = guarded(route.requirement, checked if methods else route.handler)
-    return with_cors(handler, *_SHARED[path]) if path in _SHARED else handler
+    return with_cors(handler, *_CORS_METHODS[path]) if path in _CORS_METHODS else handler
 
 
-_GUARDED_EXACT: Final = {path: _whole(path, route) for path, route in ROUTES.items() if not path.endswith("/")}
-_GUARDED_SUBTREES: Final = [(path, _whole(path, route)) for path, route in ROUTES.items() if path.endswith("/")]
+_GUARDED_EXACT: Final = {
+    path: _wrapped_handler(path, route) for path, route in ROUTES.items() if not path.endswith("/")
+}
+_GUARDED_SUBTREES: Final = [
+    (path, _wrapped_handler(path, route)) for path, route in ROUTES.items() if path.endswith("/")
+]
 _EXACT: Final = {_segments(path): handler for path, handler in _GUARDED_EXACT.items()}
 _SUBTREES: Final = {_segments(prefix.removesuffix("/")): handler for prefix, handler in _GUARDED_SUBTREES}
 
 
 def handle(request: HttpRequest, facts: ServerInfo) -> Answer:
     """Find the handler of `request` and call it."""
-    handler = _at_once(request.raw_path)
+    handler = _match_plain_path(request.raw_path)
     if handler is None:
         if request.path == "/":
             return _redirect(request, "/ui/")
@@ -152,7 +159,9 @@ def handle(request: HttpRequest, facts: ServerInfo) -> Answer:
     if handler is None:
         return HttpResponse(404)
     try:
-        return (forwarded(request, facts) if request.query else None) or handler(request, facts)
+        if request.query and (response := forwarded(request, facts)):
+            return response
+        return handler(request, facts)
     except HttpError as error:
         return text_response(error.status, error.text)
 
@@ -163,7 +172,7 @@ def upload_limit(method: str, target: str) -> int:
     return snapshot.MAX_UPLOAD_BYTES if uploads else 0
 
 
-def _at_once(path: str) -> Handler | None:
+def _match_plain_path(path: str) -> Handler | None:
     """The fast way for the usual path, which is clean and not encoded. None: the path needs a closer look."""
     if "//" in path or "/." in path or "%" in path:
         return None
@@ -189,7 +198,10 @@ def clean_path(path: str) -> str:
 
 
 def _subtree(segments: Segments) -> Handler | None:
-    return next((h for prefix, h in _SUBTREES.items() if segments[: len(prefix)] == prefix), None)
+    for prefix, handler in _SUBTREES.items():
+        if segments[: len(prefix)] == prefix:
+            return handler
+    return None
 
 
 def _redirect(request: HttpRequest, path: str) -> HttpResponse:

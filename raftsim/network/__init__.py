@@ -1,7 +1,7 @@
-"""The node's ports on asyncio, and a complete live server made of them.
+"""A live server: the Raft node with real sockets, disks, and clocks, on asyncio.
 
-`live_server.py` is the server. Its ports are `transport.py` (messages over TCP), `disk_threads.py`, and the clock in
-`event_loop.py`. A server dials every peer (`links.py`), and accepts the connections of peers and clients
-(`inbound_connection.py`). A server that does not know its cluster yet has `discovery.py` instead. `faults.py` has the
-faults of a server that runs with `-faults`. The package `wire` encodes messages, and `tls` encrypts connections.
+Start at `live_server.py`. It gives the node its network (`transport.py`), disk (`disk_threads.py`), and clock
+(`clock.py`). A server dials every peer (`peer_link.py`) and accepts connections from peers and clients
+(`inbound_connection.py`). Until it knows its cluster, it runs `discovery_port.py` instead. `faults.py` injects faults
+into a server that runs with `-faults`. The `wire` package encodes messages, and `tls` encrypts connections.
 """

@@ -6,8 +6,12 @@ import re
 from ipaddress import AddressValueError, IPv4Address, IPv6Address
 from typing import Final
 
-RPC_PORT: Final = 4647  # Nomad's default ports
+LOOPBACK = "127.0.0.1"
+HTTP_PORT = 4646  # Nomad's default ports
+RPC_PORT: Final = 4647
 GOSSIP_PORT: Final = 4648
+MAX_PORT = 65535
+
 _LABEL: Final = r"(?!-)[\w-]{1,63}"
 _NAME: Final = re.compile(rf"{_LABEL}(?:\.{_LABEL})*\.?")
 _DIGITS: Final = re.compile(r"(?:.*\.)?[0-9]+\.?")  # only an IPv4 address ends in a number
@@ -17,8 +21,9 @@ _ZONE: Final = re.compile(r"%[\w.-]+")
 def endpoint(address: str) -> tuple[str, int]:
     """The host and port in `host:port` or `[v6]:port`. Raises ValueError, with one sentence, for anything else."""
     host, _, port = address.rpartition(":")
-    digits = port.isascii() and port.isdigit() and len(port) <= 5
-    if not digits or not 0 < int(port) < 1 << 16 or (":" in host) != host.startswith("[") or not _is_host(host):
+    is_port = port.isascii() and port.isdigit() and len(port) <= 5 and 0 < int(port) <= MAX_PORT
+    brackets_match = (":" in host) == host.startswith("[")  # IPv6 addresses need them, and others can't have them
+    if not (is_port and brackets_match and _is_host(host)):
         raise ValueError(f"{address!r} is not an address: host:port is expected")
     return host.strip("[]"), int(port)
 
@@ -45,6 +50,19 @@ def has_name(address: str) -> bool:
     return not address.startswith("[") and not _DIGITS.fullmatch(address.rpartition(":")[0])
 
 
+def join_address(host: str, port: int) -> str:
+    """`127.0.0.1:4647`, `[::1]:4647`."""
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
+
+def split_address(address: str, default_port: int) -> tuple[str, int]:
+    """Host and port, `default_port` where none is given. Then an IPv6 address needs no brackets. Raises ValueError."""
+    try:
+        return host_of(address), default_port
+    except ValueError:
+        return endpoint(address)
+
+
 def _is_host(text: str) -> bool:
     bracketed = text.startswith("[") and text.endswith("]")
     if bracketed or ":" in text:
@@ -58,21 +76,3 @@ def _is_ip(version: type[IPv4Address | IPv6Address], text: str) -> bool:
     except AddressValueError:
         return False
     return "%" not in text  # a second zone
-
-
-LOOPBACK = "127.0.0.1"
-HTTP_PORT = 4646
-MAX_PORT = 65535
-
-
-def join_address(host: str, port: int) -> str:
-    """`127.0.0.1:4647`, `[::1]:4647`."""
-    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
-
-
-def split_address(address: str, default_port: int) -> tuple[str, int]:
-    """Host and port, `default_port` where none is given. Then an IPv6 address needs no brackets. Raises ValueError."""
-    try:
-        return host_of(address), default_port
-    except ValueError:
-        return endpoint(address)

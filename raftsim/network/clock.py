@@ -57,7 +57,8 @@ class LoopClock:
             self._turn()
 
     def _ring(self) -> None:
-        self._timer, self._timer_due = None, math.inf
+        self._timer = None
+        self._timer_due = math.inf
         if self._deadline <= self.now():
             self._take_turn()
         else:
@@ -75,7 +76,8 @@ class LoopClock:
     def _cancel_timer(self) -> None:
         if self._timer is not None:
             self._timer.cancel()
-        self._timer, self._timer_due = None, math.inf
+        self._timer = None
+        self._timer_due = math.inf
 
 
 class FaultyClock(LoopClock):

@@ -43,7 +43,9 @@ class ConnectionWarnings:
         if now_s >= self._window_ends_s:
             if self._kept_back:
                 self._logger.warning("closed %d more connections that are not listed here", self._kept_back)
-            self._window_ends_s, self._lines, self._kept_back = now_s + WINDOW_S, 0, 0
+            self._window_ends_s = now_s + WINDOW_S
+            self._lines = 0
+            self._kept_back = 0
         if self._lines < MAX_LINES:
             self._lines += 1
             self._logger.warning("closed the connection with %s: %s", who, why)

@@ -107,13 +107,16 @@ class DiscoveryPort:
             await asyncio.gather(running, decided, return_exceptions=True)
 
     async def _round(self) -> None:
-        assembly, loop = self._assembly, asyncio.get_running_loop()
+        assembly = self._assembly
+        loop = asyncio.get_running_loop()
         self._news.clear()
         trying = loop.time() >= self._next_try
         if trying:
             self._next_try = inf  # a member that dials this server during the round resets it
-        tried = await asyncio.gather(*map(self._resolve, assembly.to_try if trying else ()))
-        problems = await asyncio.gather(*map(self._ask, sorted(set(assembly.others).union(*tried))))
+        to_try = assembly.to_try if trying else ()
+        resolved = await asyncio.gather(*map(self._resolve, to_try))
+        addresses = sorted(set(assembly.others).union(*resolved))
+        problems = await asyncio.gather(*map(self._ask, addresses))
         if trying:
             self._tries += 1
             self._next_try = min(self._next_try, loop.time() + self._retry_interval_s)

@@ -64,13 +64,13 @@ class DiskFaults(FileFaults):
         with self._changed:
             taken = int(min(count, self._room))
             self._room -= taken
-            self.felt["fill"] += taken < count
+            self.felt["fill"] += int(taken < count)
             return taken
 
     def sync_took(self, seconds: float) -> None:
         """Sleep until a sync that took `seconds` has reached its minimum duration."""
         if self.sync is not None:
-            self.felt["slow"] += self.slow
+            self.felt["slow"] += int(self.slow)
             time.sleep(max(0.0, self.sync.draw(self._rng) - seconds))
 
 

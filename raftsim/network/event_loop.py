@@ -30,4 +30,9 @@ def run(main: Coroutine[Any, Any, T]) -> T:
 def first_result() -> tuple[asyncio.Future[Outcome], Callable[[Outcome], None]]:
     """A future, and the callback that gives it a result: the first one counts, unless the future was cancelled."""
     future: asyncio.Future[Outcome] = asyncio.get_running_loop().create_future()
-    return future, lambda outcome: None if future.done() else future.set_result(outcome)
+
+    def set_result(outcome: Outcome) -> None:
+        if not future.done():
+            future.set_result(outcome)
+
+    return future, set_result

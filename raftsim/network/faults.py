@@ -45,7 +45,8 @@ class Faults:
     def change(self, wishes: Mapping[str, Any]) -> None:
         """Apply `wishes`. Raises ValueError for an invalid part, and then changes nothing."""
         given = mapping_of(wishes, tuple(self._readers))
-        for wish in [self._readers[part](value) for part, value in given.items()]:
+        validated = [self._readers[part](value) for part, value in given.items()]
+        for wish in validated:
             wish()
 
     def report(self) -> dict[str, Any]:
@@ -86,27 +87,31 @@ class Faults:
         models = {peer: fault_json.model_of(model) for peer, model in _object(given.get("models", {})).items()}
 
         def wish() -> None:
-            self.links.cuts, self.links.clogs, self.links.models = cuts, clogs, models
+            self.links.cuts = cuts
+            self.links.clogs = clogs
+            self.links.models = models
 
         return wish
 
     def _holds(self, value: Any) -> Wish:
         """`{"h": {"match": {...}, "limit": 3}}`; existing holds with these names go on, all others end."""
-        wanted = {name: mapping_of(wish, ("match", "limit")) for name, wish in _object(value).items()}
+        wanted = {name: mapping_of(spec, ("match", "limit")) for name, spec in _object(value).items()}
         if len(wanted) > MAX_HOLDS:
             raise ValueError(f"at most {MAX_HOLDS} holds")
-        made = {
-            name: Hold(
-                fault_json.match_of(wish.get("match")), int(number_of(wish["limit"], 1e9)) if "limit" in wish else None
-            )
-            for name, wish in wanted.items()
-        }
-        return lambda: setattr(self.links, "holds", made | {n: h for n, h in self.links.holds.items() if n in made})
+        new_holds = {name: _hold(spec) for name, spec in wanted.items()}
+
+        def wish() -> None:
+            existing = self.links.holds
+            self.links.holds = {name: existing.get(name, hold) for name, hold in new_holds.items()}
+
+        return wish
 
     def _release(self, value: Any) -> Wish:
         """`{"hold": "h", "verb": "deliver", "numbers": [1, 2]}`"""
         given = mapping_of(value, ("hold", "verb", "numbers"))
-        name, verb, numbers = given.get("hold"), given.get("verb"), given.get("numbers")
+        name = given.get("hold")
+        verb = given.get("verb")
+        numbers = given.get("numbers")
         if name not in self.links.holds or verb not in RELEASES or not isinstance(numbers, list):
             raise ValueError(f"expected a hold there is, a verb ({', '.join(RELEASES)}) and the numbers of messages")
         wanted = [int(number_of(number)) for number in numbers]
@@ -124,7 +129,8 @@ class Faults:
         stalled_until = number_of(given.get("stalled_until", 0))
 
         def wish() -> None:
-            self.disk.sync, self.disk.slow = sync, slow > 0
+            self.disk.sync = sync
+            self.disk.slow = slow > 0
             self.disk.failing = {operation: _ERRORS[name] for operation, name in failing.items()}
             self.disk.fill(room)
             self.disk.stall(stalled_until)
@@ -139,7 +145,11 @@ class Faults:
 
     def _apply(self, value: Any) -> Wish:
         seconds = number_of(value, MAX_APPLY_S)
-        return lambda: setattr(self, "_apply_s", seconds)
+
+        def wish() -> None:
+            self._apply_s = seconds
+
+        return wish
 
     # event handlers
 
@@ -149,7 +159,14 @@ class Faults:
             time.sleep(self._apply_s)  # blocks the turn, as real work would
 
     def _delivered(self, message: object) -> None:
-        self._messages += isinstance(message, Message)
+        if isinstance(message, Message):
+            self._messages += 1
+
+
+def _hold(spec: Mapping[str, Any]) -> Hold:
+    match = fault_json.match_of(spec.get("match"))
+    limit = int(number_of(spec["limit"], 1e9)) if "limit" in spec else None
+    return Hold(match, limit)
 
 
 def _object(value: Any) -> dict[str, Any]:

@@ -51,7 +51,8 @@ class Listener:
 
     async def start(self, host: str, port: int) -> None:
         """Raises OSError, with a readable message, when the port cannot be opened."""
-        rpc, connect = self.port, partial(Inbound, self)
+        rpc = self.port
+        connect = partial(Inbound, self)
         self._server = await listening.listen(connect, host, port, rpc.tls, rpc.warnings.tell, rpc.api_url)
 
     async def stop(self) -> None:
@@ -191,20 +192,20 @@ class Inbound(Connection):
         """Answer a question, after the proof of the asker if both servers have a key."""
         question = self.question = Question(self.key, payload, nonce, self.transport.write)
 
-        def go_on() -> None:
+        def proceed() -> None:
             self._take = self._take_nothing
             self._cancel_deadline()
             answer()
 
         def take_proof(payload: bytes) -> None:
             question.check(payload)
-            go_on()
+            proceed()
 
         if question.challenge:
             self._take = take_proof
             self.transport.write(question.challenge)
         else:
-            go_on()
+            proceed()
 
     def proved(self, answer: bytes) -> bytes:
         """The frame `answer` with the proof that belongs to it."""
@@ -259,7 +260,8 @@ class Inbound(Connection):
     def _identify(self, hello: Hello) -> None:
         """Accept the peer once it is certain that no other process runs as the same server."""
         self._cancel_deadline()
-        self._take, self._held = self._take_nothing, bytearray()
+        self._take = self._take_nothing
+        self._held = bytearray()
         self._port.check_identity(hello.info, hello.process, partial(self._identified, hello.info))
         if self._held is not None:  # the former process is being asked
             self._paused = True

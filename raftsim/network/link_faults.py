@@ -77,7 +77,8 @@ class LinkFaults:
         model = self.models.get(message.dst)
         if model is None:
             return transmit(message)
-        link, now = (message.src, message.dst), time.monotonic()
+        link = (message.src, message.dst)
+        now = time.monotonic()
         self.felt[link, link_model.SENT] += 1
         if type(message) in link_model.RELAYED:
             self._later(self._journeys.in_order(link, model, now), transmit, message)
@@ -90,7 +91,7 @@ class LinkFaults:
             if isinstance(copy, str):
                 self._lose(message, copy)
                 continue
-            self.felt[link, link_model.THIN] += model.bytes_per_s < inf
+            self.felt[link, link_model.THIN] += int(model.bytes_per_s < inf)
             self._later(copy, transmit, message)
         return True
 

@@ -48,7 +48,10 @@ class Link:
         self._port = port
         self._limits = port.limits
         self._rng = rng
-        self._on_up, self._on_lost, self._on_refused, self._on_rejected = up, lost, refused, rejected
+        self._on_up = up
+        self._on_lost = lost
+        self._on_refused = refused
+        self._on_rejected = rejected
         self._was_up = False  # a connection broke, and the link does not know yet whether the peer's process has ended
         self._loop = asyncio.get_running_loop()
         self._connection: Outbound | None = None  # None while the link is down
@@ -95,7 +98,9 @@ class Link:
         return None if connection is None or connection.transport.is_closing() else connection.transport
 
     def _flush(self) -> None:
-        frames, self._queue, self._queued_bytes = self._queue, [], 0
+        frames = self._queue
+        self._queue = []
+        self._queued_bytes = 0
         transport = self._transport()
         if frames and transport is not None:
             transport.writelines(frames)

@@ -25,6 +25,8 @@ LOG_MAGIC: Final = "raftsim-log"
 LEVELS: Final = ("TRACE", "DEBUG", "INFO", "WARN", "ERROR")
 WINDOW_S: Final = 0.2  # the length of a window
 MAX_LINES_BYTES: Final = 4 << 20  # the limit for the lines of a window
+SILENT_S: Final = 10.0  # without a frame for so long, the connection is closed
+_MAX_UNREAD_BYTES: Final = 256 << 10  # above this, lines stay in the tap, whose buffer is limited, too
 
 
 class LogTap(Protocol):
@@ -41,7 +43,7 @@ class LogTap(Protocol):
 class LogWanted:
     """The request. `level` is the lowest of LEVELS that is wanted; `location`: with the source file and line.
 
-    `nonce`: see `handshake.py`.
+    `nonce`: see `cluster_key.py`.
     """
 
     cluster_id: str
@@ -74,10 +76,6 @@ def check_begins(payload: bytes) -> None:
     if frame(payload) != LOG_BEGINS:
         unrefused(payload)
         raise ProtocolViolation("it does not tell its log")
-
-
-SILENT_S: Final = 10.0  # without a frame for so long, the connection is closed
-_MAX_UNREAD_BYTES: Final = 256 << 10  # above this, lines stay in the tap, whose buffer is limited, too
 
 
 class LogLink:

@@ -34,7 +34,8 @@ class TimeSlices:
     async def run(self, work: Slices[T]) -> T:
         """Do the work, and return its result. Each `next` of the generator should take much less than a slice."""
         with closing(work):
-            end, taken_s = None, 0.0
+            end = None
+            taken_s = 0.0
             while end is None and taken_s < SLICE_S:
                 while self._left_s <= 0:
                     await self._renewal.wait()
@@ -46,7 +47,7 @@ class TimeSlices:
                     until = time.thread_time() + TURN_S
                     while end is None and time.thread_time() < until:
                         await asyncio.sleep(0)
-                        end = _go_on(work, SLICE_S)
+                        end = _advance(work, SLICE_S)
         return end[0]
 
     def _begin(self, work: Slices[T]) -> tuple[T] | None:
@@ -54,7 +55,7 @@ class TimeSlices:
             asyncio.get_running_loop().call_soon(self._renew)
         began = time.thread_time()
         try:
-            return _go_on(work, self._left_s)
+            return _advance(work, self._left_s)
         finally:
             self._left_s -= time.thread_time() - began
 
@@ -64,9 +65,10 @@ class TimeSlices:
         self._renewal.clear()
 
 
-def _go_on(work: Slices[T], for_s: float) -> tuple[T] | None:
+def _advance(work: Slices[T], for_s: float) -> tuple[T] | None:
     """Go on with the work for this CPU time. Returns its result in a tuple, or None before the end."""
-    end_s, look_s = time.thread_time() + for_s, time.perf_counter() + for_s  # CPU time takes much longer to read
+    end_s = time.thread_time() + for_s
+    look_s = time.perf_counter() + for_s  # CPU time takes much longer to read
     try:
         while True:
             next(work)

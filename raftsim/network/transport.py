@@ -122,7 +122,8 @@ class TcpNetwork:
         if link is None or not link.up:
             return False
         frame = encode(message)
-        size, most = len(frame), self._limits.max_frame_bytes
+        size = len(frame)
+        most = self._limits.max_frame_bytes
         if size > most and isinstance(message, RelayReply):
             answer = Outcome(UNKNOWN, reason=TOO_LARGE, detail=size)
             return self._transmit(replace(message, outcome=answer))
@@ -151,7 +152,12 @@ class TcpNetwork:
 
     def found(self, peer: PeerInfo, process: str) -> None:
         """A server of this cluster is known to run at this address. If it is a peer, dial it there."""
-        self.check_identity(peer, process, lambda conflict: None if conflict else self._runs_at(peer))
+
+        def dial_unless_rejected(conflict: str) -> None:
+            if not conflict:
+                self._runs_at(peer)
+
+        self.check_identity(peer, process, dial_unless_rejected)
 
     def check_identity(self, peer: PeerInfo, process: str, then: Callable[[str], None]) -> None:
         """See `IdentityClaims.check`. A conflict is reported to the node."""

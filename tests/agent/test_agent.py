@@ -1,8 +1,7 @@
-"""Tests of the settings that an agent applies at its start: faults.json, and the limits for slow HTTP clients."""
+"""A real agent applies the configured limits to slow HTTP clients."""
 
 from __future__ import annotations
 
-import json
 import socket
 from collections.abc import Iterator
 from contextlib import ExitStack
@@ -10,32 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.agent import ConfigError
-from raftsim.agent.initial_faults import read_initial_faults
-from raftsim.agent.server_files import FAULTS
-from raftsim.raft.settings import Settings
-from raftsim.server.node_settings import NodeSettings
 from tests.agent.processes import PATIENCE_S, get, running
-
-
-async def test_faults_and_settings_are_found_again(tmp_path: Path) -> None:
-    assert read_initial_faults(tmp_path, Settings(), NodeSettings())[1:] == (Settings(), NodeSettings())
-    told = {"settings": {"max_append_entries": 1, "leader_wait_s": 2.0}, "links": {"cuts": [["a", "b"]]}}
-    (tmp_path / FAULTS).write_text(json.dumps(told))
-    faults, settings, node_settings = read_initial_faults(tmp_path, Settings(), NodeSettings())
-    assert (settings.max_append_entries, node_settings.leader_wait_s) == (1, 2.0)
-    assert faults.links.cuts == {("a", "b")}
-
-
-@pytest.mark.parametrize(
-    "text",
-    ["{", "[]", '{"nonsense": 1}', '{"settings": {"max_append_entries": 0}}', '{"settings": {"leader_wait_s": []}}'],
-)
-async def test_a_file_that_makes_no_sense_is_named(text: str, tmp_path: Path) -> None:
-    (tmp_path / FAULTS).write_text(text)
-    with pytest.raises(ConfigError, match=FAULTS):
-        read_initial_faults(tmp_path, Settings(), NodeSettings())
-
 
 CONFIG = """
 name: n1

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.agent import ConfigError
+from raftsim.agent.config_values import format_duration, parse_duration
 from raftsim.network.wire.cluster_key import ClusterKey
 from tests.agent.test_config import SERVER, error_of, load_one
 
@@ -132,3 +133,28 @@ def test_a_tilde_is_the_home_directory(tmp_path: Path, monkeypatch: pytest.Monke
     assert config.data_dir == tmp_path / "data"
     assert config.log_file is not None
     assert config.log_file.path == tmp_path / "logs" / "raftsim.log"
+
+
+@pytest.mark.parametrize(
+    ("text", "seconds"),
+    [
+        ("500ms", 0.5),
+        ("1m30s", 90.0),
+        ("0.5s", 0.5),
+        ("1h", 3600.0),
+        ("250us", 0.00025),
+        ("250µs", 0.00025),
+        ("1.s", 1.0),
+        ("0s", 0.0),
+        ("0", 0.0),
+    ],
+)
+def test_durations(text: str, seconds: float) -> None:
+    assert parse_duration(text) == pytest.approx(seconds)
+    assert parse_duration(format_duration(seconds)) == pytest.approx(seconds)
+
+
+@pytest.mark.parametrize("text", ["", "5", "s", "-1s", "1 s", "1d", "1s\n", "1" * 80 + "s"])
+def test_no_durations(text: str) -> None:
+    with pytest.raises(ValueError, match="not a duration"):
+        parse_duration(text)

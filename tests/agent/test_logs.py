@@ -1,4 +1,4 @@
-"""Tests of the log: its lines, levels, bounded buffers, and several threads; and of durations and addresses."""
+"""The agent's log: its lines, levels, followers, bounded buffers, and threads."""
 
 from __future__ import annotations
 
@@ -6,25 +6,20 @@ import io
 import json
 import logging
 import re
-import socket
 import threading
 from collections.abc import Iterator
 from dataclasses import replace
 
 import pytest
 
-from raftsim.agent.config_values import format_duration, parse_duration
-from raftsim.agent.free_ports import free_ports, reserve
 from raftsim.agent.log_followers import MAX_WAITING_BYTES, LogFollower
 from raftsim.agent.logs import Logs
 from raftsim.agent.observers import combined
 from raftsim.agent.raft_event_log import EventLog
-from raftsim.network.addresses import join_address, split_address
 from raftsim.raft.config import REMOVE, VOTER, Config, Server
 from raftsim.raft.output import ConfigChanged, DiskLost, RoleChanged, RolledBack
 from raftsim.server.autopilot import Wish
 from raftsim.trace import events
-from tests.capabilities import require_ipv6
 
 LOGGER = logging.getLogger("raftsim.x")
 
@@ -138,65 +133,6 @@ def test_a_line_that_cannot_be_made_fails_nobody(
     LOGGER.info("two")
     assert ends(tap.take().decode()) == ["[INFO]  raftsim.x: two"]
     assert capsys.readouterr().err == ""
-
-
-# durations, addresses and log lines
-
-
-@pytest.mark.parametrize(
-    ("text", "seconds"),
-    [
-        ("500ms", 0.5),
-        ("1m30s", 90.0),
-        ("0.5s", 0.5),
-        ("1h", 3600.0),
-        ("250us", 0.00025),
-        ("250µs", 0.00025),
-        ("1.s", 1.0),
-        ("0s", 0.0),
-        ("0", 0.0),
-    ],
-)
-def test_durations(text: str, seconds: float) -> None:
-    assert parse_duration(text) == pytest.approx(seconds)
-    assert parse_duration(format_duration(seconds)) == pytest.approx(seconds)
-
-
-@pytest.mark.parametrize("text", ["", "5", "s", "-1s", "1 s", "1d", "1s\n", "1" * 80 + "s"])
-def test_no_durations(text: str) -> None:
-    with pytest.raises(ValueError, match="not a duration"):
-        parse_duration(text)
-
-
-@pytest.mark.parametrize(
-    ("text", "expected"),
-    [("a", ("a", 9)), ("a:1", ("a", 1)), ("::1", ("::1", 9)), ("[::1]", ("::1", 9)), ("[::1]:2", ("::1", 2))],
-)
-def test_addresses(text: str, expected: tuple[str, int]) -> None:
-    assert split_address(text, 9) == expected
-    assert split_address(join_address(*expected), 1) == expected
-
-
-def test_free_ports_are_different_and_free() -> None:
-    ports = free_ports("127.0.0.1", 20)
-    assert len(set(ports)) == 20
-    for port in ports:
-        socket.create_server(("127.0.0.1", port)).close()
-
-
-@pytest.mark.parametrize("host", ["127.0.0.1", "::1"])
-def test_a_port_is_reserved_once_and_servers_can_have_it(host: str) -> None:
-    if host == "::1":
-        require_ipv6()
-    (port,) = free_ports(host, 1)
-    assert not reserve(host, port)
-    with socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET):
-        assert not reserve(host, port)
-
-
-def test_no_free_ports_on_an_address_of_another_machine() -> None:
-    with pytest.raises(OSError, match=r"no free port found on 192\.0\.2\.1"):
-        free_ports("192.0.2.1", 1)
 
 
 def test_lines_wait_for_the_banner_and_have_nomads_layout() -> None:

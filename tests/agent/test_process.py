@@ -119,29 +119,3 @@ def test_it_is_kept_as_text() -> None:
     assert ProcessId.parse(f"{process}\n") == process
     for text in ("", "1", "a b", "1 2 3", "-1 2", "² 1"):
         assert ProcessId.parse(text) is None
-
-
-# Tests of Ctrl-C while threads start: it takes effect when they have ended, and nothing hangs.
-
-PROGRAM = """
-import signal
-from raftsim.local_cluster import cluster_status
-
-class Nodes(list):
-    def __iter__(self):
-        for node in super().__iter__():
-            signal.raise_signal(signal.SIGINT)
-            yield node
-
-asked = []
-cluster_status._ask = lambda node, tls: asked.append(node)
-try:
-    cluster_status.ask_all(Nodes(["n1", "n2", "n3"]), None)
-except KeyboardInterrupt:
-    print(*sorted(asked))
-"""
-
-
-def test_it_waits_until_every_server_was_asked() -> None:
-    run = subprocess.run([sys.executable, "-c", PROGRAM], capture_output=True, text=True, timeout=60, check=True)
-    assert run.stdout == "n1 n2 n3\n"

@@ -33,15 +33,18 @@ def read_toml(text: str) -> Document:
 def _lines(text: str) -> dict[str, int]:
     """The lines of tables and keys. Keys of an inline table have none."""
     lines: dict[str, int] = {}
-    around, within = "", False  # `within`: in a multi-line string
+    around = ""
+    within = False  # in a multi-line string
     for number, line in enumerate(text.splitlines(), 1):
-        table, entry = _TABLE.match(line), _ENTRY.match(line)
+        table = _TABLE.match(line)
+        entry = _ENTRY.match(line)
         if not within and table:
             around = _key(table[1])
             lines.setdefault(around, number)
         elif not within and entry:
             lines.setdefault(joined(around, _key(entry[1])), number)
-        within ^= len(_LONG.findall(line)) % 2 == 1
+        if len(_LONG.findall(line)) % 2 == 1:
+            within = not within
     return lines
 
 

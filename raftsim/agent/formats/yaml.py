@@ -26,7 +26,10 @@ def compose_yaml(text: str, what: str, max_depth: int) -> Any:
         for event in YAML(typ="safe", pure=True).parse(text):
             if isinstance(event, AliasEvent):
                 raise error_at(event.start_mark, f"{what} has no aliases; write it out")
-            depth += isinstance(event, CollectionStartEvent) - isinstance(event, CollectionEndEvent)
+            if isinstance(event, CollectionStartEvent):
+                depth += 1
+            elif isinstance(event, CollectionEndEvent):
+                depth -= 1
             if depth > max_depth:
                 raise error_at(event.start_mark, f"nested more than {max_depth} deep")
         return YAML(typ="safe", pure=True).compose(text)

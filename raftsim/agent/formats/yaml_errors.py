@@ -6,7 +6,7 @@ These are tabs, special spaces and typographic quotes.
 from __future__ import annotations
 
 import re
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from raftsim.agent.formats.document import Unreadable
 from raftsim.base.text_files import QUOTES, SPACES, lookalike
@@ -15,37 +15,60 @@ _TAB: Final = re.compile(r"[ ]*\t\s*\S")
 _SPACE: Final = re.compile(rf"\s*[{SPACES}]|[^#]*?[:\-,\[{{][{SPACES}]")  # where YAML needs a plain one
 _WORD: Final = re.compile(rf"[{SPACES}]|[\w.$-]+:[{SPACES}]|[{QUOTES}][^{QUOTES}]*[{QUOTES}]$")
 
-# A pattern for the parser's problem, its context and the text of the line before it; whether the place is that of the
-# context; and the reason. LINE is the line of the context.
-_REASONS: Final = [
-    (re.compile(pattern), at_context, reason)
-    for pattern, at_context, reason in (
-        (r"found unexpected end of stream\|.* quoted scalar", True, "a text in quotes has no end"),
-        (r"expected ',' or '(.)', but got '<stream end>'", True, r"the bracket has no closing '\1'"),
-        (r"(expected ',' or '.', but got '.*?')\|", False, r"\1, in the bracket that line LINE opens"),
-        (r"expected the node content, but found '<stream end>'", False, "the file ends inside a bracket"),
-        (r"expected the node content, but found ('.*?')", False, r"expected a value, but got \1"),
-        (r"found character '(.)' that cannot start", False, r"a text that begins with '\1' needs quotes"),
-        (r"expected .*\|while scanning an alias", True, "a text that begins with '*' needs quotes"),
-        (
-            r"expected a comment .*\|while scanning a block scalar",
-            True,
-            "a text that begins with '>' or '|' needs quotes",
-        ),
-        (r"mapping values [^|]*\|[^|]*\|.*:\s", False, "a text that contains ': ' needs quotes"),
-        (
-            r"mapping values ",
-            False,
-            "read as part of the line above: check the indentation here, and the colon and the space after it there",
-        ),
-        (r"could not find expected ':'", True, "expected a colon and a space after the key"),
-        (r"expected <block end>, but found '<block", False, "the indentation is that of no line above"),
-        (r"expected <block end>, but found '\?'", False, "expected '- ', as in the list that begins in line LINE"),
-        (r"expected <block end>, but found '-'", False, "expected a key, as in line LINE, but got '-'"),
-        (r"expected <block end>, but found '<", False, "there is more text after the end of the value"),
-        (r"expected <block end>, but found ('.')", False, r"unexpected \1 after the end of the value"),
-    )
-]
+
+class _Explanation(NamedTuple):
+    """A rule that rewords one of the parser's errors."""
+
+    pattern: str  # matches `problem|context|the text of the line before the error`
+    reason: str  # may refer to the pattern's groups; LINE stands for the line of the context
+    at_context: bool = False  # report the position of the context instead of the problem
+
+
+_EXPLANATIONS: Final = (
+    _Explanation(
+        pattern=r"found unexpected end of stream\|.* quoted scalar",
+        reason="a text in quotes has no end",
+        at_context=True,
+    ),
+    _Explanation(
+        pattern="expected ',' or '(.)', but got '<stream end>'",
+        reason=r"the bracket has no closing '\1'",
+        at_context=True,
+    ),
+    _Explanation(pattern=r"(expected ',' or '.', but got '.*?')\|", reason=r"\1, in the bracket that line LINE opens"),
+    _Explanation(
+        pattern="expected the node content, but found '<stream end>'", reason="the file ends inside a bracket"
+    ),
+    _Explanation(pattern="expected the node content, but found ('.*?')", reason=r"expected a value, but got \1"),
+    _Explanation(
+        pattern="found character '(.)' that cannot start", reason=r"a text that begins with '\1' needs quotes"
+    ),
+    _Explanation(
+        pattern=r"expected .*\|while scanning an alias",
+        reason="a text that begins with '*' needs quotes",
+        at_context=True,
+    ),
+    _Explanation(
+        pattern=r"expected a comment .*\|while scanning a block scalar",
+        reason="a text that begins with '>' or '|' needs quotes",
+        at_context=True,
+    ),
+    _Explanation(pattern=r"mapping values [^|]*\|[^|]*\|.*:\s", reason="a text that contains ': ' needs quotes"),
+    _Explanation(
+        pattern="mapping values ",
+        reason="read as part of the line above: check the indentation here, and the colon and the space after it there",
+    ),
+    _Explanation(
+        pattern="could not find expected ':'", reason="expected a colon and a space after the key", at_context=True
+    ),
+    _Explanation(pattern="expected <block end>, but found '<block", reason="the indentation is that of no line above"),
+    _Explanation(
+        pattern=r"expected <block end>, but found '\?'", reason="expected '- ', as in the list that begins in line LINE"
+    ),
+    _Explanation(pattern="expected <block end>, but found '-'", reason="expected a key, as in line LINE, but got '-'"),
+    _Explanation(pattern="expected <block end>, but found '<", reason="there is more text after the end of the value"),
+    _Explanation(pattern="expected <block end>, but found ('.')", reason=r"unexpected \1 after the end of the value"),
+)
 
 
 def explain_error(error: Any, text: str) -> Unreadable:
@@ -57,8 +80,8 @@ def explain_error(error: Any, text: str) -> Unreadable:
         return Unreadable(f"not YAML: {cause[1]}", cause[0])
     context = error.context_mark or mark
     before = "".join(text.split("\n")[mark.line : mark.line + 1])[: mark.column]
-    for pattern, at_context, reason in _REASONS:
-        if match := pattern.match(f"{error.problem}|{error.context}|{before}"):
+    for pattern, reason, at_context in _EXPLANATIONS:
+        if match := re.match(pattern, f"{error.problem}|{error.context}|{before}"):
             words = match.expand(reason.replace("LINE", str(context.line + 1)))
             return error_at(context if at_context else mark, f"not YAML: {words}")
     return error_at(mark, f"not YAML: {(error.problem or error.context).removeprefix('but ')}")

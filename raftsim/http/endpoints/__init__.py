@@ -1,1 +1,1 @@
-"""The endpoints of the operator API: a handler for each route, in the file of its subject."""
+"""The handlers of the operator API, one module per subject. `raftsim.http.routes` maps paths to them."""

@@ -16,6 +16,8 @@ from raftsim.machine.acl_commands import add_command, create_command
 from raftsim.machine.acl_records import Token
 from raftsim.server.requests import Command, Outcome, Query, Request
 
+STORED_OBJECTS: Final = Query(("acl-policies",))  # where objects without an effect are stored, too
+
 
 def require_acl(request: HttpRequest, facts: ServerInfo) -> AclFacts:
     """Call it after all other checks of the request. Raises HttpError 400 if ACLs are off."""
@@ -49,9 +51,6 @@ def policies_changed(done: Mapping[str, Any]) -> HttpResponse:
     if done["result"] == acl_machine.FULL:
         raise HttpError(400, f"there are {acl_machine.MAX_POLICIES} policies and roles, as many as there may be")
     return HttpResponse(200, {"X-Nomad-Index": str(done["index"])})
-
-
-STORED_OBJECTS: Final = Query(("acl-policies",))  # where objects without an effect are stored, too
 
 
 def object_id(kind: str, name: str = "") -> str:

@@ -32,7 +32,10 @@ def whole(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str
 def stub(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:
     """A token without its secret, for lists. `roles`: the names of the roles that exist, by id; None if not known."""
     ids = role_ids(token["policies"])
-    links = [{"ID": id, "Name": roles[id] if roles else ""} for id in ids if roles is None or id in roles]
+    if roles is None:
+        links = [{"ID": id, "Name": ""} for id in ids]
+    else:
+        links = [{"ID": id, "Name": roles[id]} for id in ids if id in roles]
     return {
         "AccessorID": token["accessor"],
         "Name": token["name"],

@@ -44,8 +44,12 @@ def with_links(body: Mapping[str, Any], known: Mapping[str, Role]) -> Mapping[st
     policies = list(body.get("policies") or [])
     for given in body["roles"]:
         link = {name.lower(): value for name, value in given.items()} if isinstance(given, dict) else {}
-        id, name = link.get("id"), link.get("name")
-        role_ids = [role.id for role in known.values() if (role.id == id if id else role.name == name)]
+        id = link.get("id")
+        name = link.get("name")
+        if id:
+            role_ids = [role.id for role in known.values() if role.id == id]
+        else:
+            role_ids = [role.id for role in known.values() if role.name == name]
         if not role_ids:
             raise HttpError(400, f"cannot find role {id or name or ''}")
         policies.append(acl_roles.policy_name(role_ids[0]))
@@ -57,7 +61,8 @@ def new_token(acl: AclFacts, facts: ServerInfo, body: Mapping[str, Any]) -> Toke
 
     Raises HttpError if it is invalid.
     """
-    accessor, secret = (body.get("accessorid") or "").lower(), (body.get("secretid") or "").lower()
+    accessor = (body.get("accessorid") or "").lower()
+    secret = (body.get("secretid") or "").lower()
     if not accessor:
         if secret:
             raise invalid("token", "a secret ID needs an accessor ID")
@@ -80,20 +85,32 @@ def check_unchanged(body: Mapping[str, Any], old: Mapping[str, Any]) -> None:
 
 
 def _token(acl: AclFacts, now_ns: int, body: Mapping[str, Any], accessor: str, secret: str) -> Token:
-    name, type, policies, is_global = meaning(body)
-    ttl_ns, expires_ns = _ttl(body), _time(body)
+    name, type, policies, is_global = token_attributes(body)
+    ttl_ns = _ttl(body)
+    expires_ns = _time(body)
     if ttl_ns and not expires_ns:
         expires_ns = now_ns + ttl_ns
     if expires_ns and expires_ns < now_ns + acl.min_ttl_ns:
         raise invalid("token", f"expiration time cannot be less than {duration(acl.min_ttl_ns)} in the future")
     if expires_ns > now_ns + acl.max_ttl_ns:
         raise invalid("token", f"expiration time cannot be more than {duration(acl.max_ttl_ns)} in the future")
-    return Token(accessor, secret, name, type, policies, is_global, now_ns, expires_ns, ttl_ns)
+    return Token(
+        accessor,
+        secret,
+        name=name,
+        type=type,
+        policies=policies,
+        is_global=is_global,
+        create_ns=now_ns,
+        expires_ns=expires_ns,
+        ttl_ns=ttl_ns,
+    )
 
 
-def meaning(body: Mapping[str, Any]) -> tuple[str, str, tuple[str, ...], bool]:
+def token_attributes(body: Mapping[str, Any]) -> tuple[str, str, tuple[str, ...], bool]:
     """Name, type, policies, and whether the token is global. Raises HttpError if they are invalid."""
-    name, type = body.get("name") or "", body.get("type") or ""
+    name = body.get("name") or ""
+    type = body.get("type") or ""
     policies = tuple(dict.fromkeys(body.get("policies") or []))
     if len(name) > acl_commands.MAX_NAME_CHARS:
         raise invalid("token", "token name too long")

@@ -77,7 +77,8 @@ async def _event_lines(
             if rights.changed():
                 return
             batches = follower.take()
-            lines = [_line(seen, locks=access.management) for batch in batches if (seen := _visible(batch, access))]
+            visible = (_visible(batch, access) for batch in batches)
+            lines = [_line(batch, locks=access.management) for batch in visible if batch]
             if heartbeat.due():
                 lines.append(HEARTBEAT)
             if lines:

@@ -79,12 +79,11 @@ def _other_server(query: Query, facts: ServerInfo) -> str:
         if not status["leader"]:
             raise HttpError(500, "No cluster leader")
         server = status["leader"]
-    known: dict[str, dict[str, Any]] = {
-        name: member
-        for member in facts.node.members()
-        if member["status"] != LEFT
-        for name in (member["name"], member["id"])
-    }
+    known: dict[str, dict[str, Any]] = {}  # by name and by ID
+    for member in facts.node.members():
+        if member["status"] != LEFT:
+            known[member["name"]] = member
+            known[member["id"]] = member
     if server not in known:
         raise HttpError(400, f"unknown Nomad server {server}")
     address: str = known[server]["address"]

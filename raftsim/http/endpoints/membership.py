@@ -57,9 +57,11 @@ def _change(number: int, item: Any, dialect: int) -> tuple[str, str, str]:
         raise HttpError(400, f'change {number}: "id" or "address" must name the server')
     is_address = dialect == 2 and not is_uuid(id)  # a UUID: a server with raft protocol 3
     try:
-        for text in filter(None, (address, id if is_address else "")):
-            if op != "remove":  # an earlier version may have added a server with a wrong address
-                endpoint(text)
+        if op != "remove":  # an earlier version may have added a server with a wrong address
+            if address:
+                endpoint(address)
+            if id and is_address:
+                endpoint(id)
     except ValueError as error:
         raise HttpError(400, f"change {number}: {error}") from None
     if is_address:

@@ -27,18 +27,18 @@ def metrics(request: HttpRequest, facts: ServerInfo) -> HttpResponse:
 def _document(numbers: dict[str, Any], host: str) -> dict[str, Any]:
     labels = {"host": host}
 
-    def told(group: str) -> list[dict[str, Any]]:
+    def aggregates(group: str) -> list[dict[str, Any]]:
         return [{"Name": _PREFIX + name, "Labels": labels, **value} for name, value in sorted(numbers[group].items())]
 
     gauges = [
         {"Name": _PREFIX + name, "Labels": labels, "Value": value} for name, value in sorted(numbers["gauges"].items())
     ]
     return {
-        "Counters": told("counters"),
+        "Counters": aggregates("counters"),
         "Gauges": gauges,
         "Points": [],
         "PrecisionGauges": [],
-        "Samples": told("samples"),
+        "Samples": aggregates("samples"),
         "Timestamp": datetime.fromtimestamp(numbers["began_s"], UTC).strftime("%Y-%m-%d %H:%M:%S +0000 UTC"),
     }
 

@@ -60,7 +60,8 @@ def one_namespace(request: HttpRequest, facts: ServerInfo) -> Steps:
         return (yield from _describe(request, facts, name))
     params = regional_params(request, facts)
     # The token is read like the first query, so a change must not begin with a stale one.
-    found = (yield STORED_OBJECTS if request.method == "DELETE" else blocking_query(STORED_OBJECTS.query, params)).value
+    query = STORED_OBJECTS if request.method == "DELETE" else blocking_query(STORED_OBJECTS.query, params)
+    found = (yield query).value
     used = (yield _USED).value["variables"].namespaces()
     if request.method == "DELETE":
         return (yield from _delete(name, _namespaces(found["policies"], ()), used))
@@ -72,7 +73,8 @@ def one_namespace(request: HttpRequest, facts: ServerInfo) -> Steps:
 
 def _describe(request: HttpRequest, facts: ServerInfo, wanted: str) -> Steps:
     body = _namespace_body(request)
-    name, description = body.get("name") or "", body.get("description") or ""
+    name = body.get("name") or ""
+    description = body.get("description") or ""
     if wanted and name != wanted:
         raise HttpError(400, "Namespace name does not match request path")
     check_region(request.query, facts)

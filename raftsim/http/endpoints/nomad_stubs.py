@@ -25,16 +25,19 @@ from raftsim.http.request_response import Answer, HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
 from raftsim.server.requests import ReadMembership
 
-_WITH_UUIDS: Final = ("allocations", "client nodes", "deployments", "evaluations")  # as names
-_NO_FIELDS: Final = Fields((), ())
+_NO_FIELDS: Final = Fields(texts=(), numbers=())
 
 
 def absent_routes() -> Iterator[tuple[str, Callable[[HttpRequest, ServerInfo], Answer]]]:
     """The handlers by path. A slash at the end means a subtree."""
-    yield from (("/v1/search", search), ("/v1/search/fuzzy", search), ("/v1/agent/keyring/", gossip_keyring))
+    yield "/v1/search", search
+    yield "/v1/search/fuzzy", search
+    yield "/v1/agent/keyring/", gossip_keyring
     for kind in ABSENT:
-        yield from ((f"/v1/{path}", partial(_list, kind)) for path in kind.lists.split())
-        yield from ((f"/v1/{path}", partial(_one, kind)) for path in kind.others.split())
+        for path in kind.list_paths:
+            yield f"/v1/{path}", partial(_list, kind)
+        for path in kind.item_paths:
+            yield f"/v1/{path}", partial(_item, kind)
 
 
 @asks
@@ -46,33 +49,34 @@ def _list(kind: Absent, request: HttpRequest, facts: ServerInfo) -> Steps:
     if "/acl/" in request.path:
         require_acl(request, facts)
     request_filter(params.filter, _NO_FIELDS)
-    if kind.name in _WITH_UUIDS and (strange := re.search("[^0-9a-f-]", params.prefix)):
-        problem = f"Invalid UUID: encoding/hex: invalid byte: U+{ord(strange[0]):04X} '{strange[0]}'"
-        raise HttpError(500, f"{kind.one} lookup failed: index error: {problem}")
+    if kind.has_uuids and (non_hex := re.search("[^0-9a-f-]", params.prefix)):
+        problem = f"Invalid UUID: encoding/hex: invalid byte: U+{ord(non_hex[0]):04X} '{non_hex[0]}'"
+        raise HttpError(500, f"{kind.singular} lookup failed: index error: {problem}")
     yield blocking_query(("acl-bootstrap",), replace(params, index=MAX_INT64 if params.index else 0))
-    rows = [_pool(name, text) for name, text in kind.always.items() if name.startswith(params.prefix)]
+    rows = [_pool(name, text) for name, text in kind.built_in.items() if name.startswith(params.prefix)]
     return json_response(request, rows, consistency_headers(kind.index, params, facts))
 
 
 @asks
-def _one(kind: Absent, request: HttpRequest, facts: ServerInfo) -> Steps:
-    if request.method != "GET" or not kind.one:
+def _item(kind: Absent, request: HttpRequest, facts: ServerInfo) -> Steps:
+    if request.method != "GET" or not kind.singular:
         raise _refusal(kind, request)
     params = regional_params(request, facts)
     yield ReadMembership(stale=params.stale)
     headers = consistency_headers(kind.index, params, facts)
     *parents, name = request.path.split("/")
-    if len(parents) > 3 and any(name in other.lists.split() for other in ABSENT):  # such as /v1/job/ID/allocations
+    if len(parents) > 3 and any(name in other.list_paths for other in ABSENT):  # such as /v1/job/ID/allocations
         return json_response(request, [], headers)
-    if name in kind.always:
-        return json_response(request, _pool(name, kind.always[name]), headers)
-    return request_response.text_response(404, f"{kind.one} not found", headers)
+    if name in kind.built_in:
+        return json_response(request, _pool(name, kind.built_in[name]), headers)
+    return request_response.text_response(404, f"{kind.singular} not found", headers)
 
 
 def _refusal(kind: Absent, request: HttpRequest) -> HttpError:
-    """Nomad changes no list but that of the jobs."""
-    is_list = request.path.removeprefix("/v1/") in kind.lists.split()
-    return HttpError(405, "Invalid method") if is_list and kind is not ABSENT[0] else HttpError(501, kind.reason)
+    is_list = request.path.removeprefix("/v1/") in kind.list_paths
+    if is_list and not kind.list_accepts_writes:
+        return HttpError(405, "Invalid method")
+    return HttpError(501, kind.reason)
 
 
 def _pool(name: str, description: str) -> dict[str, Any]:

@@ -58,7 +58,8 @@ def health(request: HttpRequest, facts: ServerInfo) -> Steps:
     if not (leader["autopilot"] or {}).get("servers"):  # a linearizable read waits until a new leader is ready
         yield Attempt(Query(("autopilot",)))
         leader = (yield ReadStatus(leader=True)).value
-    seen, members = leader["autopilot"], leader["configuration"]["servers"]
+    seen = leader["autopilot"]
+    members = leader["configuration"]["servers"]
     if not seen:  # a deposed leader has no health, and a new one has none before it is ready
         seen = {"healthy": False, "failure_tolerance": 0, "servers": [], "voters": []}
     # With 429 Nomad sends JSON as text/plain, because it writes the status before the type.
@@ -123,9 +124,14 @@ def _health(seen: Mapping[str, Any], alive: Collection[str], *, pretty: bool) ->
         "Servers": [] if servers else None,
         "Voters": seen["voters"],
     }
-    colon, begin, between, end = (b": ", b"\n        ", b",\n        ", b"\n    ") if pretty else (b":", b"", b",", b"")
-    key = b'"Servers"' + colon + b"["
-    return encode(document, pretty=pretty).replace(key + b"]", key + begin + between.join(servers) + end + b"]")
+    # The servers have their own encoding, so splice them into the empty list.
+    if pretty:
+        key = b'"Servers": '
+        items = b"\n        " + b",\n        ".join(servers) + b"\n    "
+    else:
+        key = b'"Servers":'
+        items = b",".join(servers)
+    return encode(document, pretty=pretty).replace(key + b"[]", key + b"[" + items + b"]")
 
 
 def _server(server: Mapping[str, Any], alive: Collection[str]) -> dict[str, Any]:

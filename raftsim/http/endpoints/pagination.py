@@ -45,14 +45,16 @@ def _page(
     def position(item: dict[str, Any]) -> tuple[int, str]:
         return _position(token_of(item))
 
-    start, wanted = 0, _position(params.next_token)
+    start = 0
+    wanted = _position(params.next_token)
     if params.next_token and items:
         if position(items[0]) > position(items[-1]):  # descending
             start = len(items) - bisect_right(items[::-1], wanted, key=position)
         else:
             start = bisect_left(items, wanted, key=position)
     end = start + params.per_page if params.per_page > 0 else len(items)
-    return items[start:end], token_of(items[end]) if end < len(items) else ""
+    next_token = token_of(items[end]) if end < len(items) else ""
+    return items[start:end], next_token
 
 
 def _position(token: str) -> tuple[int, str]:

@@ -23,7 +23,7 @@ from raftsim.trace.server_event_buffer import Missed
 TRACE_HEARTBEAT_S: Final = 15.0
 TRACE_HEARTBEAT: Final = b":\n\n"
 TRACE_WINDOW_S: Final = 0.05  # records of this time are sent together
-RECORDS_AT_ONCE: Final = 500  # records
+RECORDS_AT_ONCE: Final = 500
 
 
 def trace_stream(request: HttpRequest, facts: ServerInfo) -> Streamed:

@@ -14,6 +14,8 @@ from raftsim.http.request_response import JSON, HttpRequest, HttpResponse
 from raftsim.machine.acl_permissions import Access
 from raftsim.machine.acl_policy import READ
 
+Metadata = dict[str, Any]
+
 _KINDS: Final = {
     **dict.fromkeys(("namespace", "path"), "string"),
     **dict.fromkeys(("createindex", "createtime", "modifyindex", "modifytime"), "number"),
@@ -91,9 +93,6 @@ def _in_words(match: re.Match[bytes]) -> bytes:
     space, id, delay, ttl = match.groups()
     words = [duration(int(ns)).encode() if int(ns) else b"" for ns in (ttl, delay)]
     return b'"Lock":%b{"TTL":"%b","LockDelay":"%b","ID":%b}' % (space, *words, id)
-
-
-Metadata = dict[str, Any]
 
 
 def without_secrets(variable: Metadata, access: Access) -> Metadata:

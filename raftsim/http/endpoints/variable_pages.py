@@ -64,7 +64,10 @@ def _page(listed: Sequence[Metadata], view: View, params: ReadParams, headers: d
     left = params.per_page if params.per_page > 0 else sys.maxsize
     lists = []
     for part in _parts(listed, (namespace, path)):
-        shown = part.result(view) or part.keep(view, _encoded((yield from _seen(part, view)), view))
+        shown = part.result(view)
+        if not shown:
+            seen = yield from _seen(part, view)
+            shown = part.keep(view, _encoded(seen, view))
         if shown.number > left:  # the page ends in this part
             seen = yield from _seen(part, view)
             headers["X-Nomad-Nexttoken"] = f"{seen[left]['Namespace']}.{seen[left]['Path']}"
@@ -93,7 +96,9 @@ def _seen(part: Part, view: View) -> Slices[list[Metadata]]:
 
 def _encoded(seen: list[Metadata], view: View) -> Shown:
     pretty = view.pretty
-    return Shown(len(seen), go_json.items(encode_variables(seen, pretty=pretty), pretty=pretty) if seen else b"")
+    if not seen:
+        return Shown(0, b"")
+    return Shown(len(seen), go_json.items(encode_variables(seen, pretty=pretty), pretty=pretty))
 
 
 class _PlainPart(list[Metadata]):

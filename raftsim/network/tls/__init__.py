@@ -1,8 +1,8 @@
-"""TLS for the sockets of servers and clients, and test certificates.
+"""TLS for servers and clients, and certificates for local clusters.
 
-`contexts.py` reads and writes certificate files, makes OpenSSL's contexts from them, and translates handshake errors.
-`connections.py` is the TLS protocol between a transport and the protocol that uses it, for the ports of a server and
-for clients. `certificates.py` makes and reads certificates. Only it needs the library `cryptography`, the extra `tls`.
+`connections.py` is the TLS layer of one connection, and `ports.py` applies it to a server's ports. `contexts.py` builds
+OpenSSL contexts from the files in `settings.py`. `certificates.py` creates and describes certificates. It's the only
+module that needs the `cryptography` library, which the `tls` extra installs.
 """
 
 

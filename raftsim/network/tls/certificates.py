@@ -24,6 +24,8 @@ from raftsim.network.tls import TlsError
 
 _CLI: Final = "cli"
 MAX_DAYS: Final = 36500
+_ATTRIBUTE_LABELS: Final = {NameOID.STREET_ADDRESS: "STREET", NameOID.POSTAL_CODE: "POSTALCODE"}
+
 
 _SUBJECT: Final = {
     "country": NameOID.COUNTRY_NAME,
@@ -59,7 +61,7 @@ class Names:
 def names_of(role: str, region: str, domain: str, *, dns: Sequence[str] = (), ips: Sequence[str] = ()) -> Names:
     """The names that Nomad puts into the certificates of a role, after the given ones."""
     name = f"{role}.{region}.{domain}"
-    usual = [name, f"{role}.{region}.nomad", *([f"{role}.global.nomad"] if region != "global" else []), "localhost"]
+    usual = [name, f"{role}.{region}.nomad", f"{role}.global.nomad", "localhost"]  # duplicates are removed below
     own_ips = [] if role == _CLI else ["127.0.0.1"]
     return Names(name, tuple(dict.fromkeys([*dns, *usual])), tuple(dict.fromkeys([*ips, *own_ips])))
 
@@ -208,9 +210,6 @@ def _issued(certificate: x509.Certificate, key: ec.EllipticCurvePrivateKey) -> I
     return Issued(certificate.public_bytes(pem), key.private_bytes(pem, form, serialization.NoEncryption()))
 
 
-_SHORT: Final = {NameOID.STREET_ADDRESS: "STREET", NameOID.POSTAL_CODE: "POSTALCODE"}
-
-
 def describe_ca(pem: bytes) -> list[tuple[str, str]]:
     """The rows for the certificate of an authority. Raises TlsError."""
     certificate = read_certificate(pem)
@@ -233,7 +232,7 @@ def _common(certificate: x509.Certificate) -> list[tuple[str, str]]:
     return [
         ("Serial Number", str(certificate.serial_number)),
         ("Issuer CN", str(issuers[0].value) if issuers else ""),
-        ("Common Name", certificate.subject.rfc4514_string(_SHORT)),
+        ("Common Name", certificate.subject.rfc4514_string(_ATTRIBUTE_LABELS)),
         ("Expiry Date", f"{certificate.not_valid_after_utc:%Y-%m-%d %H:%M:%S} +0000 UTC"),
     ]
 

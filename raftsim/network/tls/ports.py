@@ -89,12 +89,14 @@ def _load(settings: TlsSettings, name: str) -> _Contexts:
     https = accepting(settings, demands_certificate=settings.verify_https_client) if settings.http else None
     if not settings.rpc:
         return _Contexts(https)
-    accepts, dials, asks = accepting(settings, demands_certificate=True), dialling(settings), dialling(settings)
+    accepts = accepting(settings, demands_certificate=True)
+    dials = dialling(settings)
+    asks = dialling(settings)
     asks.check_hostname = False
     why = _rehearse(accepts, dials, name, named=settings.verify_server_hostname)
     if why:
         raise TlsError(f"{settings.cert_file}: other servers would refuse it: {why}")
-    return _Contexts(https, accepts, dials, asks)
+    return _Contexts(https=https, accepting=accepts, dialling=dials, asking=asks)
 
 
 def _rehearse(accepts: ssl.SSLContext, dials: ssl.SSLContext, name: str, *, named: bool) -> str:

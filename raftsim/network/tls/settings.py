@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 
 VERSIONS: Final = ("tls12", "tls13")
 OLD_VERSIONS: Final = ("tls10", "tls11")  # Nomad accepts them as the oldest version; here they mean tls12
@@ -32,6 +32,7 @@ WEAK_SUITES: Final = frozenset(
         "TLS_RSA_WITH_AES_256_GCM_SHA384",
     }
 )
+_CERTIFICATE_KEYS: Final = "tls.cert_file and tls.key_file"
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,13 +53,25 @@ class TlsSettings:
     @property
     def problem(self) -> str:
         """The first key that needs a file which is not set, "" if there is none. No file is read."""
-        for key, wanted, needs_ca in (
-            ("tls.http", self.http, False),
-            ("tls.verify_https_client", self.http and self.verify_https_client, True),
-            ("tls.rpc", self.rpc, True),
-        ):
-            if wanted and not (self.cert_file and self.key_file):
-                return f"{key} needs tls.cert_file and tls.key_file"
-            if wanted and needs_ca and not self.ca_file:
-                return f"{key} needs tls.ca_file"
-        return ""
+        missing = self.missing_file()
+        return f"{missing.key} needs {missing.needs}" if missing else ""
+
+    def missing_file(self) -> MissingFile | None:
+        """Return the first enabled key that needs a file which isn't set, or None."""
+        has_certificate = bool(self.cert_file and self.key_file)
+        if self.http and not has_certificate:
+            return MissingFile("tls.http", needs=_CERTIFICATE_KEYS)
+        if self.http and self.verify_https_client and not self.ca_file:
+            return MissingFile("tls.verify_https_client", needs="tls.ca_file")
+        if self.rpc and not has_certificate:
+            return MissingFile("tls.rpc", needs=_CERTIFICATE_KEYS)
+        if self.rpc and not self.ca_file:
+            return MissingFile("tls.rpc", needs="tls.ca_file")
+        return None
+
+
+class MissingFile(NamedTuple):
+    """A configuration key that is enabled, and the keys that must be set for it to work."""
+
+    key: str
+    needs: str

@@ -1,1 +1,1 @@
-"""The encoding of all messages between servers, and between clients and servers: frames, fields, handshakes."""
+"""The wire format between servers, and between clients and servers: frames, handshakes, and messages."""

@@ -124,11 +124,14 @@ def has_list(value: object) -> bool:
 def _pack_list(plain: Any, pieces: list[bytes]) -> Slices[None]:
     """Append `plain`, packed, to the pieces. Each part of a `VariableList` keeps its bytes for the next answer."""
     if type(plain) is VariableList:
-        head, length = len(pieces), 0
+        head = len(pieces)
+        length = 0
         pieces.append(b"")
         for part in plain.parts():
             packed = part.result(_PACKED)
-            pieces.append(part.keep(_PACKED, b"".join(map(pack, part.metadata()))) if packed is None else packed)
+            if packed is None:
+                packed = part.keep(_PACKED, b"".join(map(pack, part.metadata())))
+            pieces.append(packed)
             length += len(part)
             yield
         pieces[head] = _PACKER.pack_array_header(length)

@@ -27,7 +27,7 @@ KNOCK_VERSION: Final = 2
 class DiscoveryRequest:
     """The question, with the sender's view. `joins`: also add the sender to the receiver's cluster.
 
-    `nonce`: see `handshake.py`.
+    `nonce`: see `cluster_key.py`.
     """
 
     view: View

@@ -83,7 +83,9 @@ class Family(Generic[T]):
 
 def _getter(names: tuple[str, ...]) -> Callable[[Any], tuple[Any, ...]]:
     """A function that returns these attributes of a record, in one call if possible, because every message uses it."""
-    return attrgetter(*names) if len(names) > 1 else lambda record: tuple(getattr(record, name) for name in names)
+    if len(names) > 1:
+        return attrgetter(*names)
+    return lambda record: tuple(getattr(record, name) for name in names)  # attrgetter wouldn't return a tuple
 
 
 def refuse(what: str) -> NoReturn:
@@ -123,7 +125,9 @@ def rows_of(item: Field, most: int, too_many: str) -> Field:
         return tuple(map(item.read, value))
 
     write = item.write
-    return Field(read, write and (lambda items: tuple(map(write, items))))
+    if write is None:
+        return Field(read)
+    return Field(read, lambda items: tuple(map(write, items)))
 
 
 def _id(value: Any) -> str:

@@ -1,35 +1,26 @@
-"""/v1/operator/raft/, with raft protocol 2 and 3, and the text for every failure, and /v1/raftsim/members."""
+"""/v1/operator/raft/ with Raft protocols 2 and 3, and the message for every failure."""
 
 from __future__ import annotations
-
-import json
 
 import pytest
 
 from raftsim.http.http_server import HttpServer
-from raftsim.raft.config import LEARNER, REMOVE, VOTER
 from raftsim.server.requests import (
     BUSY,
     INVALID,
-    LAGGING,
     LAST_VOTER,
     LEADERSHIP_LOST,
     LINK_LOST,
     NO_LEADER,
-    NOT_A_VOTER,
     NOT_FOUND,
     NOT_LEADER,
     NOT_READY,
-    NOT_TAKEN,
     STOPPED,
     TIMED_OUT,
-    TRANSFERRING,
     UNREACHABLE,
-    ChangeMembership,
     Outcome,
     ReadMembership,
     RemovePeer,
-    TransferLeadership,
 )
 from tests.http.contract import JSON, REFUSED, STALE_TEXT, TEXT, UNKNOWN, Case, check, names
 from tests.http.fakes import ADDRESSES, FakeAgent, exchange, membership, ok, refused, unknown
@@ -159,178 +150,3 @@ async def test_pretty_configuration(server: HttpServer, agent: FakeAgent) -> Non
         '            "Leader": true,\n            "Node": "n1.global",\n'
         '            "RaftProtocol": 2,\n            "Voter": true\n        }\n    ]\n}\n'
     )
-
-
-# /v1/operator/raft/transfer-leadership: checks of the parameters, the request to the node, and all outcomes.
-
-BRACKETS = "address must be in IP:port format: invalid ip:port"
-TRANSFER = "/v1/operator/raft/transfer-leadership"
-TARGET = "11111111-2222-3333-4444-555555555555"
-ONE, TWO = ({"id": f"id-{number}", "address": f"127.0.0.1:46{number}7"} for number in (4, 5))
-TWO_ID, TWO_ADDRESS = TransferLeadership(id="id-5"), TransferLeadership(address="127.0.0.1:4657")
-FAILED = "failed to transfer leadership in 3 attempts. last error: "
-GIVEN = ok({"noop": False, "from": ONE, "to": TWO})
-KEPT = ok({"noop": True, "from": ONE, "to": ONE})
-
-
-def transferred(to: str, noop: str) -> str:
-    one = '{"Address":"127.0.0.1:4647","ID":"id-4"}'
-    return f'{{"Err":null,"From":{one},"Noop":{noop},"To":{to}}}'
-
-
-OTHER = '{"Address":"127.0.0.1:4657","ID":"id-5"}'
-SAME = '{"Address":"127.0.0.1:4647","ID":"id-4"}'
-FORMS = [
-    ("?address=1.2.3.4:1&address=1.2.3.4:2", "must specify only one address"),
-    ("?id=7bcd2c6e0e2c-4b3c-9c53-1f5b8b1c00011", "id must be a uuid: uuid is improperly formatted"),
-    (f"?id=g{TARGET[1:]}", "id must be a uuid: encoding/hex: invalid byte: U+0067 'g'"),
-    ("?address=[::1:4647", "address must be in IP:port format: missing ]"),
-    ("?address=::1:1", f'{BRACKETS} "::1:1", IPv6 addresses must be surrounded by square brackets'),
-    ("?address=[1.2.3.4]:1", f'{BRACKETS} "[1.2.3.4]:1", square brackets can only be used with IPv6 addresses'),
-    ("?address=foo:1", 'address must be in IP:port format: ParseAddr("foo"): unable to parse IP'),
-]
-TRANSFERS = [
-    *(Case(f"PUT {TRANSFER}{query}", 400, text, TEXT, dialect=3) for query, text in FORMS),
-    Case(f"GET {TRANSFER}?address=nope", 405, "Invalid method", TEXT),
-    Case(f"PUT {TRANSFER}?id=foo&region=x", 500, "No path to region", TEXT),
-    Case(f"PUT {TRANSFER}?id=id-5", 200, transferred(OTHER, "false"), JSON, TWO_ID, GIVEN),
-    Case(f"POST {TRANSFER}?id=id-4", 200, transferred(SAME, "true"), JSON, TransferLeadership(id="id-4"), KEPT),
-    Case(
-        f"PUT {TRANSFER}?id={TARGET}",
-        200,
-        transferred(OTHER, "false"),
-        JSON,
-        TransferLeadership(id=TARGET),
-        GIVEN,
-        dialect=3,
-    ),
-    Case(f"PUT {TRANSFER}?address=127.0.0.1:4657", 200, transferred(OTHER, "false"), JSON, TWO_ADDRESS, GIVEN),
-    Case(
-        f"PUT {TRANSFER}?id=id-5",
-        400,
-        'id "id-5" was not found in the Raft configuration',
-        TEXT,
-        TWO_ID,
-        refused(NOT_FOUND, {"id": "id-5"}, forwarded=True),
-    ),
-    Case(f"PUT {TRANSFER}?id=id-5", 500, "No cluster leader", REFUSED, TWO_ID, refused(NO_LEADER)),
-    Case(f"PUT {TRANSFER}?id=id-5", 500, f"{FAILED}node is not a voter", REFUSED, TWO_ID, refused(NOT_A_VOTER)),
-    Case(f"PUT {TRANSFER}?id=id-5", 500, f"{FAILED}leadership transfer timeout", REFUSED, TWO_ID, refused(NOT_TAKEN)),
-    Case(
-        f"PUT {TRANSFER}?id=id-5",
-        500,
-        f"{FAILED}leadership transfer timeout; the target may still take over",
-        UNKNOWN,
-        TWO_ID,
-        unknown(NOT_TAKEN),
-    ),
-    Case(
-        f"PUT {TRANSFER}?id=id-5",
-        500,
-        f"rpc error: {FAILED}leadership transfer in progress",
-        REFUSED,
-        TWO_ID,
-        refused(TRANSFERRING, forwarded=True),
-    ),
-]
-
-
-@pytest.mark.parametrize("case", TRANSFERS, ids=names)
-async def test_transfer(server: HttpServer, agent: FakeAgent, case: Case) -> None:
-    await check(server, agent, case)
-
-
-# /v1/raftsim/members: reading and changing the membership.
-
-MEMBERS_PATH = "/v1/raftsim/members"
-PUT = f"PUT {MEMBERS_PATH}"
-A, B = "127.0.0.1:4647", "127.0.0.1:4657"
-UUID = "11111111-1111-4111-8111-111111111111"
-
-
-def body(*changes: object) -> str:
-    return json.dumps({"changes": changes})
-
-
-def asks(*changes: tuple[str, str, str]) -> ChangeMembership:
-    return ChangeMembership(changes)
-
-
-VIEW = membership(returning=True)
-SHOWN = json.dumps(VIEW, sort_keys=True, separators=(",", ":"))
-ADD = body({"op": "non-voter", "address": B})
-ADDS = asks((LEARNER, B, B))
-LIST = '"changes" must be a list of 1 to 25 objects'
-OBJECT = "change 1: it must be an object with op, id, address"
-
-MEMBERS_CASES = [
-    Case(f"GET {MEMBERS_PATH}", 200, SHOWN, JSON, ReadMembership(), ok(VIEW)),
-    Case(f"GET {MEMBERS_PATH}?stale", 200, SHOWN, JSON, ReadMembership(stale=True), ok(VIEW)),
-    Case(f"GET {MEMBERS_PATH}?stale=perhaps", 400, STALE_TEXT, TEXT),
-    Case(f"GET {MEMBERS_PATH}", 500, "No cluster leader", REFUSED, ReadMembership(), refused(NO_LEADER)),
-    Case(f"GET {MEMBERS_PATH}?region=mars", 500, "No path to region", TEXT),
-    Case(f"DELETE {MEMBERS_PATH}", 405, "Invalid method", TEXT),
-    Case(PUT, 200, "", asks=ADDS, send=ADD),
-    Case(PUT, 200, "", asks=asks((VOTER, B, B)), send=body({"op": "voter", "id": B})),
-    Case(
-        PUT,
-        200,
-        "",
-        asks=asks((VOTER, B, B), (REMOVE, A, A)),
-        send=body({"op": "voter", "id": B}, {"op": "remove", "id": A, "address": A}),
-    ),
-    Case(f"{PUT}?region=mars", 500, "No path to region", TEXT, send=ADD),
-    Case(PUT, 500, "refused, nothing was done: why", REFUSED, ADDS, refused(LAGGING, "why"), ADD),
-    Case(PUT, 400, "nothing was done: why", TEXT, ADDS, refused(INVALID, "why"), ADD),
-    Case(PUT, 400, "Request body is empty", TEXT),
-    Case(PUT, 400, LIST, TEXT, send="{}"),
-    Case(PUT, 400, LIST, TEXT, send=body()),
-    Case(PUT, 400, LIST, TEXT, send=body(*[{"op": "remove", "id": A}] * 26)),
-    Case(PUT, 400, OBJECT, TEXT, send=body(7)),
-    Case(PUT, 400, OBJECT, TEXT, send=body({"op": "voter", "id": A, "vote": True})),
-    Case(
-        PUT, 400, 'change 1: "op" must be one of voter, non-voter, remove', TEXT, send=body({"op": "learner", "id": A})
-    ),
-    Case(PUT, 400, 'change 1: "op" must be one of voter, non-voter, remove', TEXT, send=body({"op": [], "id": A})),
-    Case(PUT, 400, 'change 1: "id" or "address" must name the server', TEXT, send=body({"op": "voter"})),
-    Case(PUT, 400, 'change 1: "id" or "address" must name the server', TEXT, send=body({"op": "voter", "id": 7})),
-    Case(
-        PUT,
-        400,
-        "change 1: 'n4' is not an address: host:port is expected",
-        TEXT,
-        send=body({"op": "voter", "id": "n4"}),
-    ),
-    Case(PUT, 200, "", asks=asks((LEARNER, UUID, B)), send=body({"op": "non-voter", "id": UUID, "address": B})),
-    Case(
-        PUT,
-        400,
-        "change 1: with raft_protocol 2 the id of a server is its address",
-        TEXT,
-        send=body({"op": "voter", "id": A, "address": B}),
-    ),
-    Case(
-        PUT,
-        200,
-        "",
-        asks=asks((LEARNER, UUID, B)),
-        send=body({"op": "non-voter", "id": UUID, "address": B}),
-        dialect=3,
-    ),
-    Case(PUT, 200, "", asks=asks((VOTER, "", B)), send=body({"op": "voter", "address": B}), dialect=3),
-    Case(
-        PUT,
-        400,
-        f'address "{B}" was not found in the Raft configuration',
-        TEXT,
-        asks((VOTER, "", B)),
-        refused(NOT_FOUND, {"address": B}),
-        body({"op": "voter", "address": B}),
-        3,
-    ),
-]
-
-
-@pytest.mark.parametrize("case", MEMBERS_CASES, ids=names)
-async def test_members(server: HttpServer, agent: FakeAgent, case: Case) -> None:
-    await check(server, agent, case)

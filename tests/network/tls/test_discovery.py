@@ -19,7 +19,7 @@ from raftsim.server.discovery import Assembly, Decision, View
 from raftsim.server.regions import RegionServer
 from tests.network.helpers import eventually, info_of, vote
 from tests.network.peers import Peers
-from tests.network.test_transport import Process
+from tests.network.test_identity_claims import Process
 from tests.network.tls.pki import Pki
 
 

@@ -1,4 +1,4 @@
-""""""
+"""The node's clock on each supported event loop."""
 
 from __future__ import annotations
 
@@ -6,14 +6,11 @@ import asyncio
 import math
 import time
 from collections.abc import Callable
-from time import thread_time
 
 import pytest
 
-from raftsim.machine.base import Slices
 from raftsim.network.clock import LoopClock
 from raftsim.network.event_loop import loop_factory
-from raftsim.network.time_slices import TimeSlices
 from tests.network.helpers import eventually
 
 LOOPS = [pytest.param(asyncio.new_event_loop, id="asyncio"), pytest.param(loop_factory(), id="installed")]
@@ -82,58 +79,3 @@ async def test_no_deadline_at_all_and_no_turn_after_stop() -> None:
 async def test_people_are_shown_wall_time() -> None:
     before = time.time_ns()
     assert before <= LoopClock().wall_ns() <= time.time_ns()
-
-
-# Long work on the event loop: other tasks go on, short work does not wait for long work, and equal works share.
-
-
-def busy(ms: float, name: str = "", ended: list[str] | None = None) -> Slices[str]:
-    """Uses this much CPU time, in steps of a tenth of a millisecond."""
-    for _ in range(round(10 * ms)):
-        until = thread_time() + 0.0001
-        while thread_time() < until:
-            pass
-        yield
-    if ended is not None:
-        ended.append(name)
-    return name
-
-
-async def test_other_tasks_go_on() -> None:
-    turns = 0
-
-    async def count() -> None:
-        nonlocal turns
-        while True:
-            await asyncio.sleep(0)
-            turns += 1
-
-    counting = asyncio.create_task(count())
-    slices = TimeSlices()
-    assert await asyncio.gather(*(slices.run(busy(50, str(number))) for number in range(4))) == ["0", "1", "2", "3"]
-    counting.cancel()
-    assert turns >= 50  # 200 ms of work in slices of 2 ms, and twice as much in one iteration at most
-
-
-async def test_short_work_ends_before_long_work() -> None:
-    ended: list[str] = []
-    slices = TimeSlices()
-    works = [busy(40, "long", ended), busy(40, "long", ended), *(busy(0.3, "short", ended) for _ in range(20))]
-    await asyncio.gather(*map(slices.run, works))
-    assert ended == ["short"] * 20 + ["long"] * 2
-
-
-async def test_cancelled_and_failed_work_leaves_the_others() -> None:
-    def failing() -> Slices[str]:
-        yield from busy(10)
-        raise ValueError("no")
-
-    slices = TimeSlices()
-    cancelled, failed, other = (asyncio.create_task(slices.run(work)) for work in (busy(1e6), failing(), busy(20, "x")))
-    await asyncio.sleep(0.01)
-    cancelled.cancel()
-    with pytest.raises(ValueError, match="no"):
-        await failed
-    assert await other == "x"
-    with pytest.raises(asyncio.CancelledError):
-        await cancelled

@@ -1,4 +1,4 @@
-"""/v1/agent/join, /v1/agent/force-leave, and /v1/metrics."""
+"""/v1/metrics: Nomad's JSON, and the text format, parsed with the Prometheus grammar."""
 
 from __future__ import annotations
 
@@ -11,55 +11,9 @@ from typing import Any
 import pytest
 
 from raftsim.http.endpoints.metrics import exposition
-from raftsim.http.http_server import HttpServer
 from raftsim.http.request_response import HttpResponse, make_request
 from raftsim.http.routes import handle
-from raftsim.server.requests import STOPPED, ContactServers, ForceLeave
-from tests.http.contract import JSON, REFUSED, TEXT, Case, check, names
-from tests.http.fakes import FakeAgent, ok, refused
-
-JOIN, LEAVE = "/v1/agent/join", "/v1/agent/force-leave"
-A, B = "127.0.0.1:4648", "other"
-ONE, BOTH = {"joined": 1, "errors": []}, {"joined": 0, "errors": ["a", "b"]}
-BOTH_SHOWN = '{"error":"2 errors occurred:\\n\\t* a\\n\\t* b\\n\\n","num_joined":0,"warning":""}'
-FAILED = {"joined": 0, "errors": ["failed to reach other"]}
-FAILED_SHOWN = '{"error":"1 error occurred:\\n\\t* failed to reach other\\n\\n","num_joined":0,"warning":""}'
-
-CASES = [
-    Case(
-        f"PUT {JOIN}?address={A}", 200, '{"error":"","num_joined":1,"warning":""}', JSON, ContactServers((A,)), ok(ONE)
-    ),
-    Case(f"POST {JOIN}?address={A}&address={B}", 200, BOTH_SHOWN, JSON, ContactServers((A, B)), ok(BOTH)),
-    Case(f"PUT {JOIN}?address={B}", 200, FAILED_SHOWN, JSON, ContactServers((B,)), ok(FAILED)),
-    Case(  # Nomad's clients take any error for a failure
-        f"PUT {JOIN}?address={B}&address={A}",
-        200,
-        '{"error":"","num_joined":1,"warning":""}',
-        JSON,
-        ContactServers((B, A)),
-        ok({**FAILED, "joined": 1}),
-    ),
-    Case(f"PUT {JOIN}", 400, "missing address to join", TEXT),
-    Case(f"PUT {JOIN}?address=", 400, "missing address to join", TEXT),
-    Case(f"PUT {JOIN}?" + "&".join(["address=a"] * 26), 400, "more than 25 addresses to join", TEXT),
-    Case(f"GET {JOIN}?address={A}", 405, "Invalid method", TEXT),
-    Case(f"POST {LEAVE}?node=nope", 200, asks=ForceLeave("nope")),
-    Case(f"PUT {LEAVE}?node=n1.global&prune=1", 200, asks=ForceLeave("n1.global", prune=True)),
-    Case(f"PUT {LEAVE}?node=n1.global&prune=false", 200, asks=ForceLeave("n1.global")),
-    Case(f"PUT {LEAVE}?node=x&prune=perhaps", 400, "invalid prune value", TEXT),
-    Case(f"PUT {LEAVE}", 400, "missing node to force leave", TEXT),
-    Case(f"PUT {LEAVE}?node=&prune=1", 400, "missing node to force leave", TEXT),
-    Case(f"PUT {LEAVE}?node=x", 500, "raft is already shutdown", REFUSED, ForceLeave("x"), refused(STOPPED)),
-    Case(f"PUT {JOIN}?address={A}", 500, "raft is already shutdown", REFUSED, ContactServers((A,)), refused(STOPPED)),
-]
-
-
-@pytest.mark.parametrize("case", CASES, ids=names)
-async def test_contract(server: HttpServer, agent: FakeAgent, case: Case) -> None:
-    await check(server, agent, case)
-
-
-# /v1/metrics: Nomad's JSON, and the text format, parsed by Prometheus' grammar.
+from tests.http.fakes import FakeAgent
 
 VALUES = {"Count": 2, "Max": 3.0, "Mean": 2.0, "Min": 1.0, "Rate": 0.4, "Stddev": 1.5, "Sum": 4.0}
 NUMBERS: dict[str, Any] = {

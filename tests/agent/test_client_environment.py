@@ -1,0 +1,44 @@
+"""The environment variables that keep requests to local clusters away from proxies and other clusters."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+
+from raftsim.agent.client_environment import client_environment, reach_loopback
+
+LOCAL = "127.0.0.1,localhost"
+
+
+@pytest.mark.parametrize(
+    ("given", "upper", "lower"),
+    [
+        ({"HTTP_PROXY": "p"}, LOCAL, LOCAL),
+        ({"all_proxy": "p", "no_proxy": "a, localhost"}, "a,localhost,127.0.0.1", "a,localhost,127.0.0.1"),
+        ({"https_proxy": "p", "NO_PROXY": "a", "no_proxy": "b"}, f"a,{LOCAL}", f"b,{LOCAL}"),
+        ({"http_proxy": "p", "NO_PROXY": "*"}, "*", "*"),
+    ],
+)
+def test_both_spellings_exclude_this_machine(given: dict[str, str], upper: str, lower: str) -> None:
+    assert reach_loopback(given) == {"NO_PROXY": upper, "no_proxy": lower}
+
+
+def test_nothing_is_set_without_a_proxy() -> None:
+    assert reach_loopback({"NO_PROXY": "a", "http_proxy": ""}) == {}
+
+
+def test_the_variables_of_another_cluster_become_empty(monkeypatch: pytest.MonkeyPatch) -> None:
+    for name in [name for name in os.environ if name.startswith("NOMAD_") or name.lower().endswith("_proxy")]:
+        monkeypatch.delenv(name)
+    address = {"NOMAD_ADDR": "https://127.0.0.1:4646"}
+    assert client_environment(address["NOMAD_ADDR"]) == address
+    other = ("NOMAD_ADDR", "NOMAD_REGION", "NOMAD_CACERT", "NOMAD_CAPATH", "NOMAD_TLS_SERVER_NAME", "NOMAD_TOKEN")
+    for name in other:
+        monkeypatch.setenv(name, "of another cluster")
+    assert client_environment(address["NOMAD_ADDR"], NOMAD_CACERT="ca.pem") == address | {
+        "NOMAD_REGION": "",
+        "NOMAD_CACERT": "ca.pem",
+        "NOMAD_CAPATH": "",
+        "NOMAD_TLS_SERVER_NAME": "",
+    }

@@ -1,0 +1,32 @@
+"""Finding and reserving free ports."""
+
+from __future__ import annotations
+
+import socket
+
+import pytest
+
+from raftsim.agent.free_ports import free_ports, reserve
+from tests.capabilities import require_ipv6
+
+
+def test_free_ports_are_different_and_free() -> None:
+    ports = free_ports("127.0.0.1", 20)
+    assert len(set(ports)) == 20
+    for port in ports:
+        socket.create_server(("127.0.0.1", port)).close()
+
+
+@pytest.mark.parametrize("host", ["127.0.0.1", "::1"])
+def test_a_port_is_reserved_once_and_servers_can_have_it(host: str) -> None:
+    if host == "::1":
+        require_ipv6()
+    (port,) = free_ports(host, 1)
+    assert not reserve(host, port)
+    with socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET):
+        assert not reserve(host, port)
+
+
+def test_no_free_ports_on_an_address_of_another_machine() -> None:
+    with pytest.raises(OSError, match=r"no free port found on 192\.0\.2\.1"):
+        free_ports("192.0.2.1", 1)

@@ -1,0 +1,53 @@
+"""Blocking queries: the request that the node gets for each `index` and `wait`."""
+
+from __future__ import annotations
+
+import pytest
+
+from raftsim.http.http_server import HttpServer
+from raftsim.server.requests import BUSY, Query
+from tests.http.fakes import FakeAgent, exchange, ok, refused
+
+FOUND = ok({"variable": {"Path": "a", "Items": {"k": "v"}}, "index": 9})
+
+
+async def asked(server: HttpServer, agent: FakeAgent, target: str) -> Query:
+    agent.outcome = FOUND if "/v1/var/" in target else ok({"variables": (), "index": 9})
+    reply = await exchange(server.port, f"GET {target}")
+    assert reply.status == "HTTP/1.1 200 OK"
+    (query,) = agent.asked
+    assert isinstance(query, Query)
+    return query
+
+
+@pytest.mark.parametrize("target", ["/v1/vars?", "/v1/var/a?"])
+@pytest.mark.parametrize(
+    ("wait", "least_s"),
+    [("", 300), ("&wait=0", 300), ("&wait=-5s", 300), ("&wait=2h", 300), ("&wait=1600ms", 1.6), ("&wait=1m", 60)],
+)
+async def test_waits_are_bounded_and_spread(
+    server: HttpServer, agent: FakeAgent, target: str, wait: str, least_s: float
+) -> None:
+    query = await asked(server, agent, f"{target}index=18446744073709551615{wait}")
+    assert query.after == 18446744073709551615
+    assert least_s <= query.wait_s <= least_s * 17 / 16
+
+
+async def test_not_all_waits_are_equal(server: HttpServer, agent: FakeAgent) -> None:
+    waits = set()
+    for _ in range(8):
+        waits.add((await asked(server, agent, "/v1/var/a?index=3&wait=1m&stale")).wait_s)
+        agent.asked.clear()
+    assert len(waits) > 1
+
+
+@pytest.mark.parametrize("query", ["", "index=0", "wait=1m", "index=0&wait=1m"])
+async def test_without_an_index_nothing_waits(server: HttpServer, agent: FakeAgent, query: str) -> None:
+    assert (await asked(server, agent, f"/v1/vars?{query}")).after is None
+
+
+async def test_too_many_that_wait_are_refused(server: HttpServer, agent: FakeAgent) -> None:
+    agent.outcome = refused(BUSY, "max_blocking_queries")
+    reply = await exchange(server.port, "GET /v1/vars?index=1")
+    assert reply.status == "HTTP/1.1 429 Too Many Requests"
+    assert b"max_blocking_queries" in reply.body

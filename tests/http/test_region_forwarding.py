@@ -1,0 +1,117 @@
+"""A request for another region is handled by a server in that region."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import AsyncIterator
+from typing import Any
+
+import aiohttp
+import pytest
+
+from raftsim.agent.free_ports import free_ports
+from raftsim.http.http_server import HttpServer
+from raftsim.http.server_interface import OtherRegion
+from raftsim.network.tls.contexts import client_context
+from raftsim.server.requests import OK, Command, Outcome
+from tests.http.fakes import FakeAgent
+
+HOST = "127.0.0.1"
+
+
+@pytest.fixture
+async def there() -> AsyncIterator[tuple[FakeAgent, str]]:
+    """An agent of region `b`, and its URL."""
+    agent = FakeAgent(region="b")
+    server = HttpServer(agent, HOST, 0)
+    await server.start()
+    yield agent, f"http://{HOST}:{server.port}"
+    await server.stop()
+
+
+async def asked(here: FakeAgent, path: str, method: str = "GET", **options: Any) -> tuple[int, str, Any]:
+    server = HttpServer(here, HOST, 0)
+    await server.start()
+    try:
+        async with (
+            aiohttp.ClientSession() as session,
+            session.request(method, f"http://{HOST}:{server.port}{path}", **options) as response,
+        ):
+            return response.status, await response.text(), response.headers
+    finally:
+        await server.stop()
+
+
+def closed() -> str:
+    """A URL where nothing listens."""
+    return f"http://{HOST}:{free_ports(HOST, 1)[0]}"
+
+
+def knowing(*urls: str) -> FakeAgent:
+    return FakeAgent(region="a", regions={"b": OtherRegion(urls, "server.b.nomad", client_context)})
+
+
+async def test_a_request_is_answered_in_the_other_region(there: tuple[FakeAgent, str]) -> None:
+    agent, url = there
+    here = knowing(closed(), url)  # the first server is gone
+    agent.outcome = Outcome(OK, {"leader": "x:1", "servers": []})
+    assert (await asked(here, "/v1/status/leader?region=b"))[:2] == (200, '"x:1"')
+    body = json.dumps({"Path": "p/q", "Items": {"k": "é"}})
+    await asked(here, "/v1/var/p%2Fq?region=b&cas=0", "PUT", data=body)
+    assert isinstance(agent.asked[-1], Command)
+    assert here.asked == []
+
+
+async def test_errors_and_headers_are_those_of_the_other_region(there: tuple[FakeAgent, str]) -> None:
+    status, text, headers = await asked(knowing(there[1]), "/v1/status/leader?region=b&stale=x")
+    assert (status, text) == (400, "Expect `true` or `false` for `stale` query string parameter")
+    assert len(headers.getall("X-Raft-Term")) == 1
+
+
+async def test_streams_arrive_as_they_are_made(there: tuple[FakeAgent, str]) -> None:
+    here = HttpServer(knowing(there[1]), HOST, 0)
+    await here.start()
+    url = f"http://{HOST}:{here.port}/v1/event/stream?region=b"
+    async with aiohttp.ClientSession() as session, session.get(url) as response:
+        assert await response.content.readline() == b"{}\n"
+    await here.stop()
+
+
+async def test_what_is_about_this_agent_stays_here(there: tuple[FakeAgent, str]) -> None:
+    here = knowing(there[1])
+    assert (await asked(here, "/v1/regions?region=b"))[:2] == (200, '["a","b"]')
+    assert json.loads((await asked(here, "/v1/agent/members?region=b"))[1])["ServerRegion"] == "a"
+
+
+async def test_regions_that_cannot_be_reached() -> None:
+    here = knowing(closed())
+    assert (await asked(here, "/v1/status/leader?region=c"))[:2] == (500, "No path to region")
+    status, text, _ = await asked(here, "/v1/status/leader?region=b")
+    assert status == 500
+    assert text.startswith("rpc error: failed to get conn: ")
+
+
+async def test_a_forwarded_request_is_not_forwarded_again(there: tuple[FakeAgent, str]) -> None:
+    """The two servers disagree on their regions: each knows the other one as a server of region c."""
+    agent, url = there
+    here = FakeAgent(region="a", regions={"c": OtherRegion((url,), "server.c.nomad", client_context)})
+    server = HttpServer(here, HOST, 0)
+    await server.start()
+    agent.regions = {"c": OtherRegion((f"http://{HOST}:{server.port}",), "server.c.nomad", client_context)}
+    target = f"http://{HOST}:{server.port}/v1/status/leader?region=c"
+    async with aiohttp.ClientSession() as session, session.get(target, headers={"Via": "1.1 proxy"}) as response:
+        assert (response.status, await response.text()) == (500, "No path to region")
+    await server.stop()
+
+
+async def test_a_write_whose_answer_is_lost_is_unknown() -> None:
+    async def lose(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        await reader.readuntil(b"\r\n\r\n")
+        writer.close()
+
+    async with await asyncio.start_server(lose, HOST, 0) as other:
+        here = knowing(f"http://{HOST}:{other.sockets[0].getsockname()[1]}")
+        for method, outcome in (("PUT", "unknown"), ("GET", "refused")):
+            status, text, headers = await asked(here, "/v1/var/p?region=b", method)
+            assert (status, text, headers["X-Raft-Outcome"]) == (500, "rpc error: EOF", outcome)

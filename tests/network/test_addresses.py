@@ -1,0 +1,52 @@
+"""Parsing, validating, and joining `host:port` addresses."""
+
+from __future__ import annotations
+
+import pytest
+
+from raftsim.network.addresses import endpoint, host_of, join_address, split_address
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [("a", ("a", 9)), ("a:1", ("a", 1)), ("::1", ("::1", 9)), ("[::1]", ("::1", 9)), ("[::1]:2", ("::1", 2))],
+)
+def test_splitting_and_joining(text: str, expected: tuple[str, int]) -> None:
+    assert split_address(text, 9) == expected
+    assert split_address(join_address(*expected), 1) == expected
+
+
+@pytest.mark.parametrize(
+    ("address", "expected"),
+    [
+        ("127.0.0.1:4647", ("127.0.0.1", 4647)),
+        ("[::1]:80", ("::1", 80)),
+        ("[fe80::1%eth0]:80", ("fe80::1%eth0", 80)),
+        ("n_1.example:65535", ("n_1.example", 65535)),
+    ],
+)
+def test_addresses(address: str, expected: tuple[str, int]) -> None:
+    assert endpoint(address) == expected
+
+
+@pytest.mark.parametrize(
+    "address",
+    [
+        *("", "n1", ":4647", "n1:", "n1:0", "n1:65536", "n1:-1", "n1:4x", "[]:1", "n1:\u0661", "::1", "::1:80"),
+        *("[n1]:80", "http://n1:80", " n1:80", "n1:80,n2:80", "n1 n2:80", "10.0.0.300:80", "a..b:80"),
+    ],
+)
+def test_no_addresses(address: str) -> None:
+    with pytest.raises(ValueError, match="is not an address"):
+        endpoint(address)
+
+
+@pytest.mark.parametrize("text", ["n1.example", "10.0.0.1", "::1", "[::1]", "fe80::1%eth0"])
+def test_hosts(text: str) -> None:
+    assert host_of(text) == text.strip("[]")
+
+
+@pytest.mark.parametrize("text", ["", "n1:80", "[::1]:80", "http://n1", "n1,n2", "n1 ", "10.0.0", "[n1]", "a\0", ":::"])
+def test_no_hosts(text: str) -> None:
+    with pytest.raises(ValueError, match="is not a host"):
+        host_of(text)

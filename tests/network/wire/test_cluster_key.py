@@ -1,0 +1,143 @@
+"""Servers with a key accept only servers with the same key: on links, for discovery, and for their logs."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import replace
+
+import pytest
+
+from raftsim.network.discovery_port import DiscoveryPort
+from raftsim.network.discovery_request import ask_server
+from raftsim.network.listening import stop_listening
+from raftsim.network.remote_log import LogWanted, follow_log
+from raftsim.network.wire.cluster_key import (
+    ACCEPTOR,
+    ASKER,
+    DIALLER,
+    NO_KEY,
+    ONE_KEY,
+    OTHER_KEY,
+    ClusterKey,
+    KeyMismatch,
+    Question,
+)
+from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest, encode_knock
+from raftsim.network.wire.frames import HEADER_BYTES
+from raftsim.network.wire.handshake import Hello, encode_hello
+from raftsim.network.wire.refusal import encode_refusal
+from raftsim.raft.errors import ProtocolViolation
+from raftsim.server.discovery import Assembly, View
+from tests.network.helpers import BOUND_S, eventually, info_of, vote
+from tests.network.peers import Peers, connected, received
+
+KEY = ClusterKey(b"k" * 32)
+OTHER = ClusterKey(b"o" * 32)
+LENIENT = replace(KEY, verify=False)
+WANTED = LogWanted("c", "INFO", as_json=False, location=False)
+
+
+def question_of(port: int) -> DiscoveryRequest:
+    return DiscoveryRequest(View(info_of("n2", port), "c"), joins=True)
+
+
+@pytest.mark.parametrize(("first", "second"), [(KEY, KEY), (KEY, LENIENT), (LENIENT, NO_KEY), (NO_KEY, LENIENT)])
+async def test_servers_that_accept_each_other(peers: Peers, first: ClusterKey, second: ClusterKey) -> None:
+    a = await peers.start("n1", knows="n2", key=first)
+    b = await peers.start("n2", knows="n1", key=second)
+    await connected(a, b)
+    assert a.network.send(vote("n1", "n2"))
+    await received(b, vote("n1", "n2"))
+    question = question_of(peers.ports[1])
+    assert (await ask_server(peers.addresses["n1"], question, None, second)).refusal == "nobody is at home"
+    log = follow_log(peers.addresses["n1"], WANTED, None, second)
+    assert await anext(log) == b""
+    a.node.taps[0].text = b"a line\n"
+    while not (lines := await anext(log)):
+        pass
+    assert lines == b"a line\n"
+    await log.aclose()
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "reason"),
+    [(KEY, NO_KEY, ONE_KEY), (NO_KEY, KEY, ONE_KEY), (KEY, OTHER, OTHER_KEY), (LENIENT, OTHER, OTHER_KEY)],
+)
+async def test_servers_that_refuse_each_other(
+    peers: Peers, caplog: pytest.LogCaptureFixture, first: ClusterKey, second: ClusterKey, reason: str
+) -> None:
+    a = await peers.start("n1", knows="n2", key=first)
+    b = await peers.start("n2", knows="n1", key=second)
+    await eventually(lambda: reason in a.node.rejected.get("n2", "") and reason in b.node.rejected.get("n1", ""))
+    for one, other in ((a, "n2"), (b, "n1")):
+        assert not one.network.send(vote("n1", other))
+        assert one.node.received == []
+    with pytest.raises(ProtocolViolation, match=reason.partition(" (")[0]):
+        await ask_server(peers.addresses["n1"], question_of(peers.ports[1]), None, second)
+    with pytest.raises(ProtocolViolation, match=reason.partition(" (")[0]):
+        await anext(follow_log(peers.addresses["n1"], WANTED, None, second))
+    assert any(reason in message for message in caplog.messages)
+
+
+async def test_a_server_without_a_cluster_hears_only_servers_with_its_key(ports: list[int]) -> None:
+    assembly = Assembly(info_of("n1", ports[0]), 0, [])
+    told = asyncio.Event()
+    port = DiscoveryPort(assembly, 60.0, lambda _: told.set(), key=KEY)
+    running = asyncio.create_task(port.run(("127.0.0.1", ports[0]), 0))
+    address = f"127.0.0.1:{ports[0]}"
+    await asyncio.wait_for(told.wait(), BOUND_S)  # it listens before its first try
+    for key in (NO_KEY, OTHER):
+        with pytest.raises(ProtocolViolation, match="refuses this side"):
+            await ask_server(address, question_of(ports[1]), None, key)
+    assert assembly.decision is None
+    await ask_server(address, question_of(ports[1]), None, KEY)
+    decision = await running
+    assert decision is not None
+    assert decision.cluster_id == "c"
+
+
+async def test_a_stranger_at_the_address_of_a_peer_cannot_stop_a_server(peers: Peers) -> None:
+    """Only a peer that has proved the key may say that another process runs as this server."""
+
+    async def answer(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        writer.write(encode_refusal("two servers run as n1", identity_taken=True))
+        writer.close()
+
+    stranger = await asyncio.start_server(answer, "127.0.0.1", peers.ports[1])
+    member = await peers.start("n1", knows="n2", key=KEY)
+    await eventually(lambda: member.node.rejected)
+    assert member.node.taken == []
+    stop_listening(stranger)
+
+
+def test_a_proof_is_worth_nothing_elsewhere() -> None:
+    hellos = [encode_hello(Hello("c", info_of(id, 1), nonce=KEY.nonce()))[HEADER_BYTES:] for id in ("n1", "n2")]
+    proof = KEY.proof(DIALLER, *hellos)[HEADER_BYTES:]
+    KEY.check(proof, DIALLER, *hellos)
+    fresh = encode_hello(Hello("c", info_of("n2", 1), nonce=KEY.nonce()))[HEADER_BYTES:]
+    other_id = encode_hello(Hello("c", info_of("n3", 1)))[HEADER_BYTES:]
+    for role, messages in (
+        (ACCEPTOR, hellos),
+        (ASKER, hellos),
+        (DIALLER, hellos[::-1]),
+        (DIALLER, [hellos[0], fresh]),
+        (DIALLER, [other_id, hellos[1]]),
+    ):
+        with pytest.raises(KeyMismatch):
+            KEY.check(proof, role, *messages)
+
+
+def test_an_answer_is_proved_with_its_content() -> None:
+    asked = encode_knock(replace(question_of(1), nonce=KEY.nonce()))[HEADER_BYTES:]
+    exchange = Question(KEY, asked, b"nonce", lambda _: None)
+    answer = encode_knock(Answer(question_of(1).view))
+    forged = encode_knock(Answer(question_of(2).view))
+    proof = exchange.proved(answer)[len(answer) + HEADER_BYTES :]
+    challenge = exchange.challenge[HEADER_BYTES:]
+    KEY.check(proof, "answerer", asked, challenge, answer[HEADER_BYTES:])
+    with pytest.raises(KeyMismatch):
+        KEY.check(proof, "answerer", asked, challenge, forged[HEADER_BYTES:])
+
+
+def test_the_secret_is_in_no_message() -> None:
+    assert "kkk" not in repr(KEY)

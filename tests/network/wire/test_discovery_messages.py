@@ -1,0 +1,92 @@
+"""The encoding of discovery messages."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgpack
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from raftsim.network.wire.discovery_messages import (
+    Answer,
+    DiscoveryRequest,
+    decode_answer,
+    decode_knock,
+    encode_knock,
+    is_knock,
+)
+from raftsim.network.wire.frames import FrameDecoder
+from raftsim.raft.errors import ProtocolViolation
+from raftsim.server.discovery import MAX_MET, View
+from raftsim.server.peer_messages import PeerInfo
+
+INFO = PeerInfo("n1", "n1.global", "127.0.0.1:4647", 3)
+addresses = st.sampled_from(["127.0.0.1:1", "[::1]:4647", "host:65535"])
+firsts = st.lists(st.tuples(st.text(min_size=1, max_size=5), addresses), max_size=3, unique_by=lambda one: one[0])
+views = st.builds(
+    View,
+    st.just(INFO),
+    st.text(max_size=5),
+    st.integers(0, 25),
+    st.lists(addresses, max_size=MAX_MET).map(tuple),
+    st.booleans(),
+    firsts.map(tuple),
+)
+
+
+def payload_of(said: DiscoveryRequest | Answer) -> bytes:
+    (payload,) = FrameDecoder().feed(encode_knock(said))
+    return payload
+
+
+@given(st.builds(DiscoveryRequest, views, st.booleans()), st.builds(Answer, views, st.text(max_size=20)))
+def test_what_is_said_arrives(knock: DiscoveryRequest, answer: Answer) -> None:
+    assert is_knock(payload_of(knock))
+    assert decode_knock(payload_of(knock)) == knock
+    assert decode_answer(payload_of(answer)) == answer
+
+
+def test_a_question_is_no_answer() -> None:
+    with pytest.raises(ProtocolViolation, match="not the answer to a knock"):
+        decode_answer(payload_of(DiscoveryRequest(View(INFO))))
+    with pytest.raises(ProtocolViolation, match="not a knock"):
+        decode_knock(payload_of(Answer(View(INFO))))
+
+
+@pytest.mark.parametrize(
+    "view",
+    [
+        View(INFO, met=("127.0.0.1:1",) * (MAX_MET + 2)),
+        View(INFO, met=("nowhere",)),
+        View(INFO, first=(("a", "127.0.0.1:1"), ("a", "127.0.0.1:2"))),
+        View(INFO, first=(("", "127.0.0.1:1"),)),
+        View(INFO, first=(("a",),)),  # type: ignore[arg-type]
+        View(INFO, expect=-1),
+    ],
+)
+def test_what_no_server_says(view: View) -> None:
+    with pytest.raises(ProtocolViolation):
+        decode_knock(payload_of(DiscoveryRequest(view)))
+
+
+@pytest.mark.parametrize(
+    ("plain", "reason"),
+    [
+        (("raftsim-knock", 1, "whatever"), "it knocks in version 1, this server in 2"),
+        (("raftsim-knock", 2), "not a knock"),
+        (("raftsim", 1), "it does not speak the raftsim peer protocol"),
+        (7, "it does not speak"),
+    ],
+)
+def test_strangers(plain: Any, reason: str) -> None:
+    with pytest.raises(ProtocolViolation, match=reason):
+        decode_knock(msgpack.packb(plain))
+
+
+@given(st.binary(max_size=60))
+def test_any_bytes(payload: bytes) -> None:
+    is_knock(payload)
+    with pytest.raises(ProtocolViolation):
+        decode_knock(payload)
