@@ -8,7 +8,6 @@ from typing import Final
 
 from raftsim.agent import ConfigError
 
-# The files node-id and faults.json in a server's data directory.
 NODE_ID: Final = "node-id"  # holds a lower-case UUID
 FAULTS: Final = "faults.json"  # holds the body of a PUT to /v1/raftsim/fault, and `settings`
 _NODE_ID_MAX_BYTES = 256

@@ -1,7 +1,6 @@
 """Reports the agent's state to a service manager with systemd's sd_notify protocol.
 
-The manager names a Unix socket in NOTIFY_SOCKET. Without it nothing is sent. An error is logged, and the agent goes
-on.
+The manager specifies a Unix socket in NOTIFY_SOCKET. Without it, nothing is sent. Errors are logged and ignored.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Forwards a request with a `region` parameter to a server in that region.
 
-The header `Via` says that a request was forwarded, so no server forwards it again. Otherwise it would go round in
-circles when the servers disagree on their regions.
+The header `Via` says that a request was forwarded, so no server forwards it again. Otherwise, the request would
+loop when the servers disagree about their regions.
 """
 
 from __future__ import annotations

@@ -14,6 +14,8 @@ from raftsim.network.tls.ports import Complain, TlsPorts
 from raftsim.network.wire import refusal
 from raftsim.network.wire.foreign_protocols import foreign_protocol
 
+BACKLOG: Final = 512  # connections that the kernel queues until they are accepted
+
 
 def stop_listening(server: asyncio.Server) -> None:
     """Stop accepting connections, and close `server` in the next iteration of the event loop.
@@ -26,9 +28,6 @@ def stop_listening(server: asyncio.Server) -> None:
         for sock in server.sockets:
             loop.remove_reader(sock)
     loop.call_soon(server.close)
-
-
-BACKLOG: Final = 512  # connections that the kernel queues until they are accepted
 
 
 def cannot_listen(error: OSError, whom: str, address: str) -> OSError:

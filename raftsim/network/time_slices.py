@@ -1,11 +1,11 @@
 """Runs long jobs on the event loop in time slices, so that they don't hold up heartbeats and other requests.
 
-Invariant: in one iteration of the loop all works together take about two slices. One is for new works, which have not
-taken as much as a slice yet: most of them are short and end before. The other is for one long work at a time. Each of
-these has its turn for a while, so that the next one finds the results that both can use, and then goes to the end of
+Invariant: in one iteration of the loop, all jobs together take about two slices. One slice is for new jobs, which
+haven't used a whole slice yet. Most of them are short and finish within it. The other slice is for one long job at a
+time. Each long job keeps its turn for a while, so that the next one can reuse its results, and then moves to the end of
 the queue.
 
-A slice is CPU time. On a busy machine, short work would otherwise count as long because other programs interrupt it.
+Slices are measured in CPU time. Otherwise, on a busy machine, other programs would make short jobs look long.
 """
 
 from __future__ import annotations

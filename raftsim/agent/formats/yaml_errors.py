@@ -1,6 +1,6 @@
 """Explains the YAML parser's errors, and finds characters that it misreads as part of a word.
 
-These are tabs, special spaces and typographic quotes.
+Those characters are tabs, special spaces, and typographic quotes.
 """
 
 from __future__ import annotations
