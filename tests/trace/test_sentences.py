@@ -16,7 +16,7 @@ from raftsim.machine.acl_commands import bootstrap_command
 from raftsim.machine.autopilot_config import AUTOPILOT
 from raftsim.machine.sessions import close_command, register_command, session_command
 from raftsim.machine.variable_commands import delete_command, put_command
-from raftsim.raft import config, log, messages
+from raftsim.raft import config, log, messages, output
 from raftsim.server import peer_messages, requests
 from raftsim.server.peer_messages import Packet, PeerMessage
 from raftsim.trace.command_text import command
@@ -86,7 +86,7 @@ def test_no_kind_and_no_message_is_forgotten() -> None:
 
 
 def test_shapes_ask_for_what_there_is() -> None:
-    rooms = (config, log, messages, peer_messages, requests, message_forms)
+    rooms = (config, log, messages, output, peer_messages, requests, message_forms)
     found = [value for room in rooms for value in vars(room).values() if isinstance(value, type)]
     classes = {recorded_name(cls): cls for cls in found if is_dataclass(cls)}
     for name, shape in OBJECTS.items():

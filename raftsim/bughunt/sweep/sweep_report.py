@@ -51,7 +51,7 @@ def _play_seed(subject: Swarm | Story, seed: int) -> Run:
 
 def _story(subject: Story, seed: int) -> Run:
     options = RunOptions(seed, mutant=subject.mutant, report="", flags=flag(subject.mutant))
-    run = play(parse(subject.text, subject.file), seed, options, lambda _: None).page
+    run: Run | None = play(parse(subject.text, subject.file), seed, options, lambda _: None).page
     assert run is not None
     return run
 
