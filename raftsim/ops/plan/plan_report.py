@@ -46,7 +46,9 @@ def _whole(title: str, assessment: Assessment, example: Example) -> tuple[PlanRu
 
 def _play(example: Example) -> Run:
     scenario = parse(example.text, f"{example.name}.yaml")
-    run = play_scenario.play(scenario, example.seed, RunOptions(example.seed, report="plan.html"), lambda _: None).page
+    run: Run | None = play_scenario.play(
+        scenario, example.seed, RunOptions(example.seed, report="plan.html"), lambda _: None
+    ).page
     assert run is not None
     return run
 
