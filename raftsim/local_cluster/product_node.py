@@ -19,7 +19,6 @@ from math import ceil
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, TypeVar
 
-from raftsim.agent.client_environment import reach_loopback
 from raftsim.agent.process import DEAD, RUNNING, ProcessId
 from raftsim.base import system
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
@@ -41,7 +40,6 @@ PATIENCE_S: Final = 60.0  # for a product to form its cluster, or to add a serve
 REQUEST_S: Final = 15.0  # longer than the products look for a leader
 PROBE: Final = "raftsim/probe"  # a key that raftsim deletes to see that a majority answers
 _AGAIN_S: Final = 0.1
-_ADDRESSES: Final = ("NOMAD_ADDR", "CONSUL_HTTP_ADDR", "VAULT_ADDR", "ETCDCTL_ENDPOINTS")  # `raftsim why` reads all
 _INHERITED: Final = ("PATH", "HOME", "TMPDIR", "TZ")  # other variables could name proxies, clouds or real clusters
 _SILENT: Final = {"CHECKPOINT_DISABLE": "1", "OPTOUT_LICENSE_REPORTING": "true"}
 # Starts a program that ends with the thread that started it, also after kill -9.
@@ -78,7 +76,6 @@ class ProductNode(ClusterNode, ABC):
     version_banner: ClassVar[str]  # the start of the output of --version, in any case
     ids_are_names: ClassVar[bool] = False  # operators identify servers by name
     arguments: ClassVar[tuple[str, ...]]  # before the name of the configuration file
-    address_variable: ClassVar[str]  # of its command line
     raft_folder: ClassVar[str]  # in the data directory
     paths: ClassVar[tuple[str, ...]] = ()  # the beginnings of the paths of Nomad's API that it serves
     lacks: ClassVar[tuple[str, ...]] = ()  # steps and conditions, in the words of scenario/live/on_product.py
@@ -133,14 +130,9 @@ class ProductNode(ClusterNode, ABC):
         """Make a started server ready. It is called again until it raises nothing."""
         self.raft_state(STATUS_TIMEOUT_S)
 
+    @abstractmethod
     def client_environment(self) -> dict[str, str]:
-        """The variables with which the product's command line asks this server. Those of another cluster become empty.
-
-        Some come before the address, such as VAULT_AGENT_ADDR, and would send a trainee's repairs to a real cluster.
-        """
-        of_clients = (self.address_variable.partition("_")[0] + "_", *_ADDRESSES)
-        others = {name: "" for name, value in os.environ.items() if value and name.startswith(of_clients)}
-        return others | {self.address_variable: f"http://{self.plan.http_address}", **reach_loopback(os.environ)}
+        """Return the environment variables that point the product's CLI at this server."""
 
     @classmethod
     def election_s(cls, wanted_s: float) -> float:

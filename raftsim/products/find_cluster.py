@@ -1,74 +1,33 @@
-"""Finds the cluster that a command reads: by -address, or by the variables of Nomad, Consul, Vault and etcd.
+"""Finds the cluster that a command reads, from -address or from the products' environment variables.
 
-A token goes only to a server of the product that it belongs to, in the header of that product. So a server of an
-unknown product is asked for its product first, without a token.
+A token is sent only to a server of the product it belongs to, in that product's header. So a server of an unknown
+product is first probed without a token.
 """
 
 from __future__ import annotations
 
-import os
-import sys
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
-from typing import Final, NamedTuple
-
-import click
-from click.core import ParameterSource
+from functools import cache
+from typing import Final
 
 from raftsim.api_client.client import TOKEN, ApiError, Client, is_header_value
-from raftsim.api_client.connectors import TlsOptions
 from raftsim.base.errors import Failure
-from raftsim.products.observed_cluster import CONSUL, ETCD, NOMAD, RAFTSIM, VAULT
+from raftsim.products.facts import RAFTSIM
+from raftsim.products.finder import Finder, variable
+from raftsim.products.raftsim.endpoints import STATUS
+from raftsim.products.registry import FALLBACK, PRODUCTS, REAL_PRODUCTS, load
 
-STATUS: Final = "/v1/raftsim/status"
-SEAL_OF_VAULT: Final = "/v1/sys/seal-status"
-_TIMEOUT_S: Final = 5.0  # for the product, which a server tells without a leader
-_NOMAD_ADDRESS: Final = "NOMAD_ADDR"
-_TRUE: Final = ("1", "t", "true")
-_FALSE: Final = ("0", "f", "false")
-
-
-class Variables(NamedTuple):
-    """The names of the environment variables of a product, and the header of its token."""
-
-    address: str
-    token: str
-    header: str
-    tls: tuple[str, str, str, str, str]  # as the first fields of TlsOptions
-    skip_verify: tuple[str, Collection[str]]  # a variable, and its values that trust any server
-
-
-VARIABLES: Final = {
-    CONSUL: Variables(
-        "CONSUL_HTTP_ADDR",
-        "CONSUL_HTTP_TOKEN",
-        "X-Consul-Token",
-        ("CONSUL_CACERT", "CONSUL_CAPATH", "CONSUL_CLIENT_CERT", "CONSUL_CLIENT_KEY", "CONSUL_TLS_SERVER_NAME"),
-        ("CONSUL_HTTP_SSL_VERIFY", _FALSE),
-    ),
-    VAULT: Variables(
-        "VAULT_ADDR",
-        "VAULT_TOKEN",
-        "X-Vault-Token",
-        ("VAULT_CACERT", "VAULT_CAPATH", "VAULT_CLIENT_CERT", "VAULT_CLIENT_KEY", "VAULT_TLS_SERVER_NAME"),
-        ("VAULT_SKIP_VERIFY", _TRUE),
-    ),
-    ETCD: Variables(
-        "ETCDCTL_ENDPOINTS",
-        "ETCDCTL_USER",
-        "Authorization",
-        ("ETCDCTL_CACERT", "", "ETCDCTL_CERT", "ETCDCTL_KEY", ""),
-        ("ETCDCTL_INSECURE_SKIP_TLS_VERIFY", _TRUE),
-    ),
-}
+_PROBE_TIMEOUT_S: Final = 5.0  # servers respond to probes even without a leader
+_GENERAL_ADDRESS: Final = PRODUCTS[RAFTSIM].address_variable  # the general options read it
 
 
 @dataclass(frozen=True, slots=True)
 class Servers:
-    """Servers of one cluster. `product`: "" if it is not known yet. `token`: for etcd `user:password`."""
+    """The servers of one cluster."""
 
     clients: Sequence[Client]
-    product: str = ""
+    product: str = ""  # a key of the registry, or empty if it isn't known yet
     token: str = ""
 
     @property
@@ -76,113 +35,119 @@ class Servers:
         return ",".join(client.address for client in self.clients)
 
 
-def find_cluster(clients: Sequence[Client]) -> Servers:
-    """The servers of -address or, without it, of the variables. `clients`: those of Nomad's general options.
+@dataclass(frozen=True, slots=True, kw_only=True)
+class GivenOptions:
+    """Which of the general options the user set."""
 
-    A raftsim server at the default address comes before the variables of Consul, Vault and etcd, so that a drill works
-    where they are set. Raises Failure.
+    address_flag: bool
+    address_variable: bool
+    token_flag: bool
+    tls_flags: bool
+
+
+def find_cluster(clients: Sequence[Client], given: GivenOptions, notify: Callable[[str], None]) -> Servers:
+    """Choose between `clients`, which come from the general options, and the clusters in other products' variables.
+
+    A raftsim server at the default address takes precedence over those variables, so that a drill works where they are
+    set. Calls `notify` with a message if a variable is ignored. Raises Failure.
     """
-    source = click.get_current_context().get_parameter_source("address")
-    if source is ParameterSource.COMMANDLINE:
-        return identified(Servers(clients))
-    others = [product for product, names in VARIABLES.items() if _value(names.address)]
+    if given.address_flag:
+        return identified(Servers(clients), given)
+    others = [key for key in REAL_PRODUCTS if _has_own_address(key)]
     if not others:
         return Servers(clients)
-    if source is ParameterSource.ENVIRONMENT:
-        _say_choice(_NOMAD_ADDRESS, clients[0].address, others)
+    if given.address_variable:
+        notify(_choice(_GENERAL_ADDRESS, clients[0].address, ignored=others))
         return Servers(clients)
     if _is_raftsim(clients[0]):
-        _say_choice("a raftsim server", clients[0].address, others)
+        notify(_choice("a raftsim server", clients[0].address, ignored=others))
         return Servers(clients, RAFTSIM)
     product, *rest = others
-    servers = _of_variables(product)
+    servers = _with_token(_from_variables(product), given)
     if rest:
-        _say_choice(VARIABLES[product].address, servers.address, rest)
+        notify(_choice(PRODUCTS[product].address_variable, servers.address, ignored=rest))
     return servers
 
 
-def identified(servers: Servers) -> Servers:
-    """The servers with their product and its token, one that answers first. If none does, they get no token."""
-    for owner, clients in _with_certificates(servers.clients):
+def identified(servers: Servers, given: GivenOptions) -> Servers:
+    """Add the product and its token, and put a reachable server first. If none is reachable, remove all tokens."""
+    for owner, clients in _with_certificates(servers.clients, given):
         for client in clients:
             try:
-                product = _product(client.without_nomad({}).within(_TIMEOUT_S))
+                product = _probe(client.without_nomad({}).within(_PROBE_TIMEOUT_S))
             except ApiError:
                 continue
             if owner in ("", product):
-                others = [one for one in clients if one is not client]
-                return _with_token(replace(servers, product=product, clients=[client, *others]))
+                others = [other for other in clients if other is not client]
+                return _with_token(replace(servers, product=product, clients=[client, *others]), given)
     return replace(servers, clients=[client.without_nomad({}) for client in servers.clients])
 
 
-def _with_certificates(clients: Sequence[Client]) -> Iterator[tuple[str, Sequence[Client]]]:
-    """The clients as they are; then, unless options name certificates, with those of each product's variables."""
+@cache
+def _finders() -> dict[str, Finder]:
+    """Load the finders of the products that have their own variables, in registry order."""
+    finders = {key: load(key, "find").FINDER for key in REAL_PRODUCTS}
+    return {key: finder for key, finder in finders.items() if finder is not None}
+
+
+def _has_own_address(product: str) -> bool:
+    name = PRODUCTS[product].address_variable
+    return name != _GENERAL_ADDRESS and bool(variable(name))
+
+
+def _with_certificates(clients: Sequence[Client], given: GivenOptions) -> Iterator[tuple[str, Sequence[Client]]]:
+    """Yield the clients as they are, then with each product's certificates, unless flags specify certificates."""
     yield "", clients
-    sources = map(click.get_current_context().get_parameter_source, TlsOptions._fields)
-    if ParameterSource.COMMANDLINE not in sources and clients[0].address.startswith("https:"):
-        for product, names in VARIABLES.items():
-            if any(tls := _tls_of(names)):
-                yield product, [Client(one.address, token=one.headers.get(TOKEN, ""), tls=tls) for one in clients]
+    if given.tls_flags or not clients[0].address.startswith("https:"):
+        return
+    for product, finder in _finders().items():
+        tls = finder.tls_options()
+        if any(tls):
+            yield product, [Client(client.address, token=client.headers.get(TOKEN, ""), tls=tls) for client in clients]
 
 
-def _product(client: Client) -> str:
-    """The product of a server, from requests that need no token. Raises ApiError."""
-    for path in (SEAL_OF_VAULT, STATUS):  # a standby of Vault passes the second on to its leader, which may be frozen
-        answer = client.ask(path)
-        if answer.raftsim:
-            return RAFTSIM
-        if isinstance(document := answer.document(), dict) and document.keys() & {"errors", "sealed"}:
-            return VAULT
-    version = client.ask("/version").document()
-    if isinstance(version, dict) and "etcdserver" in version:
-        return ETCD
-    return CONSUL if isinstance(client.ask("/v1/catalog/datacenters").document(), list) else NOMAD
+def _probe(client: Client) -> str:
+    """Identify a server's product with requests that need no token. Raises ApiError."""
+    finders = _finders()
+    for product in sorted(finders, key=lambda key: finders[key].probe_order):
+        for path in finders[product].probe_paths:
+            answer = client.ask(path)
+            if answer.raftsim:
+                return RAFTSIM
+            if finders[product].recognizes(answer.document()):
+                return product
+    return FALLBACK.key
 
 
-def _with_token(servers: Servers) -> Servers:
-    """The servers with clients that send the token of the product: that of -token, or else of its own variable."""
-    names = VARIABLES.get(servers.product)
-    if names is None:  # Nomad's general options have the variables of Nomad and raftsim
+def _with_token(servers: Servers, given: GivenOptions) -> Servers:
+    """Make the clients send the token from -token, or else from the product's own variable."""
+    finder = _finders().get(servers.product)
+    if finder is None:  # the general options have already read its variables
         return servers
-    explicit = click.get_current_context().get_parameter_source("token") is ParameterSource.COMMANDLINE
-    token = servers.clients[0].headers.get(TOKEN, "") if explicit else _value(names.token)
+    token = servers.clients[0].headers.get(TOKEN, "") if given.token_flag else variable(finder.token_variable)
     if not is_header_value(token):
-        raise Failure(f"{names.token} has a character that an HTTP header cannot have")
-    headers = {names.header: token} if token and servers.product != ETCD else {}
-    if servers.product == VAULT and (namespace := _value("VAULT_NAMESPACE")):
-        headers["X-Vault-Namespace"] = namespace
+        raise Failure(f"{finder.token_variable} has a character that an HTTP header cannot have")
+    headers = finder.headers(token)
     return replace(servers, token=token, clients=[client.without_nomad(headers) for client in servers.clients])
 
 
-def _tls_of(names: Variables) -> TlsOptions:
-    variable, trusting = names.skip_verify
-    paths = dict(zip(TlsOptions._fields, map(_value, names.tls), strict=False))
-    return TlsOptions(**paths, tls_skip_verify=_value(variable).lower() in trusting)
-
-
-def _of_variables(product: str) -> Servers:
-    names = VARIABLES[product]
-    tls = _tls_of(names)
-    secure = any(tls) if product == ETCD else product == CONSUL and _value("CONSUL_HTTP_SSL").lower() in _TRUE
-    scheme = "https" if secure else "http"  # of an address without one
-    addresses = [one.strip() for one in _value(names.address).split(",")]
-    clients = [Client(one if "://" in one else f"{scheme}://{one}", tls=tls) for one in addresses if one]
-    return _with_token(Servers(clients, product))
+def _from_variables(product: str) -> Servers:
+    finder = _finders()[product]
+    tls = finder.tls_options()
+    scheme = "https" if finder.uses_https(tls) else "http"
+    addresses = [address.strip() for address in variable(PRODUCTS[product].address_variable).split(",")]
+    urls = [address if "://" in address else f"{scheme}://{address}" for address in addresses if address]
+    return Servers([Client(url, tls=tls) for url in urls], product)
 
 
 def _is_raftsim(client: Client) -> bool:
     try:
-        return client.without_nomad({}).within(_TIMEOUT_S).ask(STATUS).raftsim
+        return client.without_nomad({}).within(_PROBE_TIMEOUT_S).ask(STATUS).raftsim
     except ApiError:
         return False
 
 
-def _say_choice(chosen: str, address: str, others: Sequence[str]) -> None:
-    ignored = " and ".join(VARIABLES[product].address for product in others)
-    verb = "is" if len(others) == 1 else "are"
-    option = f"-address=${VARIABLES[others[0]].address}"
-    print(f"Reading {chosen}, {address}. {ignored} {verb} set, too: {option} reads that one.", file=sys.stderr)  # noqa: T201
-
-
-def _value(variable: str) -> str:
-    return os.environ.get(variable, "").strip("\r\n")
+def _choice(chosen: str, address: str, *, ignored: Sequence[str]) -> str:
+    names = [PRODUCTS[product].address_variable for product in ignored]
+    verb = "is" if len(names) == 1 else "are"
+    return f"Reading {chosen}, {address}. {' and '.join(names)} {verb} set, too: -address=${names[0]} reads that one."

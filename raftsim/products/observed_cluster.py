@@ -2,18 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
-from dataclasses import dataclass, fields, replace
-from typing import Final
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field, fields, replace
+from typing import Any, Final
 
 from raftsim.products.facts import Product, release
-from raftsim.products.registry import PRODUCTS
+from raftsim.products.registry import FALLBACK, product_titled
 
-RAFTSIM: Final = "raftsim"
-NOMAD: Final = "Nomad"
-CONSUL: Final = "Consul"
-VAULT: Final = "Vault"
-ETCD: Final = "etcd"
 NO_ANSWER: Final = "it did not answer"
 NO_LEADER: Final = "the cluster has no leader"
 UNKNOWN: Final = "(unknown)"  # in place of a name: Nomad and Consul have the server in their configuration only
@@ -61,19 +56,20 @@ class Observed:
     and the 99th percentile of the time of a message. `may_be_late`: only reports tell which servers are up.
     """
 
-    product: str
+    product: str  # its title
     servers: tuple[Server, ...]
     lists_members: bool = True
     asked_all: bool = False
     views: tuple[View, ...] = ()
     delay_s: tuple[float, float] | None = None
     may_be_late: bool = False
+    status: Mapping[str, Any] | None = field(default=None, compare=False)  # the source, if it's a raftsim status
 
     @property
     def facts(self) -> Product:
         """The rules and commands of the product, in the oldest release that a server runs."""
         versions = sorted((server.version for server in self.servers if server.version), key=release)
-        return PRODUCTS[self.product.lower()].at(versions[0] if versions else "")
+        return product_titled(self.product).at(versions[0] if versions else "")
 
 
 def merge(outputs: Sequence[Observed]) -> Observed:
@@ -94,12 +90,12 @@ def merge(outputs: Sequence[Observed]) -> Observed:
         if not output.lists_members:
             silent |= _silent(merged.servers, details)
         if output.asked_all:
-            unanswered |= {server.id for server, one in zip(merged.servers, details, strict=True) if one is None}
+            unanswered |= {server.id for server, detail in zip(merged.servers, details, strict=True) if detail is None}
         servers = (
             server if detail is None else _filled(server, detail)
             for server, detail in zip(merged.servers, details, strict=True)
         )
-        product = output.product if merged.product == NOMAD else merged.product  # others have Nomad's forms, too
+        product = output.product if merged.product == FALLBACK.title else merged.product
         merged = replace(
             merged,
             product=product,
@@ -110,7 +106,8 @@ def merge(outputs: Sequence[Observed]) -> Observed:
         )
     leaders = {server.leader for server in merged.servers}
     leaderless = False in leaders and True not in leaders
-    silent |= unanswered if leaderless else set()  # with a leader, a majority is up, though not for this observer
+    if leaderless:  # with a leader, a majority is up, even if this machine can't reach it
+        silent |= unanswered
     servers = (_with_state(server, silent, leaderless=leaderless) for server in merged.servers)
     return replace(merged, servers=tuple(servers))
 
@@ -154,6 +151,6 @@ def _matching(servers: Sequence[Server], others: Sequence[Server]) -> list[Serve
 
 def _filled(server: Server, detail: Server) -> Server:
     """The server with the facts that only `detail` has; down if one of both says so."""
-    missing = [field.name for field in fields(Server) if getattr(server, field.name) in ("", None)]
+    missing = [fact.name for fact in fields(Server) if getattr(server, fact.name) in ("", None)]
     filled = replace(server, **{name: getattr(detail, name) for name in missing})
     return replace(filled, up=False, runs=filled.runs or None) if detail.up is False else filled

@@ -5,25 +5,26 @@ from __future__ import annotations
 import os
 import shutil
 from pathlib import Path
-from typing import Final
+from typing import TYPE_CHECKING
 
 from raftsim.base import system
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.product_node import ProductNode
-from raftsim.products.consul.node import Consul
-from raftsim.products.etcd.node import Etcd
-from raftsim.products.nomad.node import Nomad
-from raftsim.products.vault.node import Vault
+from raftsim.products.registry import PRODUCTS, REAL_PRODUCTS, load, program_names
 
-ADAPTERS: Final[dict[str, type[ProductNode]]] = {one.product: one for one in (Nomad, Consul, Vault, Etcd)}
+if TYPE_CHECKING:
+    from raftsim.local_cluster.product_node import ProductNode
 
 
 def adapter_of(program: str) -> type[ProductNode]:
-    """The adapter for a program whose name begins with that of its product. Raises ClusterError."""
-    for name, adapter in ADAPTERS.items():
-        if Path(program).name.startswith(name):
+    """Return the node class for a program whose file name starts with a product's program name.
+
+    Raises ClusterError for any other program.
+    """
+    for key in REAL_PRODUCTS:
+        if Path(program).name.startswith(PRODUCTS[key].program):
+            adapter: type[ProductNode] = load(key, "node").NODE
             return adapter
-    raise ClusterError(f"expected {', '.join(ADAPTERS)}, or the path of such a program, got {program!r}")
+    raise ClusterError(f"expected {', '.join(program_names())}, or the path of such a program, got {program!r}")
 
 
 def find_program(on: str) -> str:
@@ -31,11 +32,13 @@ def find_program(on: str) -> str:
     adapter = adapter_of(on)
     if not system.IS_LINUX:
         raise ClusterError(f"{adapter.product} runs under raftsim on Linux only: cuts of its links need /proc")
-    if (path := shutil.which(on)) is None:
+    path = shutil.which(on)
+    if path is None:
         raise ClusterError(
             f"{on} is {'no program' if os.sep in on else 'not on the PATH'}. Install it:\n"
             f"  micromamba create -y -p ~/raft-products -c conda-forge {adapter.product}\n"
             '  export PATH="$PATH:$HOME/raft-products/bin"'
         )
-    adapter.version(path := os.path.abspath(path))
+    path = os.path.abspath(path)
+    adapter.version(path)  # rejects a program of another product
     return path

@@ -26,7 +26,7 @@ from uuid import NAMESPACE_DNS, uuid5
 
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
 from raftsim.local_cluster.product_node import ProductNode
-from raftsim.products.programs import ADAPTERS
+from raftsim.products.programs import adapter_of
 from raftsim.products.registry import PRODUCTS as FACTS
 
 PATIENCE_S = 120.0
@@ -94,7 +94,7 @@ class Servers:
         for name, n in self.numbers.items():
             id = name if self.program == "vault" else str(uuid5(NAMESPACE_DNS, name))
             plan = NodePlan(name, id, _HTTP + n, _RPC + n, str(self.folder / name), _GOSSIP + n)
-            nodes[n] = ADAPTERS[self.program](plan, self.folder / name, spec, nodes.values)
+            nodes[n] = adapter_of(self.program)(plan, self.folder / name, spec, nodes.values)
 
         def at_its_host(address: re.Match[str]) -> str:
             return self.hosts[f"n{address[1][-1] if address[1] else k}"] + (address[1] or "")
@@ -113,7 +113,7 @@ class Servers:
         (self.folder / name).mkdir(exist_ok=True)
         file.write_text(json.dumps(self.configuration(self.numbers[name]) | self.options))
         with (self.folder / f"{name}.log").open("ab") as log:
-            command = [self.program, *ADAPTERS[self.program].arguments, str(file)]
+            command = [self.program, *adapter_of(self.program).arguments, str(file)]
             self.processes[name] = subprocess.Popen(command, stdout=log, stderr=log, env=_ENVIRONMENT)
 
     def signal(self, number: signal.Signals, *names: str) -> None:

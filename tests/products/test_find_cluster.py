@@ -15,11 +15,11 @@ import pytest
 from raftsim.cli.commands.twin import twin
 from raftsim.cli.commands.why import why
 from raftsim.cli.main import main
-from raftsim.products import query
-from raftsim.products.find_cluster import VARIABLES
-from raftsim.products.observed_cluster import CONSUL, ETCD, NOMAD, VAULT
+from raftsim.products.hashicorp import query, raft_ports
+from raftsim.products.registry import PRODUCTS
 from tests.cli.stub import Stub
 from tests.products import samples
+from tests.products.titles import CONSUL, ETCD, NOMAD, VAULT
 
 Capture = pytest.CaptureFixture[str]
 OF_VAULT = "/v1/sys/storage/raft/configuration"
@@ -53,7 +53,7 @@ def servers() -> Iterator[Callable[[], Stub]]:
 def ports(monkeypatch: pytest.MonkeyPatch) -> dict[str, bool]:
     """The answers of the Raft ports by the last digit of their hosts. No test connects to the hosts of the samples."""
     answers: dict[str, bool] = {}
-    monkeypatch.setattr(query, "port_answers", lambda address: answers.get(address.partition(":")[0][-1]))
+    monkeypatch.setattr(raft_ports, "port_answers", lambda address: answers.get(address.partition(":")[0][-1]))
     monkeypatch.setattr(query, "NEXT_REPORT_S", 0)
     monkeypatch.setattr("raftsim.cli.commands.why.PATIENCE_S", 0)
     return answers
@@ -62,7 +62,7 @@ def ports(monkeypatch: pytest.MonkeyPatch) -> dict[str, bool]:
 @pytest.fixture(autouse=True)
 def unused_default(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     """The default address is a port of this test that refuses connections."""
-    for name in (*(names.address for names in VARIABLES.values()), "NOMAD_ADDR", "VAULT_NAMESPACE"):
+    for name in (*(product.address_variable for product in PRODUCTS.values()), "VAULT_NAMESPACE"):
         monkeypatch.delenv(name, raising=False)
     for name, token in TOKENS.items():
         monkeypatch.setenv(name, token)

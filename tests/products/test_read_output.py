@@ -14,10 +14,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from raftsim.ops.twin.twin_scenario import twin_of
-from raftsim.products.observed_cluster import CONSUL, ETCD, NOMAD, VAULT, Observed, Unreadable, merge
-from raftsim.products.read_output import KNOWN, decode, read_document, read_output
+from raftsim.products.observed_cluster import Observed, Unreadable, merge
+from raftsim.products.output_reader import KNOWN
+from raftsim.products.read_output import decode, read_document, read_output
 from raftsim.scenario.language.load import parse
 from tests.products import samples
+from tests.products.titles import CONSUL, ETCD, NOMAD, VAULT
 
 OUTPUTS = {
     "Nomad's configuration": (samples.NOMAD_CONFIGURATION, NOMAD, "oslo-2.north"),

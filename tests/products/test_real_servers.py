@@ -12,7 +12,7 @@ import sys
 import pytest
 
 from raftsim.agent.process import DEAD, ProcessId
-from raftsim.products.programs import ADAPTERS
+from raftsim.products.registry import REAL_PRODUCTS
 from tests.agent.processes import wait_until
 from tests.cli.terminal import COMMAND, environment
 from tests.http.acl.nomad import APART, obstacle
@@ -63,7 +63,7 @@ def apart(*command, folder):
     return subprocess.run([*APART, *command], capture_output=True, text=True, cwd=folder, env=variables, check=False)
 
 
-@pytest.mark.parametrize("product", ADAPTERS)
+@pytest.mark.parametrize("product", REAL_PRODUCTS)
 def test_a_scenario_with_clients_passes(product, tmp_path):
     needs(product)
     (tmp_path / "x.yaml").write_text(SCENARIO)

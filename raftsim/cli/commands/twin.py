@@ -15,10 +15,12 @@ import click
 from raftsim.api_client.client import Client, reported
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments.client_options import with_client
+from raftsim.cli.arguments.cluster_choice import chosen_cluster, given_options
 from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.ops.twin.measured_delay import with_measured_delay
 from raftsim.ops.twin.twin_scenario import summary, twin_of
-from raftsim.products.find_cluster import find_cluster, identified
+from raftsim.products.find_cluster import identified
 from raftsim.products.observed_cluster import Observed, Unreadable, merge
 from raftsim.products.query import ask_cluster
 from raftsim.products.read_output import decode, read_output
@@ -84,7 +86,7 @@ def _read(file: str) -> Observed:
             data = opened.read(MAX_BYTES + 1)
         if len(data) > MAX_BYTES:
             raise Unreadable(f"is larger than {MAX_BYTES >> 20} MiB")
-        return read_output(decode(data))
+        return with_measured_delay(read_output(decode(data)))
     except OSError as error:
         raise Failure(f"{file} cannot be read: {error.strerror}", code=BAD_INPUT) from None
     except Unreadable as error:
@@ -93,10 +95,10 @@ def _read(file: str) -> Observed:
 
 def _ask(clients: Sequence[Client]) -> tuple[list[Observed], str]:
     """The cluster that its servers describe, and their addresses. Raises Failure."""
-    servers = find_cluster(clients)
-    servers = servers if servers.product else identified(servers)
+    servers = chosen_cluster(clients)
+    servers = servers if servers.product else identified(servers, given_options())
     with reported("Error reading the cluster"):
         try:
-            return ask_cluster(servers), servers.address
+            return [with_measured_delay(part) for part in ask_cluster(servers)], servers.address
         except Unreadable as error:
             raise Failure(f"The answer of {servers.address} {error}") from None

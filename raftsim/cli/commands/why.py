@@ -13,6 +13,7 @@ import click
 from raftsim.api_client.client import ApiError, Client
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
+from raftsim.cli.arguments.cluster_choice import chosen_cluster, given_options
 from raftsim.cli.arguments.go_style_options import command
 from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.printing.output_format import Form
@@ -21,8 +22,8 @@ from raftsim.cli.runs.explain_logs import refuse_log
 from raftsim.http.go_values import quote
 from raftsim.ops.why import status_reasons
 from raftsim.ops.why.collect_status import PATIENCE_S, look, own_status, status_of_leader
-from raftsim.products.find_cluster import Servers, find_cluster, identified
-from raftsim.products.observed_cluster import RAFTSIM
+from raftsim.products.facts import RAFTSIM
+from raftsim.products.find_cluster import Servers, identified
 
 if TYPE_CHECKING:
     from raftsim.ops.why.status_verdict import Verdict
@@ -61,7 +62,7 @@ def why(clients: Sequence[Client], *, subject: str, form: Form | None) -> None:
     'raftsim guide something-is-wrong' has the repair of each fault.
     """
     refuse_log(subject)
-    servers = find_cluster(clients)
+    servers = chosen_cluster(clients)
     explain = _of_raftsim if servers.product in ("", RAFTSIM) else _of_others
     explanation = explain(servers, subject)
     if form:
@@ -80,7 +81,11 @@ def _of_raftsim(servers: Servers, subject: str) -> dict[str, Any]:
     except (KeyError, TypeError, AttributeError) as error:
         raise ApiError(f"the answer is not the status of a raftsim server: {error!r}") from error
     except ApiError as error:
-        if servers.product or error.status not in _NO_STATUS or (servers := identified(servers)).product == RAFTSIM:
+        if (
+            servers.product
+            or error.status not in _NO_STATUS
+            or (servers := identified(servers, given_options())).product == RAFTSIM
+        ):
             raise
         return _of_others(servers, subject)
 

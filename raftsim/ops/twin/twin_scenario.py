@@ -10,7 +10,7 @@ from typing import Any, Final
 from raftsim.machine.acl_commands import is_uuid
 from raftsim.network.addresses import is_address
 from raftsim.products.facts import Product
-from raftsim.products.observed_cluster import ETCD, RAFTSIM, Observed, Server, Unreadable
+from raftsim.products.observed_cluster import Observed, Server, Unreadable
 from raftsim.scenario.language.read_cluster import MAX_NODES, UNKNOWN, VERSION, ZONE
 from raftsim.scenario.language.yaml_output import duration, flow
 from raftsim.scenario.model import selectors
@@ -29,13 +29,12 @@ def twin_of(cluster: Observed, name: str, source: str) -> str:
     able = (server for server in servers if server.leader and server.voter is not False and server.up is not False)
     leader = next((names[server.id] for server in able), None)
     addressed = all(server.id == server.address for server in servers)
-    article = "an" if cluster.product == ETCD else "a"
     lines = [
-        f"# A twin of {article} {cluster.product} cluster, from {printable(source)}.",
+        f"# A twin of {product.article} {cluster.product} cluster, from {printable(source)}.",
         *(f"# {line}" for line in _defaults(cluster, servers, product)),
         f"name: {flow(name)}",
         "cluster:",
-        f"  product: {cluster.product.lower()}",
+        f"  product: {product.key}",
         *([f"  version: {flow(product.version)}"] if VERSION.fullmatch(product.version) else []),
         f"  raft_protocol: {2 if addressed else 3}",
         f"  heartbeat: {product.heartbeat}",
@@ -44,7 +43,7 @@ def twin_of(cluster: Observed, name: str, source: str) -> str:
         "  nodes:",
         *(f"    - {flow(_node(server, names[server.id]))}{_comment(server, names[server.id])}" for server in servers),
     ]
-    if cluster.product != RAFTSIM:
+    if not product.has_fast_failover:
         lines.append("settings: {fast_failover: false}  # only raftsim replaces a dead leader before the timeout")
     if cluster.delay_s is not None:
         lines.append(f"network: {{delay: {{long_tail: [{', '.join(map(duration, cluster.delay_s))}]}}}}  # measured")

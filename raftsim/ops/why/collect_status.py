@@ -12,7 +12,7 @@ from raftsim.api_client.client import ApiError, Client, record
 from raftsim.base.errors import Failure
 from raftsim.ops.why.status_facts import DEAD, Facts, LocalProcesses, facts_of_all
 from raftsim.ops.why.status_verdict import Verdict, verdict
-from raftsim.products.find_cluster import STATUS as PATH
+from raftsim.products.raftsim.endpoints import STATUS
 from raftsim.server.status_types import ServerStatus
 
 if TYPE_CHECKING:
@@ -52,7 +52,7 @@ def status_of_leader(client: Client, own: ServerStatus) -> ServerStatus:
     """The status of the leader if the server that is asked knows one that answers, else that server's own."""
     if own.get("role") != "leader" and own.get("leader") is not None:
         with suppress(ApiError):
-            return record(client.read(PATH, leader="true"))
+            return record(client.read(STATUS, leader="true"))
     return own
 
 
@@ -63,14 +63,14 @@ def own_status(client: Client) -> ServerStatus:
     """
     client.timeout_s = TIMEOUT_S
     try:
-        return record(client.read(PATH))
+        return record(client.read(STATUS))
     except ApiError as error:
         return _facts_without(client, error).status
 
 
 def _facts(client: Client) -> Facts:
     try:
-        own = record(client.read(PATH))
+        own = record(client.read(STATUS))
     except ApiError as error:
         return _facts_without(client, error)
     facts = Facts(status_of_leader(client, own), asked=own)

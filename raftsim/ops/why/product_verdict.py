@@ -12,7 +12,7 @@ from dataclasses import replace
 from raftsim.agent.config_values import parse_duration
 from raftsim.ops.why.headline import Voters, headline, listed
 from raftsim.ops.why.status_verdict import Verdict
-from raftsim.products.observed_cluster import ETCD, NO_LEADER, Observed, Server
+from raftsim.products.observed_cluster import NO_LEADER, Observed, Server
 
 
 class _State:
@@ -47,7 +47,7 @@ class _State:
     def silence(self, servers: Sequence[Server]) -> str:
         """Such as `e3 does not answer`."""
         names = listed([name_of(server) for server in servers])
-        if self.cluster.product == ETCD and not any(server.name for server in servers):
+        if self.facts.unnamed_until_started and not any(server.name for server in servers):
             return f"{names} {'was' if len(servers) == 1 else 'were'} added, but never started"
         runs = {server.runs for server in servers}
         whom = " the leader" if True in runs else " this machine" * (False in runs)
@@ -150,9 +150,10 @@ def _led(state: _State) -> Verdict:
     if silent := [server for server in state.others if _is_silent(server)]:
         text = f"{state.headline}. {state.silence(silent)}, but {'has' if len(silent) == 1 else 'have'} no vote"
         return Verdict(f"{text}. Start {listed([name_of(one) for one in silent])}, or: {state.remove(silent[0])}")
-    if state.others and state.cluster.product == ETCD:
+    if state.others and state.facts.promote_by_id:
         learner = state.others[0]
-        text = f"{name_of(learner)} has no vote yet. Once it has caught up: etcdctl member promote {learner.id}"
+        promote = state.facts.promote_by_id.format(id=learner.id)
+        text = f"{name_of(learner)} has no vote yet. Once it has caught up: {promote}"
         return Verdict(f"{state.headline}. {text}", ok=True)
     if state.counted.all == 2:  # an autopilot removes a dead third server within a minute
         return Verdict(f"{state.headline}, but {state.margin}. Add a third voter, or start it again.", ok=True)

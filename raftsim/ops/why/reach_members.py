@@ -16,7 +16,7 @@ from typing import Final
 from raftsim.api_client.client import ApiError, Client, record
 from raftsim.network.addresses import endpoint
 from raftsim.ops.why.status_facts import DEAD, MUTE
-from raftsim.products.find_cluster import STATUS
+from raftsim.products.raftsim.endpoints import STATUS
 from raftsim.server.status_types import ServerStatus
 
 _TIMEOUT_S: Final = 1.5

@@ -1,29 +1,32 @@
-"""The servers of Consul. The keys are in its KV store."""
+"""Runs a Consul server in a local cluster. Test keys are stored in its KV store."""
 
 from __future__ import annotations
 
 from base64 import b64decode, b64encode
-from typing import Any
+from typing import Any, Final
 
 from raftsim.local_cluster.cluster_spec import BEHIND, NodePlan
 from raftsim.local_cluster.product_node import REQUEST_S, Answer, RaftState
 from raftsim.network.addresses import LOOPBACK
-from raftsim.products.nomad.node import GossipNode
+from raftsim.products.consul.endpoints import KV, TRANSACTION, TRANSFER_LEADER
+from raftsim.products.facts import release
+from raftsim.products.hashicorp.endpoints import AGENT_JOIN, AGENT_SELF, RAFT_CONFIGURATION, RAFT_PEER
+from raftsim.products.hashicorp.gossip_node import GossipNode
 
 
 class Consul(GossipNode):
     product = "consul"
     version_banner = "Consul"
     arguments = ("agent", "-config-file")
-    address_variable = "CONSUL_HTTP_ADDR"
     raft_folder = "raft"
     id_file = "node-id"
-    paths = ("/v1/operator/raft/configuration", "/v1/operator/raft/peer", "/v1/status/", "/v1/agent/join")
+    paths = (RAFT_CONFIGURATION, RAFT_PEER, "/v1/status/", AGENT_JOIN)
 
     def configuration(self) -> dict[str, Any]:
         plan = self.plan
-        has_grpc_tls = [int(number) for number in self.version(self.spec.program).split(".")] >= [1, 14]
-        unused = dict.fromkeys(("serf_wan", "dns", "grpc", *["grpc_tls"] * has_grpc_tls), -1)
+        unused = {"serf_wan": -1, "dns": -1, "grpc": -1}
+        if release(self.version(self.spec.program)) >= (1, 14):
+            unused["grpc_tls"] = -1
         return self.shared_configuration() | {
             "node_name": plan.name,
             "server": True,
@@ -38,25 +41,28 @@ class Consul(GossipNode):
         }
 
     def raft_state(self, timeout_s: float) -> RaftState:
-        stats = self.ask("GET", "/v1/agent/self", None, timeout_s)["Stats"]
+        stats = self.ask("GET", AGENT_SELF, None, timeout_s)["Stats"]
         return self.state_of(stats["raft"], stats["consul"]["leader_addr"])
 
     def get(self, key: str) -> tuple[str | None, int]:
-        found = self.ask("GET", f"/v1/kv/{key}?consistent", none=404)
+        found = self.ask("GET", f"{KV}/{key}?consistent", none=404)
         return (b64decode(found[0]["Value"] or "").decode(), found[0]["ModifyIndex"]) if found else (None, 0)
 
     def put(self, key: str, value: str, version: int | None) -> int:
         """A transaction, because only its answer has the new version."""
         how = {"Verb": "set"} if version is None else {"Verb": "cas", "Index": version}
         write = {"Key": key, "Value": b64encode(value.encode()).decode(), **how}
-        done = self.ask("PUT", "/v1/txn", [{"KV": write}], none=0 if version is None else 409)
+        done = self.ask("PUT", TRANSACTION, [{"KV": write}], none=0 if version is None else 409)
         return int(done["Results"][0]["KV"]["ModifyIndex"]) if done else 0
 
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
-        self.ask("DELETE", f"/v1/kv/{key}", None, timeout_s)
+        self.ask("DELETE", f"{KV}/{key}", None, timeout_s)
 
     def transfer(self, id: str) -> Answer:
-        return self.request("POST", f"/v1/operator/raft/transfer-leader?id={id}")
+        return self.request("POST", f"{TRANSFER_LEADER}?id={id}")
 
     def join(self, other: NodePlan) -> Answer:
-        return self.request("PUT", f"/v1/agent/join/{LOOPBACK}:{other.gossip_port}")
+        return self.request("PUT", f"{AGENT_JOIN}/{LOOPBACK}:{other.gossip_port}")
+
+
+NODE: Final = Consul

@@ -1,4 +1,4 @@
-"""The servers of Vault with integrated storage. The keys are in a KV engine of version 2, at `secret/`.
+"""Runs a Vault server with integrated storage in a local cluster. Test keys are in a KV v2 engine at `secret/`.
 
 raftsim initializes the cluster, and unseals each server after its start. No API tells a server's role or term, so they
 are read from its log.
@@ -19,7 +19,9 @@ from typing import Any, Final
 from raftsim.local_cluster.cluster_spec import BEHIND
 from raftsim.local_cluster.credentials import read_secret, write_secret
 from raftsim.local_cluster.local_node import STATUS_TIMEOUT_S
-from raftsim.local_cluster.product_node import REQUEST_S, Answer, Member, ProductNode, RaftState, decoded
+from raftsim.local_cluster.product_node import REQUEST_S, Answer, Member, RaftState, decoded
+from raftsim.products.registered_node import RegisteredNode
+from raftsim.products.vault import endpoints
 from raftsim.raft.roles import FOLLOWER, LEADER
 
 _ROLE: Final = re.compile(rb"storage\.raft: (?:entering (follower|candidate) state|election won: term=(\d+))")
@@ -27,12 +29,11 @@ _KNOWN_S: Final = 1.0  # until then a standby may still send clients to the serv
 _reading: Final = Lock()
 
 
-class Vault(ProductNode):
+class Vault(RegisteredNode):
     product = "vault"
     version_banner = "Vault"
     ids_are_names = True
     arguments = ("server", "-config")
-    address_variable = "VAULT_ADDR"
     raft_folder = "raft"
     # `step-down` takes no heir
     lacks = ("transfer", "readdress", "settings.autopilot", "role: candidate", "term without role: leader")
@@ -62,18 +63,18 @@ class Vault(ProductNode):
 
     def prepare(self) -> None:
         if not self._keys():
-            keys = self.ask("PUT", "/v1/sys/init", {"secret_shares": 1, "secret_threshold": 1}, 4 * REQUEST_S)
+            keys = self.ask("PUT", endpoints.INIT, {"secret_shares": 1, "secret_threshold": 1}, 4 * REQUEST_S)
             write_secret(self._keys_path, json.dumps(keys))
-        if self.ask("PUT", "/v1/sys/unseal", {"key": self._keys()["keys_base64"][0]})["sealed"]:
+        if self.ask("PUT", endpoints.UNSEAL, {"key": self._keys()["keys_base64"][0]})["sealed"]:
             raise LookupError("it is still sealed")  # until it has joined
 
     def await_formed(self) -> None:
         engine = {"type": "kv", "options": {"version": "2"}}
-        self.retry(lambda: self.ask("POST", "/v1/sys/mounts/secret", engine, none=400), "mounts no KV engine")
+        self.retry(lambda: self.ask("POST", endpoints.SECRET_MOUNT, engine, none=400), "mounts no KV engine")
         super().await_formed()
 
     def headers(self) -> dict[str, str]:
-        return {"X-Vault-Token": self._keys().get("root_token", "")}
+        return {endpoints.TOKEN_HEADER: self._keys().get("root_token", "")}
 
     def client_environment(self) -> dict[str, str]:
         return super().client_environment() | {"VAULT_TOKEN": self._keys()["root_token"]}
@@ -81,7 +82,7 @@ class Vault(ProductNode):
     def raft_state(self, timeout_s: float) -> RaftState:
         """The term is that of the last leader that it has named. It tells the end of its log as `committed`."""
         try:
-            said = self._said = self.ask("GET", "/v1/sys/leader", None, min(timeout_s, STATUS_TIMEOUT_S))
+            said = self._said = self.ask("GET", endpoints.LEADER, None, min(timeout_s, STATUS_TIMEOUT_S))
         except TimeoutError:  # it does not answer while it takes over, for up to 20 s
             said = {**self._said, "is_self": False}
         role, won = self._read_log()
@@ -92,10 +93,20 @@ class Vault(ProductNode):
         serves = False
         if role == LEADER and said["is_self"]:
             serves = time.time() - datetime.fromisoformat(said["active_time"]).timestamp() > _KNOWN_S
-            listed = self.ask("GET", "/v1/sys/storage/raft/configuration", None, timeout_s)["data"]["config"]["servers"]
-            members = tuple(Member(one["node_id"], one["address"], one["voter"]) for one in listed)
-        applied, last = said.get("raft_applied_index", 0), said.get("raft_committed_index", 0)
-        return RaftState(role, term, leader, members, applied, applied, last, term, serves)
+            listed = self.ask("GET", endpoints.RAFT_CONFIGURATION, None, timeout_s)["data"]["config"]["servers"]
+            members = tuple(Member(peer["node_id"], peer["address"], peer["voter"]) for peer in listed)
+        applied_index = said.get("raft_applied_index", 0)
+        return RaftState(
+            role=role,
+            term=term,
+            leader=leader,
+            members=members,
+            commit_index=applied_index,
+            applied_index=applied_index,
+            last_log_index=said.get("raft_committed_index", 0),
+            last_log_term=term,
+            serves=serves,
+        )
 
     def get(self, key: str) -> tuple[str | None, int]:
         value, version = self._read(key)
@@ -105,22 +116,25 @@ class Vault(ProductNode):
         if version != 0:
             return self._write(key, value, version)
         before, version = self._read(key)  # a deleted key has a version, too
-        if before is None and not (version := self._write(key, value, version)):
+        if before is not None:
+            return 0
+        new_version = self._write(key, value, version)
+        if not new_version:
             raise ConnectionRefusedError("the key has changed, and may be deleted again")
-        return version if before is None else 0
+        return new_version
 
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
         """Writes a null. Vault's own `delete` keeps the version, with which a check-and-set would still succeed."""
-        self.ask("POST", f"/v1/secret/data/{key}", {"data": {"value": None}}, timeout_s)
+        self.ask("POST", f"{endpoints.SECRET_DATA}/{key}", {"data": {"value": None}}, timeout_s)
 
     def remove(self, id: str) -> Answer:
-        return self.leader()[0].request("POST", "/v1/sys/storage/raft/remove-peer", {"server_id": id})
+        return self.leader()[0].request("POST", endpoints.REMOVE_PEER, {"server_id": id})
 
     def transfer(self, id: str) -> Answer:  # noqa: ARG002 - for `leave` any other server will do
-        return self.request("PUT", "/v1/sys/step-down")
+        return self.request("PUT", endpoints.STEP_DOWN)
 
     def _read(self, key: str) -> tuple[str | None, int]:
-        status, content = self.request("GET", f"/v1/secret/data/{key}")
+        status, content = self.request("GET", f"{endpoints.SECRET_DATA}/{key}")
         if status == 404 and json.loads(content)["errors"] == []:  # with an error the engine is not mounted yet
             return None, 0
         said = decoded(status, content)["data"]
@@ -128,7 +142,7 @@ class Vault(ProductNode):
 
     def _write(self, key: str, value: str, version: int | None) -> int:
         body = {"data": {"value": value}, "options": {} if version is None else {"cas": version}}
-        status, content = self.request("POST", f"/v1/secret/data/{key}", body)
+        status, content = self.request("POST", f"{endpoints.SECRET_DATA}/{key}", body)
         return 0 if status == 400 and b"check-and-set" in content else int(decoded(status, content)["data"]["version"])
 
     def _read_log(self) -> tuple[str, int]:
@@ -137,7 +151,8 @@ class Vault(ProductNode):
             log.seek(read)
             lines = log.read().rpartition(b"\n")[0]
             for entered, term in _ROLE.findall(lines):
-                role, won = entered.decode() or LEADER, int(term or won)
+                role = entered.decode() or LEADER
+                won = int(term or won)
             self._logged = read + len(lines), role, won
         return role, won
 
@@ -147,3 +162,6 @@ class Vault(ProductNode):
 
     def _keys(self) -> dict[str, Any]:
         return dict(json.loads(read_secret(self._keys_path) or "{}"))
+
+
+NODE: Final = Vault

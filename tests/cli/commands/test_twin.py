@@ -25,8 +25,10 @@ CONFIGURATION = "/v1/operator/raft/configuration"
 
 @pytest.fixture
 def stub(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> Stub:
-    monkeypatch.setattr("raftsim.products.query.port_answers", lambda _: None)  # the samples name other hosts
-    monkeypatch.setattr("raftsim.products.query.NEXT_REPORT_S", 0)
+    monkeypatch.setattr(
+        "raftsim.products.hashicorp.raft_ports.port_answers", lambda _: None
+    )  # the samples name other hosts
+    monkeypatch.setattr("raftsim.products.hashicorp.query.NEXT_REPORT_S", 0)
     stub.raftsim = False
     return stub
 

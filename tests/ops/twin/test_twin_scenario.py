@@ -5,13 +5,14 @@ from __future__ import annotations
 import pytest
 
 from raftsim.ops.twin.twin_scenario import names_of, twin_of
-from raftsim.products.observed_cluster import CONSUL, Observed, Server, Unreadable, merge
+from raftsim.products.observed_cluster import Observed, Server, Unreadable, merge
 from raftsim.products.read_output import read_output
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.steps.run_report import PASS
 from tests.products import samples
 from tests.products.test_read_output import OUTPUTS
+from tests.products.titles import CONSUL
 
 
 @pytest.mark.parametrize("text", [text for text, _, _ in OUTPUTS.values()], ids=OUTPUTS)

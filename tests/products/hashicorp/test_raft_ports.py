@@ -7,19 +7,19 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from raftsim.products import query
+from raftsim.products.hashicorp import raft_ports
 
 
 def test_a_port_of_a_dead_a_working_and_a_frozen_server(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(query, "_PORT_S", 60)
+    monkeypatch.setattr(raft_ports, "_PORT_S", 60)
     with socket.socket() as port, ThreadPoolExecutor() as pool:
         port.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{port.getsockname()[1]}"
-        assert query.port_answers(address) is False
+        assert raft_ports.port_answers(address) is False
         port.listen()
-        answer = pool.submit(query.port_answers, address)
+        answer = pool.submit(raft_ports.port_answers, address)
         with port.accept()[0] as connection:
             assert connection.recv(1) == b""
         assert answer.result() is True
-        monkeypatch.setattr(query, "_PORT_S", 0.1)
-        assert not query.port_answers(address)
+        monkeypatch.setattr(raft_ports, "_PORT_S", 0.1)
+        assert not raft_ports.port_answers(address)

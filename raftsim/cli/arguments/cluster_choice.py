@@ -1,0 +1,32 @@
+"""Tells `products/find_cluster.py` which general options the user set, for `why` and `twin`."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+
+import click
+from click.core import ParameterSource
+
+from raftsim.api_client.client import Client
+from raftsim.api_client.connectors import TlsOptions
+from raftsim.products.find_cluster import GivenOptions, Servers, find_cluster
+
+
+def chosen_cluster(clients: Sequence[Client]) -> Servers:
+    """Find the cluster that the current command should read. Raises Failure."""
+    return find_cluster(clients, given_options(), notify=_print_notice)
+
+
+def given_options() -> GivenOptions:
+    source_of = click.get_current_context().get_parameter_source
+    return GivenOptions(
+        address_flag=source_of("address") is ParameterSource.COMMANDLINE,
+        address_variable=source_of("address") is ParameterSource.ENVIRONMENT,
+        token_flag=source_of("token") is ParameterSource.COMMANDLINE,
+        tls_flags=any(source_of(name) is ParameterSource.COMMANDLINE for name in TlsOptions._fields),
+    )
+
+
+def _print_notice(message: str) -> None:
+    print(message, file=sys.stderr)

@@ -1,0 +1,15 @@
+"""The paths of etcd's JSON gateway."""
+
+from typing import Final
+
+AUTHENTICATE: Final = "/v3/auth/authenticate"
+DELETE_RANGE: Final = "/v3/kv/deleterange"
+MEMBER_ADD: Final = "/v3/cluster/member/add"
+MEMBER_LIST: Final = "/v3/cluster/member/list"
+MEMBER_PROMOTE: Final = "/v3/cluster/member/promote"
+MEMBER_REMOVE: Final = "/v3/cluster/member/remove"
+RANGE: Final = "/v3/kv/range"
+STATUS: Final = "/v3/maintenance/status"
+TRANSACTION: Final = "/v3/kv/txn"
+TRANSFER_LEADERSHIP: Final = "/v3/maintenance/transfer-leadership"
+VERSION: Final = "/version"  # needs no token

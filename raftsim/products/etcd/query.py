@@ -1,0 +1,99 @@
+"""Queries etcd's JSON gateway for the list of members, and then each member for its status."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+from http import HTTPStatus
+from typing import Any, Final
+
+from raftsim.api_client.client import Answer, ApiError, Client
+from raftsim.base.errors import Failure
+from raftsim.products.etcd.endpoints import AUTHENTICATE, MEMBER_LIST, STATUS
+from raftsim.products.etcd.output import from_gateway, read_members, read_statuses
+from raftsim.products.find_cluster import Servers
+from raftsim.products.observed_cluster import Observed, Server
+from raftsim.products.query import MAX_URLS, first_answer, with_short_timeout
+
+_STATUS_TIMEOUT_S: Final = 3.0  # a member that's up responds immediately
+_REFUSALS: Final = (HTTPStatus.BAD_REQUEST, HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)
+
+
+def ask_cluster(servers: Servers) -> list[Observed]:
+    """Return the members, and the statuses of those that respond. The token is `name:password`. Raises ApiError."""
+    client, members = first_answer(servers.clients, lambda first: _members(with_short_timeout(first), servers.token))
+    return [read_members(members), *_statuses(servers.clients, client, members)]
+
+
+def _members(client: Client, user: str) -> tuple[Client, dict[str, Any]]:
+    """The list of members, and the client that was allowed to read it. Raises ApiError.
+
+    Most releases list them to everyone. So the password is sent only if the server asks for it.
+    """
+    answer = client.ask(MEMBER_LIST, {})
+    if answer.status in _REFUSALS and user:
+        name, _, password = user.partition(":")
+        login = client.ask(AUTHENTICATE, {"name": name, "password": password or os.environ.get("ETCDCTL_PASSWORD", "")})
+        client = client.without_nomad({"Authorization": str(_document(client, login)["token"])})
+        answer = client.ask(MEMBER_LIST, {})
+    return client, from_gateway(_document(client, answer))
+
+
+def _document(client: Client, answer: Answer) -> dict[str, Any]:
+    document = answer.document()
+    if answer.status == HTTPStatus.OK and isinstance(document, dict) and ("members" in document or "token" in document):
+        return document
+    reason = document.get("message", "") if isinstance(document, dict) else " ".join(answer.text.split())[:200]
+    help = ""
+    if "CommonName" in reason:  # with authentication, the gateway refuses every certificate that has one
+        help = ". Use a client certificate without a CommonName, or saved output: raftsim twin members.txt status.txt"
+    elif answer.status in _REFUSALS:
+        help = ". etcd needs a user with the role root: set ETCDCTL_USER"
+    raise ApiError(f"{client.address} answered {answer.status} ({reason}){help}", status=answer.status)
+
+
+def _statuses(given: Sequence[Client], client: Client, members: dict[str, Any]) -> list[Observed]:
+    """The statuses of the members, at the client URLs that etcd lists and at the addresses that the user gave."""
+    clients = {known.address: known for known in given}
+    ids = {}
+    for member in members["members"]:
+        for url in member.get("clientURLs", ()):
+            if (other := _at(client, str(url))) is not None and len(clients) < MAX_URLS:
+                clients.setdefault(other.address, other)
+                ids[other.address] = member["ID"]
+    with ThreadPoolExecutor(max_workers=16) as pool:
+        answers = dict(zip(clients, pool.map(_status, clients.values()), strict=True))
+    statuses = {}
+    refused = {}
+    for address, answer in answers.items():
+        status = from_gateway(answer.document()) if answer is not None else None
+        header = status.get("header") if isinstance(status, dict) else None
+        if header and header.get("cluster_id") == members["header"]["cluster_id"]:
+            statuses[header["member_id"]] = {"Endpoint": address, "Status": status}
+        elif answer is not None and address in ids:
+            refused[ids[address]] = Server(f"{ids[address]:x}", up=True)
+    if not statuses:
+        return []
+    observed = read_statuses(list(statuses.values()))
+    more = tuple(server for id, server in refused.items() if id not in statuses)
+    asked = all(member["ID"] in ids.values() for member in members["members"] if member.get("name"))
+    return [replace(observed, servers=observed.servers + more, asked_all=asked)]
+
+
+def _at(client: Client, url: str) -> Client | None:
+    """A client of a member. None for a socket file, and for an open connection after an encrypted one."""
+    schemes = ("https",) if client.address.startswith("https:") else ("http", "https")
+    try:
+        return client.at(url) if url.partition("://")[0] in schemes else None
+    except Failure:  # no address
+        return None
+
+
+def _status(client: Client) -> Answer | None:
+    """The answer of a member; None without one."""
+    try:
+        return client.within(_STATUS_TIMEOUT_S).ask(STATUS, {})
+    except ApiError:
+        return None

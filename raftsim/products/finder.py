@@ -1,0 +1,40 @@
+"""Defines what a product's `find.py` provides: how to recognize its servers, and which variables its CLI reads."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+from raftsim.api_client.connectors import TlsOptions
+
+TRUE: Final = ("1", "t", "true")
+FALSE: Final = ("0", "f", "false")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Finder:
+    """How to recognize a product's server without sending a token, and how to connect to it."""
+
+    probe_order: int  # products with lower numbers are probed first
+    probe_paths: tuple[str, ...]
+    recognizes: Callable[[Any], bool]  # given the JSON response to one of the probes
+
+    token_variable: str
+    headers: Callable[[str], dict[str, str]]  # given the token, which may be empty
+    tls_variables: Mapping[str, str]  # by field of TlsOptions
+    skip_verify_variable: str
+    skip_verify_values: Collection[str] = TRUE  # the values of that variable that turn off verification
+    uses_https: Callable[[TlsOptions], bool] = lambda _tls: False  # for an address without a scheme
+
+    def tls_options(self) -> TlsOptions:
+        """Read the product's TLS settings from the environment."""
+        values = {field: variable(name) for field, name in self.tls_variables.items()}
+        skips_verify = variable(self.skip_verify_variable).lower() in self.skip_verify_values
+        return TlsOptions(**values, tls_skip_verify=skips_verify)
+
+
+def variable(name: str) -> str:
+    """Return an environment variable without surrounding line breaks, or "" if it isn't set."""
+    return os.environ.get(name, "").strip("\r\n")

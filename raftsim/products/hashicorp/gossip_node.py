@@ -1,0 +1,51 @@
+"""The part of a node that Nomad and Consul share."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, ClassVar, Final
+
+from raftsim.local_cluster.product_node import Answer, Member, RaftState
+from raftsim.network.addresses import LOOPBACK
+from raftsim.products.hashicorp.endpoints import RAFT_PEER
+from raftsim.products.registered_node import RegisteredNode
+
+_MEMBER: Final = re.compile(r"\{Suffrage:(\w+) ID:(\S+) Address:([^\s}]+)\}")
+
+
+class GossipNode(RegisteredNode):
+    """A server that finds its peers by gossip and reports the statistics of hashicorp/raft."""
+
+    id_file: ClassVar[str]  # in the data directory
+
+    def shared_configuration(self) -> dict[str, Any]:
+        (path := Path(self.plan.data_dir, self.id_file)).parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(self.plan.id)
+        return {
+            "data_dir": self.plan.data_dir,
+            "disable_update_check": True,
+            "autopilot": {"cleanup_dead_servers": self.spec.autopilot},
+            "limits": {"http_max_conns_per_client": 1000},  # all clients have one address
+        }
+
+    def to_join(self) -> list[str]:
+        return [] if self.has_moved else [f"{LOOPBACK}:{node.plan.gossip_port}" for node in self.peers]
+
+    def state_of(self, raft: Mapping[str, str], leader_address: str) -> RaftState:
+        """`raft`: the statistics of hashicorp/raft."""
+        listed = _MEMBER.findall(raft["latest_configuration"])
+        return RaftState(
+            role=raft["state"].lower().replace("shutdown", "follower"),
+            term=int(raft["term"]),
+            leader=self.id_at(leader_address),
+            members=tuple(Member(id, address, suffrage == "Voter") for suffrage, id, address in listed),
+            commit_index=int(raft["commit_index"]),
+            applied_index=int(raft["applied_index"]),
+            last_log_index=int(raft["last_log_index"]),
+            last_log_term=int(raft["last_log_term"]),
+        )
+
+    def remove(self, id: str) -> Answer:
+        return self.request("DELETE", f"{RAFT_PEER}?id={id}")

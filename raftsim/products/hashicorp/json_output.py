@@ -1,0 +1,147 @@
+"""Reads the JSON of Nomad, Consul, and Vault: the Raft configuration, the autopilot's report, and the gossip members.
+
+The products use the same keys with different spellings, such as `LastContact` and `last_contact`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from raftsim.agent.config_values import parse_duration
+from raftsim.products.observed_cluster import UNKNOWN, Observed, Server, Unreadable
+from raftsim.products.output_reader import KNOWN, OutputReader, Record, readers
+from raftsim.products.registry import FALLBACK, load
+
+_DOWN: Final = ("failed", "left", "none")
+_SERF: Final = ("none", "alive", "leaving", "left", "failed")  # the numbers that Consul writes
+_VOTING_STATUSES: Final = ("leader", "voter")
+
+
+def read_api_response(document: Any) -> Observed:
+    """Read a response in any of these formats. Raises Unreadable."""
+    output = read_gossip(document) or read_servers(document)
+    if output is None:
+        raise Unreadable(KNOWN)
+    return output
+
+
+def read_servers(document: Any) -> Observed | None:
+    """The servers of a configuration or of an autopilot report; None if the document is neither. Raises Unreadable."""
+    if not isinstance(document, Mapping):
+        return None
+    parts = _plain(document)
+    while "servers" not in parts:  # Vault wraps its answers: {"data": {"config": {"servers": []}}}
+        inner = parts.get("data", parts.get("config"))
+        if not isinstance(inner, Mapping):
+            return None
+        parts = _plain(inner)
+    listed = parts["servers"]
+    items = list(listed.values()) if isinstance(listed, Mapping) else listed
+    if not isinstance(items, list) or not items:
+        raise Unreadable("lists no servers")
+    records = [_record(item, number) for number, item in enumerate(items, 1)]
+    return Observed(_writer_of(records).facts.title, tuple(map(_server_of_record, records)))
+
+
+def read_gossip(document: Any) -> Observed | None:
+    """The servers in /v1/agent/members of Nomad or Consul, which answers without a leader; None for other JSON."""
+    if isinstance(document, Mapping):  # Nomad wraps the list
+        members = document.get("Members")
+    elif isinstance(document, list) and all(isinstance(item, Mapping) for item in document):
+        members = document
+    else:
+        return None
+    records = [_plain(item) for item in members] if isinstance(members, list) else []
+    if not records or not all("tags" in record and "status" in record for record in records):
+        return None
+    servers = [_gossiping(record, _plain(record["tags"] or {})) for record in records]
+    writers = (reader.facts for reader in readers() if any(map(reader.wrote_gossip_member, records)))
+    return Observed(
+        next(writers, FALLBACK).title, tuple(server for server in servers if server.id), lists_members=False
+    )
+
+
+def _gossiping(record: Record, tags: dict[str, Any]) -> Server:
+    """A member. An agent without a Raft port is no server, and has the id ""."""
+    status = record["status"]
+    if isinstance(status, int):
+        status = _SERF[status] if 0 <= status < len(_SERF) else ""
+    address = f"{tags.get('rpcaddr') or record.get('addr')}:{tags['port']}" if tags.get("port") else ""
+    is_server = bool(address) and tags.get("role") != "node"
+    return Server(
+        str(tags.get("id") or address) if is_server else "",
+        name=str(record.get("name") or ""),
+        address=address,
+        up=status not in _DOWN,
+        version=str(tags.get("build") or "").partition(":")[0],
+    )
+
+
+def _plain(document: Mapping[str, Any]) -> dict[str, Any]:
+    """The document with its keys in lower case and without underscores."""
+    return {str(key).lower().replace("_", ""): value for key, value in document.items()}
+
+
+def _record(item: Any, number: int) -> Record:
+    record = _plain(item) if isinstance(item, Mapping) else {}
+    if not any(record.get(key) for key in ("id", "nodeid")):
+        raise Unreadable(f"has no id for server {number}")
+    return record
+
+
+def _writer_of(records: Sequence[Record]) -> OutputReader:
+    """Return the reader of the product whose marks these servers have."""
+    for reader in readers():
+        if any(map(reader.wrote_server, records)):
+            return reader
+    fallback: OutputReader = load(FALLBACK.key, "output").READER
+    return fallback
+
+
+def _server_of_record(record: Record) -> Server:
+    id = str(record.get("id") or record["nodeid"])
+    status = str(record.get("status", ""))  # of the autopilot: leader, voter or another role
+    name = str(record.get("node") or record.get("name") or record.get("nodeid") or "")
+    leader = _flag(record, "leader", status == "leader" if status else None)
+    return Server(
+        id,
+        name="" if name == UNKNOWN else name,
+        address=str(record.get("address", "")),
+        voter=_flag(record, "voter", status in _VOTING_STATUSES if status else None),
+        leader=leader,
+        up=False if name == UNKNOWN and not leader else _is_up(record),
+        zone=str(record.get("redundancyzone") or ""),
+        version=str(record.get("version") or ""),
+        last_contact=str(record.get("lastcontact") or ""),
+        alarm="the autopilot calls it unhealthy" if record.get("healthy") is False else "",
+    )
+
+
+def _is_up(record: Record) -> bool | None:
+    """Whether the server is up; None if the record does not tell.
+
+    A dead server keeps the status "alive" for a while, in raftsim for a minute, in Vault for a day. An old last contact
+    tells it sooner. An unhealthy server with a recent contact is up: its log is behind.
+    """
+    status = record.get("serfstatus", record.get("nodestatus"))
+    if status in _DOWN or (record.get("healthy") is False and _is_silent(record)):
+        return False
+    return None if status is None else True
+
+
+def _is_silent(record: Record) -> bool:
+    contact = str(record.get("lastcontact") or "0")
+    has_no_log = record.get("lastterm") == record.get("lastindex") == 0
+    writer = _writer_of([record])
+    if contact.startswith("-") or (has_no_log and not writer.reports_empty_logs):  # it never answered the leader
+        return True
+    try:
+        return parse_duration(contact) > writer.silence_s
+    except ValueError:
+        return False
+
+
+def _flag(record: Record, key: str, default: bool | None) -> bool | None:
+    value = record.get(key)
+    return value if isinstance(value, bool) else default

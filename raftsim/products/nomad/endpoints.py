@@ -1,0 +1,6 @@
+"""Nomad's own API paths. Those it shares with Consul are in `hashicorp/endpoints.py`."""
+
+from typing import Final
+
+TRANSFER_LEADERSHIP: Final = "/v1/operator/raft/transfer-leadership"
+VARIABLE: Final = "/v1/var"

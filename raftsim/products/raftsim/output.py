@@ -1,0 +1,45 @@
+"""Reads the status of a raftsim leader (/v1/raftsim/status), which shows the members that are up."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from raftsim.products.observed_cluster import Observed, Server, Unreadable
+from raftsim.products.output_reader import OutputReader
+from raftsim.products.raftsim.facts import FACTS
+
+
+class RaftsimReader(OutputReader):
+    facts = FACTS
+
+    def read_document(self, document: Any) -> Observed | None:
+        if not isinstance(document, Mapping) or "configuration" not in document or "followers" not in document:
+            return None
+        try:
+            return Observed(FACTS.title, _servers(document), status=document)
+        except (KeyError, TypeError, ValueError) as error:
+            raise not_a_status(error) from None
+
+
+READER: Final = RaftsimReader()
+
+
+def not_a_status(error: Exception) -> Unreadable:
+    return Unreadable(f"is not the status of a raftsim server: {error!r}")
+
+
+def _servers(status: Mapping[str, Any]) -> tuple[Server, ...]:
+    contacts = {follower["id"]: f"{follower['last_contact_s']:.3f}s" for follower in status["followers"]}
+    return tuple(
+        Server(
+            str(member["id"]),
+            name=str(member["name"] or ""),
+            address=str(member["address"]),
+            voter=member["voter"],
+            leader=member["id"] == status["leader"],
+            up=member["alive"],
+            last_contact=contacts.get(member["id"], ""),
+        )
+        for member in status["configuration"]["servers"]
+    )

@@ -1,0 +1,25 @@
+"""The base class of every product's node. It connects `ProductNode` to the registry."""
+
+from __future__ import annotations
+
+import os
+
+from raftsim.agent.client_environment import reach_loopback
+from raftsim.local_cluster.product_node import ProductNode
+from raftsim.products.registry import PRODUCTS
+
+
+class RegisteredNode(ProductNode):
+    """A node whose `product` is a key of the registry."""
+
+    def client_environment(self) -> dict[str, str]:
+        """Point the product's CLI at this server, and clear the variables that belong to other clusters.
+
+        Some of those, such as VAULT_AGENT_ADDR, override the address and would send a trainee's repairs to a real
+        cluster. `raftsim why` reads the address variables of all products.
+        """
+        address_variable = PRODUCTS[self.product].address_variable
+        own_prefix = address_variable.partition("_")[0] + "_"
+        prefixes = (own_prefix, *(product.address_variable for product in PRODUCTS.values()))
+        cleared = {name: "" for name, value in os.environ.items() if value and name.startswith(prefixes)}
+        return cleared | {address_variable: f"http://{self.plan.http_address}", **reach_loopback(os.environ)}

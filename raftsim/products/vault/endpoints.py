@@ -1,0 +1,16 @@
+"""Vault's API paths and its token header."""
+
+from typing import Final
+
+TOKEN_HEADER: Final = "X-Vault-Token"
+
+AUTOPILOT_STATE: Final = "/v1/sys/storage/raft/autopilot/state"
+INIT: Final = "/v1/sys/init"
+LEADER: Final = "/v1/sys/leader"  # needs no token
+RAFT_CONFIGURATION: Final = "/v1/sys/storage/raft/configuration"
+REMOVE_PEER: Final = "/v1/sys/storage/raft/remove-peer"
+SEAL_STATUS: Final = "/v1/sys/seal-status"  # needs no token
+SECRET_DATA: Final = "/v1/secret/data"
+SECRET_MOUNT: Final = "/v1/sys/mounts/secret"
+STEP_DOWN: Final = "/v1/sys/step-down"
+UNSEAL: Final = "/v1/sys/unseal"
