@@ -19,6 +19,7 @@ from raftsim.agent import ConfigError
 from raftsim.agent.config_values import MAX_SERVERS
 from raftsim.agent.identity import Identity
 from raftsim.agent.server_files import as_uuid, read_file
+from raftsim.base import log_markers
 from raftsim.base.text_files import decode_text
 from raftsim.network.addresses import endpoint
 from raftsim.raft.config import Config, Server, check
@@ -85,8 +86,8 @@ def recover(server_dir: Path, raft_protocol: int, identity: Identity) -> list[st
     )
     names = [f"{id}{'' if members.is_voter(id) else ' (non-voter)'}" for id in members.members()]
     notes.append(
-        f"{path}: followed. The members are {', '.join(names)}; the log ends at index {done.last_index} of term "
-        f"{done.last_term}; the old state is {done.aside}"
+        f"{path}{log_markers.PEERS_JSON_APPLIED} The members are {', '.join(names)}; "
+        f"the log ends at index {done.last_index} of term {done.last_term}; the old state is {done.aside}"
     )
     return [*notes, *done.notes]
 

@@ -6,6 +6,7 @@ import logging
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
+from raftsim.base import log_markers
 from raftsim.raft.config import VOTER, Config
 from raftsim.raft.output import ConfigChanged, DiskLost, RoleChanged, RolledBack
 from raftsim.server.autopilot import Wish
@@ -49,7 +50,7 @@ class EventLog:
         )
 
     def _config_changed(self, change: ConfigChanged) -> None:
-        self._logger.info("configuration in force: index=%d %s", change.index, _members(change.config))
+        self._logger.info("%s index=%d %s", log_markers.CONFIG_IN_EFFECT, change.index, _members(change.config))
         for id in change.config.returning:
             self._logger.warning("%s came back without its data: it has no vote until it has caught up", id)
 
@@ -58,7 +59,7 @@ class EventLog:
         if change.role == self._role:
             self._logger.info("leader known: term=%d leader=%s", change.term, leader)
         else:
-            self._logger.info("entering %s state: term=%d leader=%s", change.role, change.term, leader)
+            self._logger.info("%s term=%d leader=%s", log_markers.ROLE_ENTERED % change.role, change.term, leader)
         self._role = change.role
 
 

@@ -6,11 +6,11 @@ from typing import Any, ClassVar, Final
 
 from raftsim.check.expected_state import ExpectedServer, ExpectedState, Invariant
 from raftsim.check.violation import HELD
+from raftsim.trace.events import LOG_FAILED
 
 # A trace stores only the text of a `halt` event, so the check has to look for these parts of it.
 SNAPSHOT_PATH: Final = "/snapshots/"
 NO_SPACE: Final = "No space left"  # the operating system's text for ENOSPC
-LOG_FAILED: Final = "the log takes no more writes"  # added by server/storage/wal.py
 
 
 class NoException(Invariant):

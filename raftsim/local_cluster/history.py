@@ -9,6 +9,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Final
 
+from raftsim.base import log_markers
 from raftsim.local_cluster import action_log
 from raftsim.local_cluster.cluster_spec import Plan
 
@@ -18,13 +19,13 @@ MEMBERS: Final = "members"  # `detail` is the logged configuration
 RECOVERY: Final = "recovery"  # the server started from the members in `detail`, a peers.json
 
 _TIME: Final = r"^ *(\S+) \[[A-Z]+\] +"
+_OWN_RECOVERY: Final = rf"raftsim\.agent: (?=.*{re.escape(log_markers.PEERS_JSON_APPLIED)} )"
+_PRODUCT_RECOVERY: Final = r"\S+ (?=found |raft recovery)"
 _LINES: Final = {
-    ROLE: re.compile(_TIME + r"[\w.]+\.raft: entering (\S+) state:"),
-    REQUEST: re.compile(_TIME + r"raftsim\.http: answered: method=(\S+ path=\S+ status=\d+)"),
-    MEMBERS: re.compile(_TIME + r"raftsim\.raft: configuration in force: (index=\d+ .*)"),
-    RECOVERY: re.compile(
-        _TIME + r"(?:raftsim\.agent: (?=.*: followed\. )|\S+ (?=found |raft recovery))(.*peers\.json)"
-    ),
+    ROLE: re.compile(_TIME + r"[\w.]+\.raft: " + log_markers.ROLE_ENTERED % r"(\S+)"),
+    REQUEST: re.compile(rf"{_TIME}raftsim\.http: {log_markers.REQUEST_ANSWERED} method=(\S+ path=\S+ status=\d+)"),
+    MEMBERS: re.compile(rf"{_TIME}raftsim\.raft: {log_markers.CONFIG_IN_EFFECT} (index=\d+ .*)"),
+    RECOVERY: re.compile(rf"{_TIME}(?:{_OWN_RECOVERY}|{_PRODUCT_RECOVERY})(.*peers\.json)"),
 }
 
 

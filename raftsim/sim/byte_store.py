@@ -101,7 +101,7 @@ class ByteStore(Store):
     @property
     def torn(self) -> bool:
         """Whether the last start found a write that was not whole."""
-        return any("unfinished write" in note for note in self._wal.notes)
+        return self._wal.torn
 
     # the end of a life
 

@@ -43,6 +43,9 @@ HALT: Final = "halt"  # str: the disk failed, or its content is not safe to star
 WIPE: Final = "wipe"  # None: the disk of this server, which is down, was erased
 FAULT: Final = "fault"  # plain data: a fault that was injected
 
+# Part of a HALT event's text if writing the log failed. Stored traces contain it, so it must not change.
+LOG_FAILED: Final = "the log takes no more writes"
+
 TOLD_BY_NODE: Final = (WRITE, SYNCED, ROLE, CONFIG, COMMIT, MEMORY, APPLY, RESTORE, SEND, READ, REQUEST, OUTCOME)
 TOLD_BY_WORLD: Final = (DELIVER, DROP, DUPLICATE, START, SNAPSHOT, CRASH, PAUSE, RESUME, ERROR, HALT, WIPE, FAULT)
 

@@ -49,6 +49,7 @@ class DiskContent:
     begins: list[tuple[int, int]] = field(default_factory=list)  # of each segment: number, last index before it
     image: Image | None = None
     notes: list[str] = field(default_factory=list)
+    torn: bool = False  # the last segment ends with an unfinished write
 
 
 def look(directory: Directory, snapshots: Snapshots, segment_bytes: int = SEGMENT_BYTES) -> DiskContent:
@@ -132,6 +133,7 @@ def _read_segments(directory: Directory, content: DiskContent) -> None:
             raise image.damaged("no valid frame, and this is not the last segment")
         if image.frame_begun_later():
             raise image.damaged("no valid frame, but a later one follows")
+        content.torn = True
         content.notes.append(f"{image.path}: cut an unfinished write, never acknowledged, at {image.offset}")
 
 
