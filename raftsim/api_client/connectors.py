@@ -109,7 +109,7 @@ class TlsConnector(TcpConnector):
     def explain(self, error: OSError) -> tuple[str, str]:
         import ssl
 
-        from raftsim.network.tls.handshake_errors import NO_TLS, describe_error
+        from raftsim.network.tls.handshake_errors import NO_TLS, describe_error, may_concern_certificate
 
         if not isinstance(error, ssl.SSLError):
             return error.strerror or str(error), ""
@@ -118,4 +118,4 @@ class TlsConnector(TcpConnector):
             return reason, "without TLS, the address begins with http."
         if isinstance(error, ssl.SSLCertVerificationError):
             return reason, _NAME_HINT if error.verify_code in _NAME_MISMATCH_CODES else _CA_HINT
-        return reason, _CERTIFICATE_HINT if "certificate" in reason else ""
+        return reason, _CERTIFICATE_HINT if may_concern_certificate(error) else ""

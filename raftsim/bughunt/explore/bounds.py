@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, fields
 
+from raftsim.bughunt.explore.errors import InvalidBound
+
 LEAST = {"nodes": 1, "terms": 1, "entries": 0, "crashes": 0, "inflight": 1, "max_states": 1}
 MOST_NODES = 5  # symmetry multiplies the work of a new state by the factorial of this
 
@@ -12,7 +14,7 @@ MOST_NODES = 5  # symmetry multiplies the work of a new state by the factorial o
 class Bounds:
     """`terms`: no server starts an election beyond this term. `entries`: the number of proposed commands. `crashes`: of
     all servers together. `drop`: messages may get lost (without it they may only be delayed for ever); `duplicate`:
-    they may arrive any number of times. `max_states`: the search ends there. Raises ValueError for invalid bounds.
+    they may arrive any number of times. `max_states`: the search ends there. Raises InvalidBound for invalid bounds.
     """
 
     nodes: int = 3
@@ -29,6 +31,6 @@ class Bounds:
             least = LEAST.get(bound.name)
             value = getattr(self, bound.name)
             if least is not None and value < least:
-                raise ValueError(f"{bound.name} must be at least {least}, got {value}")
+                raise InvalidBound(bound.name, f"must be at least {least}, got {value}")
         if self.nodes > MOST_NODES:
-            raise ValueError(f"nodes must be at most {MOST_NODES}, got {self.nodes}")
+            raise InvalidBound("nodes", f"must be at most {MOST_NODES}, got {self.nodes}")

@@ -35,5 +35,12 @@ def describe_error(error: ssl.SSLError) -> str:
     return f"TLS failed: {_words(reason) or error}"
 
 
+def may_concern_certificate(error: ssl.SSLError) -> bool:
+    """Return whether a missing or rejected client certificate may have caused the error."""
+    reason = error.reason or ""
+    is_unexplained_alert = reason.startswith(_ALERTS) and reason not in _REASONS
+    return "CERTIFICATE" in reason or is_unexplained_alert
+
+
 def _words(reason: str) -> str:
     return reason.lower().replace("_", " ")

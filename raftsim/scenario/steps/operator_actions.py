@@ -205,7 +205,7 @@ async def _ask_about_snapshot(
     """The content of the response. Raises Ended unless the request succeeds."""
     what = f"{verb} {snapshot}"
     call = Call(method, "/v1/operator/snapshot", archive)
-    via, reply = await _repeat_until_done(context, what, retry_policy, call, lambda *_: True)
+    via, reply = await _repeat_until_done(context, what, retry_policy, call, lambda *_: True, verb=verb)
     if reply.outcome != OK:
         raise context.violated(f"{what} via {via}: {shown_reply(reply)}")
     context.say(f"{what} via {via}  {shown_reply(reply)}", verb=verb)
@@ -371,11 +371,17 @@ def _members(context: RunContext, changes: tuple[tuple[str, str], ...]) -> Call:
 
 
 async def _repeat_until_done(
-    context: RunContext, what: str, retry_policy: RetryPolicy, call: Call, done: Callable[[View, Reply], bool]
+    context: RunContext,
+    what: str,
+    retry_policy: RetryPolicy,
+    call: Call,
+    done: Callable[[View, Reply], bool],
+    *,
+    verb: str = "",
 ) -> tuple[str, Reply]:
     """Send a request until it is done. Returns the last server and its response. Without `retry_s` there is one try.
 
-    `done` checks the cluster after a response that is not a refusal.
+    `done` checks the cluster after a response that is not a refusal. `verb` labels the output lines about retries.
     """
     end = context.target.now() + retry_policy.retry_s * context.target.slack
     while True:
@@ -388,7 +394,7 @@ async def _repeat_until_done(
             raise context.violated(
                 f"{what} via {name or 'nobody'} was not done within {retry_policy.within_s:g} s", LIVENESS
             )
-        context.say(f"{what}: {shown_reply(reply)}, again")
+        context.say(f"{what}: {shown_reply(reply)}, again", verb=verb)
         await context.spend(lambda _: False, AGAIN_S)
 
 

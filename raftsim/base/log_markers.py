@@ -1,0 +1,11 @@
+"""Parts of an agent's log lines that raftsim reads back (local_cluster/history.py).
+
+Existing cluster directories have logs with these markers, so they must not change.
+"""
+
+from typing import Final
+
+ROLE_ENTERED: Final = "entering %s state:"
+REQUEST_ANSWERED: Final = "answered:"
+CONFIG_IN_EFFECT: Final = "configuration in force:"
+PEERS_JSON_APPLIED: Final = ": followed."

@@ -1,0 +1,12 @@
+"""The error for invalid bounds. It's separate because a compiled class can't extend a built-in exception."""
+
+from __future__ import annotations
+
+
+class InvalidBound(ValueError):
+    """The field `name` of `Bounds` has a value that breaks `requirement`."""
+
+    def __init__(self, name: str, requirement: str) -> None:
+        super().__init__(f"{name} {requirement}")
+        self.name = name
+        self.requirement = requirement
