@@ -1,1 +1,1 @@
-"""Tools for operators of a real cluster: `why`, `twin`, `plan`, drills, and log analysis."""
+"""Tools for operators: `why`, `twin`, `plan`, log analysis, drills, recording, and reading a server's files."""

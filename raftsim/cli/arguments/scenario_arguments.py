@@ -10,6 +10,7 @@ import click
 from raftsim.base.errors import BAD_INPUT, failing
 from raftsim.cli.arguments import shell_completion
 from raftsim.cli.arguments.go_style_options import closest, option
+from raftsim.products.registry import any_program
 
 mutant_option = option(
     "mutant",
@@ -43,7 +44,7 @@ on_option = option(
     value="PRODUCT",
     default="",
     callback=lambda _context, _option, on: program_of(on),
-    help="Start the real servers of nomad, consul, vault or etcd: a program on the PATH, or its path.",
+    help=f"Start the real servers of {any_program()}: a program on the PATH, or its path.",
 )
 
 

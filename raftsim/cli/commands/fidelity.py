@@ -16,6 +16,7 @@ from raftsim.cli.arguments.scenario_arguments import program_of
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.tables import columnize, show_json
 from raftsim.cli.signals import unwind_on_signals
+from raftsim.products.registry import program_names
 from raftsim.scenario.load_by_name import load_all
 
 if TYPE_CHECKING:
@@ -37,7 +38,7 @@ FIGURES: Final = {"outage_s": "Outage", "elections": "Elections", "messages": "M
 @click.argument("file", nargs=-1, required=True, shell_complete=shell_completion.scenarios)
 @number_option("runs", 1, 1000, help="In each world. Default: 30, with -on 3.")
 @option(
-    "on", value="PRODUCT", multiple=True, help="Compare with real servers of nomad, consul, vault, etcd or raftsim."
+    "on", value="PRODUCT", multiple=True, help=f"Compare with real servers of {', '.join(program_names())} or raftsim."
 )
 @number_option("seed", 0, 1 << 32, default=1, help="Of the first run.")
 @option("slack", value="X", type=click.FloatRange(1, 100), default=3.0, help="As for 'run -live'. Default: 3.")

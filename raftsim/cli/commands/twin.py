@@ -24,6 +24,7 @@ from raftsim.products.find_cluster import identified
 from raftsim.products.observed_cluster import Observed, Unreadable, merge
 from raftsim.products.query import ask_cluster
 from raftsim.products.read_output import decode, read_output
+from raftsim.products.registry import any_title
 
 MAX_BYTES: Final = 4 << 20
 
@@ -31,7 +32,7 @@ MAX_BYTES: Final = 4 << 20
 @command(
     "twin",
     ("Copy a running cluster", "raftsim twin -address=http://10.0.0.1:4646 -out=mine.yaml"),
-    ("Use saved output of Nomad, Consul, Vault or etcd", "raftsim twin peers.txt health.json -out=mine.yaml"),
+    (f"Use saved output of {any_title()}", "raftsim twin peers.txt health.json -out=mine.yaml"),
     ("The same without a file", "consul operator raft list-peers | raftsim twin -"),
     ("Check a maintenance on the twin", "raftsim plan mine.yaml -do='remove n2; stop n2'"),
     usage_code=BAD_INPUT,

@@ -60,7 +60,7 @@ def _assumed(assessment: Assessment) -> str:
 def _removals(assessment: Assessment) -> Iterator[str]:
     """The voters that no step removes. Their time varies, and a cluster may have turned that off."""
     for number, (before, row) in enumerate(pairwise(assessment.rows), 1):
-        gone = sorted({*before.members.voters} - {*before.members.working, *row.members.voters, *row.step.split()})
+        gone = sorted({*before.members.voters} - {*before.members.working, *row.members.voters, *row.servers})
         if gone and row.members.voters and row.verb not in ("remove", "change", "demote", "peers_json"):
             yield f"Step {number} needs the autopilot to have removed {' and '.join(gone)}: see that it has."
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.printing.progress import Progress
+from raftsim.products.registry import any_title
 
 if TYPE_CHECKING:
     from raftsim.ops.logs.answers import Answer
@@ -68,7 +69,7 @@ def explain_logs(paths: Sequence[str], *, anonymous: bool = False) -> tuple[Logs
     with failing(Unreadable, code=BAD_INPUT), Progress() as progress:
         logs = read_logs(paths, show)
     if not (logs.events or logs.is_log):
-        what = "neither a trace of raftsim nor a log of Nomad, Consul, Vault or etcd" if logs.lines else "empty"
+        what = f"neither a trace of raftsim nor a log of {any_title()}" if logs.lines else "empty"
         raise Failure(f"{', '.join(paths)}: this is {what}", code=BAD_INPUT)
     if anonymous:
         anonymize(logs)

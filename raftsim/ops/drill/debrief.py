@@ -1,4 +1,4 @@
-"""What happened to a local cluster: as the summary of a drill, and as a scenario."""
+"""Summarizes a drill: a timeline of the trainee's commands, the times to detect and repair, and a grade."""
 
 from __future__ import annotations
 
@@ -26,10 +26,17 @@ _SWITCHES: Final = "path=/v1/raftsim/fault"  # fault requests; 'raftsim cluster'
 _STOPS: Final = (action_log.KILL, action_log.STOP)
 _HARM: Final = (*_STOPS, action_log.PAUSE, action_log.WIPE, action_log.ISOLATE)
 _DONE: Final = {
-    action_log.START: "started", action_log.STOP: "stopped", action_log.KILL: "killed", action_log.RESTART: "restarted",
-    action_log.PAUSE: "paused", action_log.RESUME: "resumed", action_log.WIPE: "wiped", action_log.READDRESS: "moved",
-    action_log.ISOLATE: "isolated", action_log.HEAL: "healed the links, asked through",
-}  # fmt: skip
+    action_log.START: "started",
+    action_log.STOP: "stopped",
+    action_log.KILL: "killed",
+    action_log.RESTART: "restarted",
+    action_log.PAUSE: "paused",
+    action_log.RESUME: "resumed",
+    action_log.WIPE: "wiped",
+    action_log.READDRESS: "moved",
+    action_log.ISOLATE: "isolated",
+    action_log.HEAL: "healed the links, asked through",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,7 +71,9 @@ class Debrief:
 
 def debrief(course: Course, moments: Sequence[HistoryEvent], ended: float, mark: str, unseen: str = "") -> Debrief:
     """`moments` are all events of the cluster; the drill itself sent the requests with `mark`. It ended at `ended`."""
-    began, lines, wrong = course.broken, [(0.0, re.sub(r" \(as \S+\)$", "", text)) for text in course.told], 0
+    began = course.broken
+    lines = [(0.0, re.sub(r" \(as \S+\)$", "", text)) for text in course.told]
+    wrong = 0
     detected: float | None = None
     # A server reads its peers.json when it starts, so the trainee had to stop it first.
     recovered = {moment.node: moment.time for moment in moments if moment.what == history.RECOVERY}
@@ -79,7 +88,7 @@ def debrief(course: Course, moments: Sequence[HistoryEvent], ended: float, mark:
             is_needed = moment.what in _STOPS and moment.time < recovered.get(moment.node, 0.0)
             is_wrong = (moment.what in _HARM and not is_needed) or bool(re.search(r"status=[45]", moment.detail))
             wrong += is_wrong
-            lines.append((since, text + "  (this did not help)" * is_wrong))
+            lines.append((since, f"{text}  (this did not help)" if is_wrong else text))
     mended = None if course.mended is None else round(course.mended - began, 1)
     if mended is not None:
         lines.append((mended, "all is well"))
@@ -92,11 +101,14 @@ def summary_lines(debrief: Debrief) -> list[str]:
     lines = [f"  {_clock(time)}  {text}" for time, text in debrief.timeline]
     detected = "never" if debrief.detected_s is None else f"after {_clock(debrief.detected_s)}"
     mended = "not" if debrief.mended_s is None else f"after {_clock(debrief.mended_s)}"
-    unseen = f"{debrief.unseen} does not log requests" * bool(debrief.unseen)
+    wrong = "1 command" if debrief.wrong == 1 else f"{debrief.wrong} commands"
+    if debrief.unseen:
+        detected = f"unknown: {debrief.unseen} does not log requests"
+        wrong += " of 'raftsim cluster'"
     rows = [
-        f"Detected       {f'unknown: {unseen}' if unseen else detected}",
+        f"Detected       {detected}",
         f"Mended         {mended}",
-        f"Wrong          {debrief.wrong} command{'s' * (debrief.wrong != 1)}" + " of 'raftsim cluster'" * bool(unseen),
+        f"Wrong          {wrong}",
         f"Service lost   {debrief.lost_s:g} s",
         f"Grade          {debrief.grade}",
     ]

@@ -36,9 +36,21 @@ MARK: Final = "by=drill"  # in every request that the trainee did not send
 CALM_S: Final = (5.0, 20.0)  # before the first fault
 BREAKS: Final = ("crash", "isolate", "pause", "stop", "wipe", "partition")
 MENDS: Final = (
-    "restart", "start", "heal", "resume", "remove", "change", "transfer", "join", "promote", "demote", "peers_json",
-    "operator", "readdress", "restore",
-)  # fmt: skip
+    "restart",
+    "start",
+    "heal",
+    "resume",
+    "remove",
+    "change",
+    "transfer",
+    "join",
+    "promote",
+    "demote",
+    "peers_json",
+    "operator",
+    "readdress",
+    "restore",
+)
 _STATUS: Final = f"/v1/raftsim/status?{MARK}"
 _VARIABLE: Final = f"/v1/var/drill?{MARK}"
 _LOOK_EVERY_S: Final = 0.2

@@ -1,10 +1,10 @@
-"""Explains the logs of real servers of Nomad, Consul, Vault and etcd.
+"""`raftsim explain`: explains the logs of real servers. Each product's messages are in its `products/*/logs.toml`.
 
-- `messages.toml`: the known messages, and the event that each one is
-- `lines.py`: finds these messages in a file, with their times and hosts
-- `events.py`: the events of all files in one order, with the names of servers
-- `incidents.py`: cuts the events into incidents, and tells how each one ended
-- `causes.toml`, `causes.py`: the causes with their words, and the events that prove each one
-- `answers.py`: an answer for each incident, as text, as JSON and as a scenario
-- `page.py`: the answers on a time line
+- `message_table.py` merges those files with `messages.toml` and `causes.toml`.
+- `classify_lines.py` matches each line with the known messages.
+- `events.py` orders the events of all files, and names the servers.
+- `incidents.py` groups the events into incidents.
+- `causes.py` proves the cause of an incident.
+- `answers.py` describes each incident as text, as JSON, and as a scenario.
+- `timeline_page.py` shows the incidents on a timeline.
 """

@@ -11,11 +11,13 @@ from string import Template
 from typing import Any, Final
 
 from raftsim.ops.logs.causes import CAUSES, FAULT, HARMLESS, UNEXPLAINED, Cause, Proofs
-from raftsim.ops.logs.classify_lines import TABLE, seconds
+from raftsim.ops.logs.classify_lines import seconds
 from raftsim.ops.logs.events import ELECTION_S, UNNAMED, Event, Logs, clock, clusters
 from raftsim.ops.logs.incidents import STANDS, incidents, leader_of
+from raftsim.ops.logs.message_table import TABLE
 from raftsim.ops.why.status_verdict import SENTENCES
-from raftsim.products.registry import PRODUCTS
+from raftsim.products.facts import ON_SERVER
+from raftsim.products.registry import FALLBACK, PRODUCTS
 from raftsim.report.formatting import count, lasted
 from raftsim.scenario.language import yaml_output
 from raftsim.trace.sentences import phrase, printable
@@ -79,11 +81,13 @@ class Answer:
         }
 
     def lines(self) -> Iterator[str]:
-        when = f"{clock(self.time, date=True)}  " * bool(self.time)
-        yield f"{when}{'Harmless: ' * (self.level == HARMLESS)}{self.says}"
+        when = f"{clock(self.time, date=True)}  " if self.time else ""
+        level = "Harmless: " if self.level == HARMLESS else ""
+        yield f"{when}{level}{self.says}"
         yield from (f"  {remark}" for remark in self.remarks())
         for event in self.proof:
-            yield f"    {event.file}:{event.number}  {event.text[:SHOWN_CHARS]}{'…' * (len(event.text) > SHOWN_CHARS)}"
+            ellipsis = "…" if len(event.text) > SHOWN_CHARS else ""
+            yield f"    {event.file}:{event.number}  {event.text[:SHOWN_CHARS]}{ellipsis}"
 
 
 def answers(logs: Logs) -> list[Answer]:
@@ -127,7 +131,7 @@ def _answer(incident: Proofs, product: str, *, is_unfinished: bool) -> Answer | 
     if level == HARMLESS and (is_unfinished or (trouble and trouble[-1].time - trouble[0].time > 2 * ELECTION_S)):
         level, next_step = UNEXPLAINED, "Read all logs from {since}: this does not explain why the trouble lasts."
     says, next_step = (_filled(words, first, **values) for words in (cause.says, next_step))
-    about = (incident.old or first.server, first["peer"] * ("{peer}" in cause.says), str(values.get("peers")))
+    about = (incident.old or first.server, first["peer"] if "{peer}" in cause.says else "", str(values.get("peers")))
     subject = (product, cause.name, *about, str(is_unfinished))
     return Answer(incident, cause, level, product, time, says, next_step, proof, subject, is_unfinished)
 
@@ -146,11 +150,11 @@ def _harmless(events: Sequence[Event]) -> list[str]:
 
 
 def _commands(product: str, event: Event) -> dict[str, str]:
-    """The commands of the product. Those of Nomad stand for an unknown one, without the name of the program."""
-    facts = PRODUCTS[product or "nomad"]
-    promote = [step for step in facts.commands["promote"] if step.startswith("`")]  # etcd has no autopilot
+    """The commands of the product. For an unknown product, those of the fallback without the program name."""
+    facts = PRODUCTS.get(product, FALLBACK)
+    promote = facts.commands["promote"] if facts.promote_by_id else ()
     add, remove = (
-        ", then ".join(steps).replace("on {name}: ", "").format(name="NAME", id="ID")
+        ", then ".join(steps).replace(ON_SERVER, "").format(name="NAME", id="ID")
         for steps in ([*facts.commands["add"], *promote], facts.commands["remove"])
     )
     commands = {
@@ -160,7 +164,7 @@ def _commands(product: str, event: Event) -> dict[str, str]:
         "remove": remove,
         "replace": f"Remove {event.server} with {remove}, empty its data directory, and add it again: {add}.",
     }
-    return commands if product else {key: words.replace("nomad ", "") for key, words in commands.items()}
+    return commands if product else {key: words.replace(f"{facts.program} ", "") for key, words in commands.items()}
 
 
 def text(logs: Logs, found: list[Answer]) -> str:
@@ -176,7 +180,7 @@ def _plain(line: str) -> str:
 
 def notes(logs: Logs, found: Sequence[Answer]) -> list[str]:
     more = f"These are the first {SHOWN} of {len(found):,} answers; -json has all."
-    return logs.notes + [more] * (len(found) > SHOWN)
+    return [*logs.notes, more] if len(found) > SHOWN else logs.notes
 
 
 def nothing_found(logs: Logs) -> list[str]:

@@ -9,12 +9,15 @@ from functools import partial
 from math import inf
 from typing import Final
 
-from raftsim.ops.logs.classify_lines import CAUSE_TABLE, TABLE, seconds
+from raftsim.ops.logs.classify_lines import seconds
 from raftsim.ops.logs.events import ELECTION_S, REPEAT_S, Event, clock
 from raftsim.ops.logs.incidents import LEADS, PEACE_S, STANDS, STEPS_DOWN, Incident, leader_of
+from raftsim.ops.logs.message_table import CAUSE_TABLE, TABLE
 from raftsim.ops.why.headline import Voters, headline, listed
 
-FAULT, UNEXPLAINED, HARMLESS = "fault", "unexplained", "harmless"
+FAULT: Final = "fault"
+UNEXPLAINED: Final = "unexplained"
+HARMLESS: Final = "harmless"
 
 Proof = tuple[list[Event], Mapping[str, object]]  # the fields of the first event fill the words, too
 
@@ -77,8 +80,10 @@ class Proofs(Incident):
 
     def loopback_address(self) -> Iterator[Proof]:
         of_raft = self.of(*STANDS, *STEPS_DOWN, *LEADS, "follower", "unreachable", "reached", "asks", "unknown-to-peer")
-        # Vault calls itself by the address at which it listens, such as [::], not by the one that it tells.
-        named = [(e, at) for e in of_raft for at in (e["me"] * (e.product != "vault"), e["address"]) if ":" in at]
+        named = []
+        for event in of_raft:
+            own_address = "" if event.facts.logs_listen_address else event["me"]
+            named += [(event, address) for address in (own_address, event["address"]) if ":" in address]
         local = [(e, at) for e, at in named if at.startswith(("127.", "[::1]", "localhost", "0.0.0.0", "[::]"))]
         if local and len(local) < len(named) and self.of(*STANDS, "unreachable"):
             yield [*_each(event for event, _ in local), local[-1][0]], {"address": local[0][1]}
@@ -87,7 +92,8 @@ class Proofs(Incident):
         for config in _each(self.of("config")):
             own = [event for event in self.of("follower", "candidate", by=config.server) if ":" in event["me"]]
             failed = [event for event in self.of("unreachable", by=config.server) if event["peer"] in config.voters]
-            if own and failed and config.server not in config.voters and self.is_open and config.product != "vault":
+            has_moved = config.server not in config.voters and not config.facts.logs_listen_address
+            if own and failed and has_moved and self.is_open:
                 yield [config, own[0], failed[0]], {"now": own[0]["me"], "voters": ", ".join(config.voters)}
 
     def old_log(self) -> Iterator[Proof]:
@@ -98,7 +104,7 @@ class Proofs(Incident):
                 idle = [event for event in _each(self.of("no-peers", "not-member")) if event.server != peer]
                 others = f" The others ({', '.join(e.server for e in idle)}) start no election: they are not voters."
                 own = [event for event in refusals if event["peer"] == peer]
-                yield [own[0], *idle, own[-1]], {"others": others * bool(idle)}
+                yield [own[0], *idle, own[-1]], {"others": others if idle else ""}
 
     def newer_term(self) -> Iterator[Proof]:
         for down in _each(self.of("newer-term"), "peer"):
@@ -139,20 +145,27 @@ class Proofs(Incident):
                 led = self.of("leader", "late", "has-leader", after=since, before=until)
                 for misses in _each(self.of("unreachable", peer=stands.server, after=since - PEACE_S, before=until)):
                     roles = self.of(*STANDS, *STEPS_DOWN, *LEADS, by=misses.server, before=until)
-                    led += [misses] * (roles[-1].kind in LEADS if roles else "Vote" not in misses.words)
+                    is_leader = roles[-1].kind in LEADS if roles else "Vote" not in misses.words
+                    if is_leader:
+                        led.append(misses)
                 yield stands, away, [event for event in led if event.server != stands.server]
 
     def cut_off(self) -> Iterator[Proof]:
         for stands, away, led in self._without_peers():
             for missed in [event for event in led if event["peer"] == stands.server and event.kind != "has-leader"][:1]:
                 # Any single peer but the leader may simply be down.
-                if failed := [event for event in away if event["peer"] == missed.server] or away * (len(away) > 1):
+                failed = [event for event in away if event["peer"] == missed.server]
+                if not failed and len(away) > 1:
+                    failed = away
+                if failed:
                     yield [stands, *failed[:2], missed], _missing(failed) | {"peers": missed.server}
 
     def _without_majority(self) -> Iterator[tuple[list[Event], list[Event], Voters | None]]:
         """For each server that misses too many peers: its failures, its line about the majority, and the voters."""
         for stands, away, led in self._without_peers():
-            server, config, new = stands.server, self.config, self.successor
+            server = stands.server
+            config = self.config
+            new = self.successor
             if led or (new and new.time < away[-1].time - 1 and leader_of(new) != server):
                 continue  # the others have a leader
             named = {server, *(event["peer"] for event in away)}
@@ -194,7 +207,7 @@ class Proofs(Incident):
         involved = (self.old, self.loss.server) if self.loss and self.old else ("",)
         for sync in _longest([event for server in involved for event in self.of("slow-sync", by=server)]):
             late = _longest(self.of("late-heartbeat", by=sync.server, after=sync.time - 1, before=sync.time + 1))
-            yield [sync, *late], {"effect": " It led, and sent no heartbeats meanwhile." * bool(late)}
+            yield [sync, *late], {"effect": " It led, and sent no heartbeats meanwhile." if late else ""}
 
     def leader_stopped(self) -> Iterator[Proof]:
         if self.old and (stops := self.of("stop", by=self.old)) and self.loss:
@@ -208,8 +221,7 @@ class Proofs(Incident):
 
     def leader_ended(self) -> Iterator[Proof]:
         if self.old and self.loss and not self.of(*STEPS_DOWN, "stop", by=self.old):
-            # The probes of etcd report a failure for some seconds after the peer has answered again.
-            since = self.loss.time if self.loss.product == "etcd" else -inf
+            since = self.loss.time if self.loss.facts.logs_stale_probe_failures else -inf
             near = self.of("unreachable", "rpc-refused", peer=self.old, after=since, before=self.loss.time + REPEAT_S)
             refused = [event for event in near if event["reason"] == "refused" or event.kind == "rpc-refused"][:1]
             if started := self.of("start", by=self.old, after=self.loss.time - 10)[:1]:
@@ -231,7 +243,7 @@ class Proofs(Incident):
                 stalled = [e for e in own("late-heartbeat") if seconds(e["duration"]) >= 1]
                 late_s = down.time - self.successor.time if self.successor else -inf
                 is_sure = late_s > -1 or down.kind == "quorum-lost"
-                if down.product == "etcd":
+                if down.facts.logs_late_heartbeats:
                     is_sure = late_s > -1 if stalled else down.kind == "deposed" and silence_s > 5 and late_s > 1
                 if silence_s > 2 and is_sure and not awake:
                     yield [self.loss, down, *stalled[:1]], {"woke": clock(down.time, start=since)}
@@ -318,16 +330,18 @@ class Proofs(Incident):
             started, others = self.of("start", by=stop.server, after=stop.time)[:1], _each(self.of("stop"))[1:]
             if not self.of("unreachable", "late", "has-leader", before=stop.time - 1):  # it explains no earlier trouble
                 also = "".join(f" So does the log of {event.server}." for event in others)
-                yield [stop, *started, *others], {"again": ", and the next start" * bool(started), "also": also}
+                yield [stop, *started, *others], {"again": ", and the next start" if started else "", "also": also}
 
     def peer_away(self) -> Iterator[Proof]:
         for first in self.of("unreachable", "late")[:1]:
             failed = self.of("unreachable", "late", by=first.server)
             each = _each(failed, "peer") or [first]
             back = self.of("reached", peer=first["peer"], after=failed[-1].time)[:1] if len(each) == 1 else []
-            later = " It answered again later." * bool(back) + " No line shows a new leader." * (not self.elections)
+            later = " It answered again later." if back else ""
+            if not self.elections:
+                later += " No line shows a new leader."
             silence = f" It has heard nothing for {seconds(first['duration']) / 60:,.0f} minutes."
-            words = {"silence": silence * (seconds(first["duration"]) >= 120), "later": later}
+            words = {"silence": silence if seconds(first["duration"]) >= 120 else "", "later": later}
             yield [*each, failed[-1], *back], _missing(failed) | words
 
     def slow(self) -> Iterator[Proof]:

@@ -1,4 +1,4 @@
-"""Finds the known messages in a log, with the time and the host that the line or its wrappers name.
+"""Classifies log lines: matches them with the known messages, and extracts their fields, time, and host.
 
 Wrappers are not taken off one by one: journald, docker, Kubernetes and collectors nest in any order, and people paste
 lines that are cut. A message is searched in the whole line, and its time is the nearest one before it. Most lines of a
@@ -8,22 +8,19 @@ large log are never decoded, because a search for plain words in a whole block s
 from __future__ import annotations
 
 import re
-import tomllib
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import lru_cache
-from importlib.resources import files
 from typing import IO, Final
 
 from raftsim.http.go_values import parse_duration
+from raftsim.ops.logs.message_table import CAUSE_TABLE, TABLE
 
 BLOCK_BYTES: Final = 1 << 18
 LINE_BYTES: Final = 4096  # the rest of a longer line is not read
 NO_YEAR: Final = 1972  # stands for the year that syslog omits; a leap year
-TABLE: Final = tomllib.loads((files(__package__) / "messages.toml").read_text(encoding="utf-8"))
-CAUSE_TABLE: Final = tomllib.loads((files(__package__) / "causes.toml").read_text(encoding="utf-8"))
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,7 +57,7 @@ _FIELD: Final = re.compile(
 _NUMBERS: Final = ("term", "needed", "ours", "theirs")
 _NUMBER: Final = re.compile(r"\d{1,20}")
 _REASONS: Final = {reason: re.compile(source) for reason, (source, _) in TABLE["reasons"].items()}
-_IGNORED: Final = re.compile(TABLE["ignored"])
+_IGNORED: Final = [re.compile(pattern) for pattern in TABLE["ignored"]]
 _ESCAPE: Final = re.compile(r'\\+(?:(")|[nt]|u003[ce])|(?:\x1b|\\u001b)\[[\d;]*m')  # of JSON, and colours
 
 _MONTHS: Final = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
@@ -117,13 +114,19 @@ def known_lines(block: bytes, lines_before: int) -> Iterator[Line]:
         kinds = set()
         for message in (MESSAGES[n] for n in sorted(selected[begin])):
             if message.kind not in kinds and (found := _search(message, text)):
-                if (message.kind in CAUSE_TABLE or "client" in text) and _IGNORED.search(text):
+                if _is_ignored(message, text):
                     break
                 kinds.add(message.kind)
                 host = _HOST.match(text)
                 time, zone = _time(text, found.start()) or first_time(following) or (None, None)
                 name = host[host.lastindex or 0] if host else ""
                 yield Line(number, text, message, _fields(found), name, time, zone)
+
+
+def _is_ignored(message: Message, text: str) -> bool:
+    """Return whether the line comes from another program. For events, a quick test for a word comes first."""
+    is_suspect = message.kind in CAUSE_TABLE or any(word in text for word in TABLE["ignored_words"])
+    return is_suspect and any(pattern.search(text) for pattern in _IGNORED)
 
 
 def _search(message: Message, text: str) -> re.Match[str] | None:

@@ -14,7 +14,10 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Final
 
-from raftsim.ops.logs.classify_lines import LINE_BYTES, NO_YEAR, TABLE, Line, blocks, first_time, known_lines
+from raftsim.ops.logs.classify_lines import LINE_BYTES, NO_YEAR, Line, blocks, first_time, known_lines
+from raftsim.ops.logs.message_table import ANY_PROGRAM, TABLE
+from raftsim.products.facts import Product
+from raftsim.products.registry import FALLBACK, PRODUCTS
 from raftsim.trace.file import unpacked
 
 MAX_EVENTS: Final = 20_000  # the newest ones are kept
@@ -29,7 +32,7 @@ _NO_LEADER: Final = ("no-leader", "no-peers", "not-member")
 _ID_AND_ADDRESS: Final = re.compile(r"\{(?:Suffrage:)?(Voter|Nonvoter|Staging) (?:ID:)?(\S+) (?:Address:)?([^\s}]+)\}")
 _ID_AND_ADDRESS_IN_JSON: Final = re.compile(r'"ID":"([^"]+)","Address":"([^"]+)"')
 _SUFFIXES: Final = re.compile(r"(?:\.(?:log|txt|jsonl?|out|err|gz)(?:\.\d+)?|-\d{8,})+$")
-_NO_NAME: Final = re.compile(r"(?:nomad|consul|vault|etcd|server|agent|syslog|messages|journal|logs?|out|\d*|-)")
+_NO_NAME: Final = re.compile(rf"(?:{ANY_PROGRAM}|server|agent|syslog|messages|journal|logs?|out|\d*|-)")
 _PRODUCT: Final = re.compile("|".join(rf"\b(?P<{name}>{signs})" for name, signs in TABLE["products"].items()))
 
 
@@ -52,8 +55,21 @@ class Event:
     product: str
     voters: tuple[str, ...] = ()
 
+    @property
+    def facts(self) -> Product:
+        return PRODUCTS.get(self.product, FALLBACK)
+
     def __getitem__(self, name: str) -> str:
         return self.fields.get(name, "")
+
+
+@dataclass(slots=True)
+class ClockShift:
+    """A correction of one server's times, to match the clock of the `reference` server."""
+
+    server: str
+    reference: str
+    by_s: float
 
 
 @dataclass(slots=True)
@@ -61,17 +77,30 @@ class Logs:
     """`notes`: what a reader must know about the input. `is_log`: some line has a time."""
 
     events: list[Event] = field(default_factory=list)
-    notes: list[str] = field(default_factory=list)
+    shifts: list[ClockShift] = field(default_factory=list)
+    kept_from: float = 0.0  # the time before which events were dropped, or 0
     lines: int = 0
     is_log: bool = False
+
+    @property
+    def notes(self) -> list[str]:
+        notes = [
+            f"The times of {shift.server} are shifted by {shift.by_s:+,.0f} s, to the clock of {shift.reference}."
+            for shift in self.shifts
+        ]
+        if self.kept_from:
+            notes.append(f"Lines before {clock(self.kept_from, date=True)} are left out: there are too many events.")
+        return notes
 
 
 def clock(time: float, *, date: bool = False, start: float = 0) -> str:
     """A time as the logs show it. One that is far from the `start` of an incident has its date."""
     if not time:
         return "an unknown time"
-    moment, date = datetime.fromtimestamp(time, UTC), date or 0 < start < time - 3600
-    return moment.strftime(("%b %d " if moment.year == NO_YEAR else "%Y-%m-%d ") * date + "%H:%M:%S")
+    moment = datetime.fromtimestamp(time, UTC)
+    if not (date or 0 < start < time - 3600):
+        return moment.strftime("%H:%M:%S")
+    return moment.strftime("%b %d %H:%M:%S" if moment.year == NO_YEAR else "%Y-%m-%d %H:%M:%S")
 
 
 def read_logs(paths: Sequence[str], progress: Callable[[str, int], None] = lambda _path, _bytes: None) -> Logs:
@@ -92,10 +121,9 @@ def read_logs(paths: Sequence[str], progress: Callable[[str, int], None] = lambd
         _tell_servers_apart(events)
     logs.events = [event for events in by_source.values() for event in events]
     _name_peers(logs.events, reader.addresses)
-    logs.notes += [note for cluster in clusters(logs.events) for note in _align_clocks(cluster)]
+    logs.shifts = [shift for cluster in clusters(logs.events) for shift in _align_clocks(cluster)]
     logs.events.sort(key=lambda event: event.time)
-    if reader.kept_from:
-        logs.notes.append(f"Lines before {clock(reader.kept_from, date=True)} are left out: there are too many events.")
+    logs.kept_from = reader.kept_from
     return logs
 
 
@@ -297,13 +325,14 @@ def _witnesses(events: Sequence[Event]) -> Iterator[tuple[Event, Event, bool]]:
                 yield event, win, bool(event["term"]) or not has_pre_vote or have_met
 
 
-def _align_clocks(events: Sequence[Event]) -> list[str]:
+def _align_clocks(events: Sequence[Event]) -> list[ClockShift]:
     """Shift the times of a server that saw the end of an election at another time than its winner.
 
     A server that sees a leader late may have been frozen or cut off. So a delay counts only if the server took part in
     that election, or if it is the difference of two time zones.
     """
-    notes, aligned = [], set[str]()
+    shifts = []
+    aligned = set[str]()
     for seen, win, is_certain in sorted(_witnesses(events), key=lambda pair: abs(pair[0].time - pair[1].time)):
         ahead = seen.time - win.time
         is_zone = abs(ahead) > 1000 and abs((ahead + 450) % 900 - 450) < 5
@@ -314,10 +343,10 @@ def _align_clocks(events: Sequence[Event]) -> list[str]:
             moved, fixed, by = (win, seen, ahead) if seen.server in aligned else (seen, win, -ahead)
             aligned |= {seen.server, win.server}
             if is_wrong:
-                notes += [f"The times of {moved.server} are shifted by {by:+,.0f} s, to the clock of {fixed.server}."]
+                shifts.append(ClockShift(server=moved.server, reference=fixed.server, by_s=by))
                 for event in events:
                     event.time += by if event.server == moved.server else 0
-    return notes
+    return shifts
 
 
 def anonymize(logs: Logs) -> None:
@@ -327,7 +356,7 @@ def anonymize(logs: Logs) -> None:
     def alias(kind: str, word: str) -> str:
         if not word or (kind == "address" and re.fullmatch(r"(?:127[\d.]+|0\.0\.0\.0|\[::1?\]|localhost):\d+", word)):
             return word
-        port = ":0" * (kind == "address" and ":" in word)
+        port = ":0" if kind == "address" and ":" in word else ""
         return aliases[kind].setdefault(word, f"{kind}-{len(aliases[kind]) + 1}{port}")
 
     kinds = {"peer": "server", "leader": "server", "me": "address", "address": "address"}
@@ -342,5 +371,6 @@ def anonymize(logs: Logs) -> None:
         }
         shown = (f"{key}={value}" for key, value in event.fields.items() if key not in ("me", "address"))
         event.text = " ".join((clock(event.time), event.words, *shown))
-    named = re.compile(r"(?<=times of ).*(?= are shifted)|(?<=clock of ).*(?=\.$)")
-    logs.notes = [named.sub(lambda name: alias("server", name[0]), note) for note in logs.notes]
+    for shift in logs.shifts:
+        shift.server = alias("server", shift.server)
+        shift.reference = alias("server", shift.reference)

@@ -10,8 +10,8 @@ from functools import cached_property, partial
 from math import inf
 from typing import Final
 
-from raftsim.ops.logs.classify_lines import TABLE
 from raftsim.ops.logs.events import ELECTION_S, REPEAT_S, Event, clock
+from raftsim.ops.logs.message_table import TABLE
 from raftsim.report.formatting import count, lasted
 
 PEACE_S: Final = 5  # a leader that has led so long without trouble ends an incident
@@ -128,10 +128,13 @@ class Incident:
         signs = ended or (own("timeout", after=followed) if first.kind == "leader" else [])
         text, waited = leader_of(first), first.time - signs[0].time if signs else 0
         if waited >= 1:
-            span = f"no leader for {'at least ' * (not ended)}{lasted(waited)}, until"
+            bound = "" if ended else "at least "
+            span = f"no leader for {bound}{lasted(waited)}, until"
             text = f"The lines name {span} {text}" if ended else f"{text} heard {span} it"
         text += " was elected" if first.kind == "leader" else " was seen as the leader"
-        text += " again" * (leader_of(first) == self.old) + (f" at {at(first.time)}." if first.time else ".")
+        if leader_of(first) == self.old:
+            text += " again"
+        text += f" at {at(first.time)}." if first.time else "."
         if more := len(self.elections) - 1:
             text += f" {count(more, 'more election')} followed; {leader_of(last)} won the last."
         return text
@@ -143,7 +146,8 @@ def incidents(events: Iterable[Event]) -> Iterator[Incident]:
     for event in events:
         is_stopping = event.time - cluster.stopped.get(event.server, -inf) < ELECTION_S
         if is_stopping and event.kind in ("unreachable", "quorum-lost", "deposed", *STANDS):
-            incident.leader_before = incident.leader_before or event.server * (event.kind == "deposed")
+            if event.kind == "deposed":
+                incident.leader_before = incident.leader_before or event.server
             continue  # a server that stops closes its own connections and needs no leader; its peers may stop, too
         # A stop in a cluster that has a leader again is no part of the trouble before it.
         is_after = event.kind == "stop" and cluster.has_leader and not cluster.stopped
@@ -151,7 +155,8 @@ def incidents(events: Iterable[Event]) -> Iterator[Incident]:
         is_after = is_after and not any(one.kind == "transfer" for one in incident.events)
         if event.kind not in _NO_TROUBLE and (cluster.begins_incident(event, incident.leader_before) or is_after):
             # The first signs of this trouble may be about a server that had trouble before.
-            cut = bisect(incident.events, event.time - PEACE_S / 2 * (not is_after), key=lambda one: one.time)
+            began = event.time if is_after else event.time - PEACE_S / 2
+            cut = bisect(incident.events, began, key=lambda one: one.time)
             yield Incident(incident.leader_before, incident.config, incident.events[:cut])
             incident = Incident(cluster.leader if cluster.has_leader else "", incident.config, incident.events[cut:])
         incident.events.append(event)

@@ -45,7 +45,10 @@ def page(logs: Logs, answers: Sequence[Answer]) -> str:
     texts = [*([] if answers else nothing_found(logs)), *notes(logs, answers)]
     header = tag("header", tag("h1", title), *(tag("p", text) for text in texts), _overview(shown))
     chapters = (_chapter(number, answer) for number, answer in enumerate(shown, 1))
-    return frame(title, "violated" if FAULT in levels else "open" if levels else "pass", header, tag("main", *chapters))
+    outcome = "open" if levels else "pass"
+    if FAULT in levels:
+        outcome = "violated"
+    return frame(title, outcome, header, tag("main", *chapters))
 
 
 def _overview(answers: Sequence[Answer]) -> Html | None:

@@ -1,7 +1,9 @@
-"""Checks a planned maintenance: does the cluster survive one further failure after every step?
+"""`raftsim plan`: checks that a cluster survives one more failure after every step of a maintenance plan.
 
-- `plan.py`: the steps of an operator, the scenarios made of them, and the runbook with the commands of the product
-- `rehearsal.py`: plays a plan with one seed, and after each step everything that may fail then
-- `assessment.py`: the verdict and the numbers from all seeds, a safe order of the same steps, and the fewest steps that
-  show why a plan is not safe
+- `plan.py` defines the plan, and `read_plan.py` reads it from a file or from -do.
+- `rehearsal.py` simulates it with one seed, and tries each of the `further_failures.py` from a `checkpoint.py`.
+- `step_safety.py` decides from all seeds which steps are unsafe.
+- `safe_order.py` searches for a safe order, using the membership that `forecast.py` predicts.
+- `shortest_scenario.py` and `example_scenarios.py` write scenarios that reproduce the results.
+- `runbook.py` lists the product's commands, and `verdict_text.py` and `plan_report.py` describe the results.
 """

@@ -1,4 +1,4 @@
-"""The plan of a maintenance: a cluster, the steps of an operator, and the runbook with the commands of each product."""
+"""Defines a maintenance plan: a cluster, an operator's steps, and the scenarios that are made from them."""
 
 from __future__ import annotations
 
@@ -73,16 +73,32 @@ def _patient(step: Step) -> Step:
     return {**step, "retry": PATIENCE}
 
 
+def operator_verb(step: Step) -> str:
+    """Return the verb that an operator types for the step."""
+    verb = verb_of(step)
+    adds_named_servers = verb == "join" and isinstance(step[verb], dict) and "ids" in step[verb]
+    return "add" if adds_named_servers else verb
+
+
 def words(step: Step) -> str:
     """The step as an operator types it: `stop n2`, `add n6`."""
     verb = verb_of(step)
     value = step[verb]
-    if verb == "join" and isinstance(value, dict) and "ids" in value:
+    if operator_verb(step) == "add":
         zones = value.get("zones", [])
         vote = " voter" if value.get("voter", True) else ""
         return f"add {_joined(value['ids'])}" + (f" zone {_joined(zones)}" if zones else "") + vote
     several = isinstance(value, list) and all(isinstance(one, str) for one in value)
     return f"{verb} {_joined(value if several else [value])}"
+
+
+def named_servers(step: Step) -> frozenset[str]:
+    """Return the names that the step lists directly, without resolving selectors."""
+    value = step[verb_of(step)]
+    if operator_verb(step) == "add":
+        value = value["ids"]
+    values = value if isinstance(value, list) else [value]
+    return frozenset(name for name in values if isinstance(name, str))
 
 
 def _joined(values: Sequence[Any]) -> str:

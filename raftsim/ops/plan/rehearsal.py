@@ -31,7 +31,6 @@ T = TypeVar("T")
 
 
 AGAIN_S: Final = 0.05  # between two writes
-_STATE: Final = "; there is: "  # the rest of a reason describes every server
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,16 +108,12 @@ def rehearse(text: str, seed: int, part: int, parts: int) -> list[Moment]:
             term = futures.term()
             futures.take(step)
         except Ended as end:
-            return [*moments, last.then(futures.unmet(end)) if waits else Moment(refused=_reason(end))]
+            return [*moments, last.then(futures.unmet(end)) if waits else Moment(refused=end.problem)]
         if not waits:
             last = futures.moment()
             last = replace(last, new_leader=last.members.term != term)
         waited = waits
     return [*moments, last.then(futures.moment()) if waited else last]
-
-
-def _reason(end: Ended) -> str:
-    return str(end).partition(_STATE)[0]
 
 
 class _Futures:
@@ -188,7 +183,7 @@ class _Futures:
     def unmet(self, end: Ended) -> Moment:
         """The present moment, if a check or a wait of the plan has failed now."""
         planned, members = self._play(_Futures._as_planned)
-        return Moment(members, (planned,), unmet="" if planned.pause_s is None else _reason(end))
+        return Moment(members, (planned,), unmet="" if planned.pause_s is None else end.problem)
 
     def _as_planned(self) -> tuple[Outcome, Members]:
         pause_s = self._pause_s([])

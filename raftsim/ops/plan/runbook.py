@@ -47,7 +47,8 @@ def _entries(plan: Plan, scenario: Scenario) -> Iterator[Entry]:
         if verb_of(step) in WAITING:
             continue
         kind = _kind(step)
-        waited_s *= kind != "stop"
+        if kind == "stop":
+            waited_s = 0.0
         names, after = _effect(step, now)
         row = now.product.commands.get(kind)
         if not row:
@@ -87,10 +88,11 @@ def _id(name: str, cluster: Cluster) -> str:
     """The id of the server in its product, or a command that prints it."""
     identity = cluster.identities.get(name)
     address = identity.address if identity is not None else ""
-    if cluster.product.title == "etcd":
-        known = f'$4 ~ "//{address}(,|$)"' if address else f'$3 == "{name}"'
-        return f"$(etcdctl member list | awk -F', ' '{known} {{print $1}}')"
-    id = address if cluster.raft_protocol == 2 else identity.id if identity is not None else ""
+    if cluster.product.look_up_id is not None:
+        return cluster.product.look_up_id(name=name, address=address)
+    id = identity.id if identity is not None else ""
+    if cluster.raft_protocol == 2:
+        id = address
     return id or f"ID_OF_{name}"
 
 
@@ -100,14 +102,15 @@ def _check(kind: str, names: list[str], now: Forecast, unstarted: int) -> str:
     if kind in ("start", "readdress"):
         up = len(now.voters - now.down)
         sign = product.started.format(name=named, up=up, members=product.members, health=product.health)
-        return f"wait until {sign}" + f", and {named} with a vote" * (product.adds_again and now.voters >= {*names})
+        if product.adds_again and now.voters >= {*names}:
+            return f"wait until {sign}, and {named} with a vote"
+        return f"wait until {sign}"
     if kind in ("stop", "transfer"):
         return "check that writes work"
-    if product.title == "etcd":
-        members = len(now.voters | now.non_voters)
-        learners = f", {len(now.non_voters)} of them a learner" if now.non_voters else ""
-        waiting = f" and {unstarted} unstarted" if unstarted else ""
-        return f"wait until `{product.members}` says {members - unstarted} started members{learners}{waiting}"
+    if product.check_member_counts is not None:
+        started = len(now.voters | now.non_voters) - unstarted
+        return product.check_member_counts(started=started, learners=len(now.non_voters), unstarted=unstarted)
     if kind in ("leave", "remove"):  # no count of members holds, since the autopilot changes them, too
         return f"wait until `{product.members}` no longer lists {named}"
-    return f"wait until `{product.members}` lists {named}" + " with a vote" * (kind != "add")
+    vote = "" if kind == "add" else " with a vote"
+    return f"wait until `{product.members}` lists {named}{vote}"

@@ -1,4 +1,4 @@
-"""The verdict on a plan, and the numbers after each of its steps, from runs with several seeds."""
+"""Decides whether each step of a plan is safe, and how much downtime it causes, from runs with several seeds."""
 
 from __future__ import annotations
 
@@ -9,9 +9,8 @@ from typing import Final, NamedTuple
 
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.ops.plan.further_failures import ZONE, Failure
-from raftsim.ops.plan.plan import Plan, words
+from raftsim.ops.plan.plan import Plan, named_servers, words
 from raftsim.ops.plan.rehearsal import Members, Moment, rehearse
-from raftsim.products.facts import RAFTSIM
 from raftsim.scenario.language.yaml_output import Step, verb_of
 from raftsim.scenario.model.scenario_model import Cluster
 
@@ -42,7 +41,7 @@ class Pause(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """The state after a step. `step`: "" before the first one.
+    """The state after a step. `step` is its printed form, and is empty before the first step.
 
     `pauses_s`: how long writes stood still, in each run without a lost zone; `zone_pauses_s`: in those with a lost
     zone. `lost_zone`: the failure of a whole zone that stops the writes. `pause`: by the step itself, None if writes
@@ -57,6 +56,7 @@ class Row:
     with_failure: Pause | None = None
     zone_pauses_s: tuple[float, ...] = ()
     lost_zone: Problem | None = None
+    servers: frozenset[str] = frozenset()  # those that the step names directly
     verb: str = ""  # the scenario keyword of the step, such as "join" for `add n6`
 
     @property
@@ -144,6 +144,7 @@ def _row(step: Step | None, cluster: Cluster, moments: Sequence[tuple[int, Momen
     return Row(
         step="" if step is None else words(step),
         verb=verb,
+        servers=frozenset() if step is None else named_servers(step),
         members=moments[0][1].members,
         pauses_s=pauses,
         problem=problem,
@@ -159,7 +160,7 @@ def _pause(verb: str, cluster: Cluster, played_s: float, *, new_leader: bool) ->
     product = cluster.product
     if not new_leader:
         return Pause(0.0, played_s)
-    is_own = verb in ("leave", "remove", "demote", "change") and product.title == RAFTSIM
+    is_own = verb in ("leave", "remove", "demote", "change") and product.hands_over_on_removal
     if is_own or verb == "transfer" or (verb in ("stop", "readdress") and product.hands_over):
         return Pause(0.0, played_s + product.transfer_s)
     return _election(cluster, played_s)
@@ -169,7 +170,7 @@ def _election(cluster: Cluster, played_s: float) -> Pause:
     """A few runs show too few of the random timeouts, so they only widen the range, as on a slow network."""
     times = cluster.settings
     least_s, most_s = cluster.product.election_pause_s(times.election_timeout_min_s, times.election_timeout_max_s)
-    is_fast = times.fast_failover and cluster.product.title == RAFTSIM
+    is_fast = times.fast_failover and cluster.product.has_fast_failover
     return Pause(0.0 if is_fast else least_s, max(most_s, played_s + cluster.product.takeover_s))
 
 

@@ -56,7 +56,7 @@ def summary(cluster: Observed) -> list[str]:
     names = names_of(servers)
     leader = next((names[server.id] for server in servers if server.leader and server.up is not False), None)
     states = [f"{leader} leads" if leader else "no leader is known"]
-    down = {names[one.id]: one.assumption or _NO_PORT * (one.runs is False) for one in servers if one.up is False}
+    down = {names[server.id]: _why_assumed_down(server) for server in servers if server.up is False}
     states += (f"{name} is down" for name, reason in down.items() if not reason)
     assumed = [f"{name} is down ({reason})" for name, reason in down.items() if reason]
     if unknown := [names[server.id] for server in servers if server.up is None]:
@@ -65,6 +65,13 @@ def summary(cluster: Observed) -> list[str]:
     assumed.append(f"the default timeouts of {cluster.facts.times_of}")
     assumed += ["0.5 to 2 ms for a message"] if cluster.delay_s is None else []
     return [f"Found: {cluster.product}; {'; '.join(states)}.", f"Assumed: {'; '.join(assumed)}."]
+
+
+def _why_assumed_down(server: Server) -> str:
+    """Return why the server is treated as down, or "" if it's known to be down."""
+    if server.assumption:
+        return server.assumption
+    return _NO_PORT if server.runs is False else ""
 
 
 def _simulated(servers: Sequence[Server]) -> list[Server]:

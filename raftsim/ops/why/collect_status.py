@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, cast
 from urllib.parse import urlsplit
 
 from raftsim.api_client.client import ApiError, Client, record
@@ -52,7 +52,7 @@ def status_of_leader(client: Client, own: ServerStatus) -> ServerStatus:
     """The status of the leader if the server that is asked knows one that answers, else that server's own."""
     if own.get("role") != "leader" and own.get("leader") is not None:
         with suppress(ApiError):
-            return record(client.read(STATUS, leader="true"))
+            return _read_status(client, leader="true")
     return own
 
 
@@ -63,14 +63,19 @@ def own_status(client: Client) -> ServerStatus:
     """
     client.timeout_s = TIMEOUT_S
     try:
-        return record(client.read(STATUS))
+        return _read_status(client)
     except ApiError as error:
         return _facts_without(client, error).status
 
 
+def _read_status(client: Client, **query: str) -> ServerStatus:
+    """Fetch a status without validating it. `why` reports a malformed one when it reads a key. Raises ApiError."""
+    return cast("ServerStatus", record(client.read(STATUS, **query)))
+
+
 def _facts(client: Client) -> Facts:
     try:
-        own = record(client.read(STATUS))
+        own = _read_status(client)
     except ApiError as error:
         return _facts_without(client, error)
     facts = Facts(status_of_leader(client, own), asked=own)
@@ -111,7 +116,7 @@ def _local_facts(cluster: LocalCluster, facts: Facts | None = None) -> Facts:
             for node in cluster.plan.nodes
         },
     )
-    answers = [one.raft for one in statuses if one.raft]
+    answers = [cast("ServerStatus", node.raft) for node in statuses if node.raft]
     silent = [one for one in statuses if not one.raft]
     if answers and (not silent or any(status["configuration"]["servers"] for status in answers)):
         return facts_of_all(answers, None if facts is None else facts.asked, processes)

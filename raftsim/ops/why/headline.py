@@ -30,7 +30,10 @@ class Voters(NamedTuple):
     def __str__(self) -> str:
         """Such as `2 of 3 run`."""
         verb = "run" if self.stopped or self.answering == self.all else "answer"
-        return f"{self.answering} of {self.all}{' voters' * self.noun} {verb}{'s' * (self.answering == 1)}"
+        if self.answering == 1:
+            verb += "s"
+        noun = " voters" if self.noun else ""
+        return f"{self.answering} of {self.all}{noun} {verb}"
 
 
 def headline(leader: str | None, voters: Voters, deposed: tuple[str, int] | None = None) -> str:

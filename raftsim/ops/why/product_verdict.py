@@ -50,7 +50,11 @@ class _State:
         if self.facts.unnamed_until_started and not any(server.name for server in servers):
             return f"{names} {'was' if len(servers) == 1 else 'were'} added, but never started"
         runs = {server.runs for server in servers}
-        whom = " the leader" if True in runs else " this machine" * (False in runs)
+        whom = ""
+        if True in runs:
+            whom = " the leader"
+        elif False in runs:
+            whom = " this machine"
         return f"{names} {'does' if len(servers) == 1 else 'do'} not answer{whom}"
 
     def remove(self, server: Server) -> str:
@@ -95,7 +99,8 @@ def describe(cluster: Observed, subject: str) -> str | None:
     if server.up is True:
         return f"{name_of(server)} {'leads' if server.leader else vote} and answers."
     if _is_silent(server):
-        return f"{name_of(server)} {vote} and does not answer{' this machine' * (server.runs is False)}."
+        whom = " this machine" if server.runs is False else ""
+        return f"{name_of(server)} {vote} and does not answer{whom}."
     return f"{name_of(server)} {vote}. Whether it is up is not known."
 
 
@@ -126,7 +131,9 @@ def _disagreement(state: _State) -> Verdict:
     for leader, term in sorted({(view.leader, view.term) for view in state.cluster.views}, key=lambda one: -one[1]):
         names = [state.name(view.server) for view in state.cluster.views if (view.leader, view.term) == (leader, term)]
         named = f"{state.name(leader)} as the leader" if leader else "no leader"
-        parts.append(f"{listed(names)} name{'s' * (len(names) == 1)} {named}{f' in term {term}' if term else ''}")
+        verb = "names" if len(names) == 1 else "name"
+        when = f" in term {term}" if term else ""
+        parts.append(f"{listed(names)} {verb} {named}{when}")
     text = f"The servers disagree: {'; '.join(parts)}"
     return Verdict(f"{text}. Look at the network between them, and see: {state.facts.look}", settled=False)
 

@@ -11,7 +11,7 @@ import re
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from http.client import HTTPConnection, HTTPException
-from typing import Final
+from typing import Final, cast
 
 from raftsim.api_client.client import ApiError, Client, record
 from raftsim.network.addresses import endpoint
@@ -65,7 +65,7 @@ def _ask(client: Client, id: str, address: str) -> ServerStatus | str | None:
     member = Client(api[1], tls=client.tls)
     member.headers = {}  # no login of NOMAD_HTTP_AUTH for an address that another server names
     try:
-        status = record(member.within(_TIMEOUT_S).read(STATUS))
+        status = cast("ServerStatus", record(member.within(_TIMEOUT_S).read(STATUS)))
     except ApiError:
         return None
     return status if status.get("id") == id else None

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from math import inf
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from raftsim.ops.why.headline import Voters, headline, listed
-from raftsim.server.status_types import ServerStatus
+from raftsim.server.status_types import AutopilotStatus, MemberStatus, MemoryStatus, ServerStatus
 
 PAUSED: Final = "paused"
 DEAD: Final = "dead"
@@ -49,9 +49,13 @@ class Facts:
     deposed: ServerStatus | None = None
 
     @property
-    def servers(self) -> Sequence[Mapping[str, Any]]:
-        servers: Sequence[Mapping[str, Any]] = self.status["configuration"]["servers"]
-        return servers
+    def servers(self) -> Sequence[MemberStatus]:
+        return self.status["configuration"]["servers"]
+
+    @property
+    def autopilot(self) -> AutopilotStatus:
+        """The autopilot's report. Only a leader's status has one."""
+        return cast("AutopilotStatus", self.status["autopilot"])
 
     @property
     def voters(self) -> list[str]:
@@ -111,7 +115,8 @@ class Facts:
         """The first servers that this one, which has no data, must meet to get a vote, as far as they are missing."""
         if self.status["leader"] or not self.status["why"].get("waits_for"):  # earlier releases do not tell it
             return []
-        return sorted({*self.status["why"]["memory"]["not_met"], *self.silent}, key=self.name)
+        memory = cast("MemoryStatus", self.status["why"]["memory"])  # a member waits only while it has no data
+        return sorted({*memory["not_met"], *self.silent}, key=self.name)
 
     @property
     def rejected(self) -> str:

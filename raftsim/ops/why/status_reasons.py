@@ -7,10 +7,8 @@ which server to query.
 
 from __future__ import annotations
 
-from typing import Any
-
 from raftsim.raft.vote_refusals import LOST_ITS_MEMORY
-from raftsim.server.status_types import ServerStatus
+from raftsim.server.status_types import MemberStatus, ServerStatus, WishStatus
 
 
 def troubles(status: ServerStatus) -> list[str]:
@@ -127,7 +125,7 @@ def _of(status: ServerStatus, id: str) -> list[str]:
     return [f"{label(status, id)} could not be elected: {reason}."]
 
 
-def _wish(status: ServerStatus, wish: dict[str, str]) -> str:
+def _wish(status: ServerStatus, wish: WishStatus) -> str:
     does = "give a vote to" if wish["does"] == "promote" else "remove"
     held = f", but not now: {wish['held_back']}" if wish["held_back"] else ""
     return f"The autopilot would {does} {label(status, wish['id'])}{held}."
@@ -138,13 +136,14 @@ def _memory(status: ServerStatus) -> list[str]:
     memory = status["why"]["memory"]
     if memory is None:
         return []
-    me, known, missing = label(status, status["id"]), memory["lost_since_met_by"], memory["not_met"]
+    me = label(status, status["id"])
+    known = memory["lost_since_met_by"]
     if known:
         lost = f"{me} has lost its data: {_all(status, known)} had begun before it, so it may have voted and"
         back = "It gets its vote back when a leader has brought it up to date."
         stuck = "If a majority has lost its data, no leader can be elected, and an operator must decide (peers.json)."
         return [f"{lost} acknowledged what it does not know any more.", f"{back} {stuck}"]
-    others = _all(status, missing)
+    others = _all(status, memory["not_met"])
     return [f"{me} has an empty disk and waits to meet {others}: the first servers of a cluster begin together."]
 
 
@@ -173,9 +172,8 @@ def _ask_the_leader(status: ServerStatus, what: str) -> str:
     return f"Only the leader knows {what}: ask {label(status, status['leader'])}."
 
 
-def _servers(status: ServerStatus) -> list[dict[str, Any]]:
-    servers: list[dict[str, Any]] = status["configuration"]["servers"]
-    return servers
+def _servers(status: ServerStatus) -> list[MemberStatus]:
+    return status["configuration"]["servers"]
 
 
 def _all(status: ServerStatus, ids: list[str]) -> str:

@@ -11,12 +11,12 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from raftsim.ops.why.status_facts import DEAD, MUTE, PAUSED, Facts
+from raftsim.raft.vote_refusals import HAS_NEWER_LOG, HEARS_LEADER, LOST_ITS_MEMORY
 from raftsim.server.status_types import ServerStatus
 
 _GUIDE: Final = "raftsim guide lost-quorum"
-_LOST: Final = "has lost its memory, and its vote with it"  # the refusal of a voter without its data
-_NEWER: Final = "has a newer log"  # the refusal of a voter that has more entries than the candidate
-_HEARS: Final = "hears a leader"  # the refusal of a voter that needs no election
+# Servers that don't report `waits_for_join` start `waits_for` with this text. It's frozen, because they're released.
+_OLD_WAITS_FOR_JOIN: Final = "waiting for 'raftsim server join'"
 SENTENCES: Final = {  # the answers about the logs of real servers have them, too
     "no_cluster": "{server} belongs to no cluster",
     "removed": "{server} is no member of the cluster: it was removed",
@@ -54,8 +54,10 @@ def verdict(facts: Facts) -> Verdict:
         cause = _no_quorum(facts)
     elif status["leader"] is None:
         cause = _no_leader(facts)
+    elif status["role"] == "leader":
+        cause = _led(facts)
     else:
-        cause = _led(facts) if status["role"] == "leader" else _followed(facts)
+        cause = _followed(facts, status["leader"])
     return replace(cause, text=f"{facts.headline}. {cause.text}")
 
 
@@ -67,11 +69,15 @@ def _no_quorum(facts: Facts) -> Verdict:
 
 def _cut_off(facts: Facts) -> Verdict | None:
     """The verdict if only this server does not hear the leader."""
-    election, me = facts.status["why"]["last_election"], facts.name(facts.status["id"])
-    hearing = [id for id, reason in election["refused"].items() if reason == _HEARS] if election else []
+    election = facts.status["why"]["last_election"]
+    if not election:
+        return None
+    hearing = [id for id, reason in election["refused"].items() if reason == HEARS_LEADER]
     if not hearing:
         return None
-    verb, link = "hears" if len(hearing) == 1 else "hear", facts.names([facts.status["id"], *election["silent"]])
+    me = facts.name(facts.status["id"])
+    verb = "hears" if len(hearing) == 1 else "hear"
+    link = facts.names([facts.status["id"], *election["silent"]])
     where = f"Look at the network {'between' if election['silent'] else 'of'} {link}"
     deaf = SENTENCES["deaf"].format(peer=me, server=facts.names(hearing), hears=verb)
     return Verdict(f"{deaf}. {where}, then see: raftsim why leader", settled=False)
@@ -81,9 +87,10 @@ def _no_leader(facts: Facts) -> Verdict:
     """Enough voters answer to elect a leader."""
     status = facts.status
     me, memory = status["id"], status["why"]["memory"]
-    election = status["why"]["last_election"] or {"refused": {}, "silent": []}
-    refused = election["refused"]
-    lost = {id for id, reason in refused.items() if reason == _LOST} | ({me} if memory else set())
+    election = status["why"]["last_election"]
+    refused = election["refused"] if election else {}
+    unanswered = election["silent"] if election else []
+    lost = {id for id, reason in refused.items() if reason == LOST_ITS_MEMORY} | ({me} if memory else set())
     lack = facts.counted.needed - len({*facts.voters} - lost - {*facts.silent})
     if lost and lack > 0:
         names = facts.names(sorted(lost))
@@ -94,10 +101,10 @@ def _no_leader(facts: Facts) -> Verdict:
     if memory:
         alone = f"{facts.name(me)} came back without data, so it has no vote"
         return Verdict(f"{alone}. If a majority did: {_GUIDE}", settled=False)
-    if refused and set(refused.values()) == {_NEWER}:
+    if refused and set(refused.values()) == {HAS_NEWER_LOG}:
         return _constrained(facts, sorted(refused, key=facts.name))
     reasons = [f"{facts.name(id)} {reason}" for id, reason in sorted(refused.items())]
-    if mute := [id for id in election["silent"] if id not in facts.silent]:
+    if mute := [id for id in unanswered if id not in facts.silent]:
         reasons.append(f"{facts.names(mute)} gave no answer to a request for votes: the disk may hang")
     again = "Look again, then see: raftsim why leader"
     return Verdict(". ".join(filter(None, ["; ".join(reasons), again])), settled=False)
@@ -112,9 +119,9 @@ def _constrained(facts: Facts, newer: Sequence[str]) -> Verdict:
     return Verdict(f"{lack}, but no majority hears them. {links}", settled=False)
 
 
-def _followed(facts: Facts) -> Verdict:
+def _followed(facts: Facts, leader: str) -> Verdict:
     """The leader has not answered, so only the view of a follower is known."""
-    me, leader = facts.name(facts.status["id"]), facts.status["leader"]
+    me = facts.name(facts.status["id"])
     if facts.leader is None:
         return Verdict(
             f"{facts.name(leader)} led, but does not answer {me} any more. Look again: raftsim why", settled=False
@@ -128,7 +135,8 @@ def _led(facts: Facts) -> Verdict:
     me, asked = status["id"], (facts.asked or status)["id"]
     returning = [server["id"] for server in facts.servers if server["returning"]]
     if facts.commit_waits:
-        missing = (status["why"]["uncommitted"] or {}).get("missing", [])
+        uncommitted = status["why"]["uncommitted"]
+        missing = uncommitted["missing"] if uncommitted else []
         where = facts.names(missing) if missing else facts.name(me)
         return Verdict(f"Writes wait for the disk or the network of {where}. See: raftsim why commit")
     if silent:
@@ -152,14 +160,14 @@ def _led(facts: Facts) -> Verdict:
         return Verdict(f"{late}. See: raftsim why {facts.name(facts.behind[0])}")
     if not facts.server(asked)["voter"]:
         return _without_vote(facts, asked)
-    autopilot = status["autopilot"]
+    autopilot = facts.autopilot
     due = [wish["id"] for wish in autopilot["wishes"] if autopilot["acts"] and wish["does"] == "promote"]
     later = "".join(f" {_without_vote(facts, id).text}." for id in due)
     return Verdict(f"Nothing is wrong; {_margin(facts)}.{later}", ok=True)
 
 
 def _without_vote(facts: Facts, id: str) -> Verdict:
-    autopilot = facts.status["autopilot"]
+    autopilot = facts.autopilot
     if not autopilot["acts"]:
         return Verdict(f"{facts.name(id)} has no vote. Give it one: {_command(facts, 'promote-peer', id)}")
     reasons = [f": {wish['held_back']}" for wish in autopilot["wishes"] if wish["id"] == id and wish["held_back"]]
@@ -224,7 +232,7 @@ def _node_command(facts: Facts, command: str, id: str) -> str:
 def _waits_for(server: ServerStatus) -> str:
     """Why this server belongs to no cluster, and the next command."""
     reason = server["why"].get("waits_for")
-    if reason and not reason.startswith("waiting for 'raftsim server join'"):
+    if reason and not server["why"].get("waits_for_join", reason.startswith(_OLD_WAITS_FOR_JOIN)):
         return f": {reason}. Correct that, then look again: raftsim why"
     return f". Join it from a member: raftsim server join {server['address']}"
 

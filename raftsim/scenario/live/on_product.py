@@ -1,4 +1,4 @@
-"""Fits a scenario to the real servers of Nomad, Consul, Vault or etcd, and names the parts that they cannot do."""
+"""Fits a scenario to a product's real servers, and lists the parts of the scenario that they can't run."""
 
 from __future__ import annotations
 
@@ -27,8 +27,15 @@ _OWN_TERM: Final = "term without role: leader"
 _FOLLOWER: Final = "role: follower without pre-vote"
 # A product can do these, unless its adapter `lacks` them.
 _OPTIONAL: Final = {
-    "transfer", "readdress", "peers_json", "settings.autopilot", "role: candidate", "last_index", _OWN_TERM, _FOLLOWER,
-}  # fmt: skip
+    "transfer",
+    "readdress",
+    "peers_json",
+    "settings.autopilot",
+    "role: candidate",
+    "last_index",
+    _OWN_TERM,
+    _FOLLOWER,
+}
 
 
 def product_of(program: str) -> Product:
@@ -69,25 +76,29 @@ def settings_on(scenario: Scenario) -> str:
     adapter, settings = adapter_of(scenario.on), scenario.cluster.settings
     least_s = adapter.election_s(settings.election_timeout_min_s)
     ignored = [key for key in scenario.cluster.settings_given if key != "autopilot"]
-    ignored += ["prevote"] * (pre_vote_on(scenario) != settings.pre_vote) + ["check_quorum"] * (
-        not settings.check_quorum
-    )
-    return f"election timeouts of {least_s:g} to {2 * least_s:g} s, every 'within' times {adapter.slack:g}" + (
-        f"; it keeps its own {', '.join(ignored)}" * bool(ignored)
-    )
+    if pre_vote_on(scenario) != settings.pre_vote:
+        ignored.append("prevote")
+    if not settings.check_quorum:
+        ignored.append("check_quorum")
+    text = f"election timeouts of {least_s:g} to {2 * least_s:g} s, every 'within' times {adapter.slack:g}"
+    if ignored:
+        text += f"; it keeps its own {', '.join(ignored)}"
+    return text
 
 
 def pre_vote_on(scenario: Scenario) -> bool:
-    """Only etcd has a setting for it."""
+    """Return whether the product's servers use pre-vote in this scenario."""
     product = product_of(scenario.on)
-    return scenario.cluster.settings.pre_vote if product.title == "etcd" else product.pre_vote
+    return scenario.cluster.settings.pre_vote if product.has_pre_vote_setting else product.pre_vote
 
 
 def impossible(scenario: Scenario) -> list[str]:
     """The keys of a scenario that its product does not support, beside those of `only_simulated`."""
     if not scenario.on:
         return []
-    adapter, cluster, network = adapter_of(scenario.on), scenario.cluster, scenario.network
+    adapter = adapter_of(scenario.on)
+    cluster = scenario.cluster
+    network = scenario.network
     models = [network.model, *network.zones.values()]
     used = {
         "machine": scenario.has_own_machine,
@@ -106,7 +117,9 @@ def impossible(scenario: Scenario) -> list[str]:
         *_of_steps(scenario.steps, adapter.paths),
         *_of_conditions(scenario.always + scenario.expect, adapter.paths),
     ]
-    lacks = {*adapter.lacks, *["transfer"] * (not product_of(scenario.on).commands["transfer"])}
+    lacks = set(adapter.lacks)
+    if not product_of(scenario.on).commands["transfer"]:
+        lacks.add("transfer")
     if "role: candidate" in lacks and not pre_vote_on(scenario):  # a candidate would count as a follower
         lacks.add(_FOLLOWER)
     return [key for key in dict.fromkeys(keys) if key in lacks or key not in _OPTIONAL]
@@ -157,7 +170,7 @@ def _of_conditions(conditions: Iterable[Condition], paths: tuple[str, ...]) -> I
                 case Role() if FOLLOWER in part.roles:
                     yield _FOLLOWER
                 case Role() if LEADER not in part.roles:
-                    yield f"role: {'pre-' * (part.roles == (PRE_CANDIDATE,))}candidate"
+                    yield "role: pre-candidate" if part.roles == (PRE_CANDIDATE,) else "role: candidate"
                 case Undisturbed():
                     yield _OWN_TERM
                 case Number(field="term") | Unchanged(field="term") if part.server is not None and not leads:

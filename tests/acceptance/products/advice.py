@@ -10,12 +10,11 @@ import signal
 import subprocess
 import sys
 import time
-import tomllib
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
-from raftsim.ops import logs
+from raftsim.ops.logs.message_table import CAUSE_TABLE
 from raftsim.ops.plan.runbook import Entry, runbook
 from raftsim.products.registry import PRODUCTS as FACTS
 from tests.acceptance.products.plans import forecast, foretold
@@ -24,7 +23,6 @@ from tests.cli.real_etcd import Etcd
 from tests.cli.real_products import PRODUCTS, Consul, Servers, Vault, wait_until
 from tests.ops.plan.plans import plan
 
-CAUSES = tomllib.loads((Path(logs.__file__).parent / "causes.toml").read_text())
 READING_CALLS = {"/v3/cluster/member/list", "/v3/maintenance/status"}  # the gateway of etcd takes only POST
 
 
@@ -147,7 +145,7 @@ def vault_init(folder: Path) -> Iterator[Row]:
             wait_until(lambda: self.ask("n1", "/v1/sys/init"))
 
     with Typed(folder, 1) as servers:
-        init = re.findall("`(.*?)`", CAUSES["not-initialized"]["next"])[0]
+        init = re.findall("`(.*?)`", CAUSE_TABLE["not-initialized"]["next"])[0]
         printed = servers.type(init, "n1")
         keys, (servers.token,) = re.findall(r"Unseal Key \d: (\S+)", printed), re.findall(r"Root Token: (\S+)", printed)
         for key in keys[:3]:
@@ -235,7 +233,7 @@ def etcd_members(folder: Path) -> Iterator[Row]:
             yield Row(f"readdress {role}", f"{healthy} healthy", "; ".join((*entry.commands, entry.check)), right)
         for command in (
             facts.look,
-            *(re.findall("`(.*?)`", CAUSES[cause]["next"])[0] for cause in ("inconsistent", "other-cluster")),
+            *(re.findall("`(.*?)`", CAUSE_TABLE[cause]["next"])[0] for cause in ("inconsistent", "other-cluster")),
         ):
             yield Row("a look", "it answers", command, cluster.clients[other] in _shell(cluster, command, other))
         cluster.kill(follower)
@@ -250,7 +248,7 @@ def etcd_quota(folder: Path) -> Iterator[Row]:
         )
         look = _etcd_says("NOSPACE", cluster, "e1").partition("See: ")[2]
         yield Row("the quota is used up", "it lists the alarm", look, "NOSPACE" in _shell(cluster, look, "e1"))
-        compact, defrag, disarm, _ = re.findall("`(.*?)`", words := CAUSES["quota"]["next"])
+        compact, defrag, disarm, _ = re.findall("`(.*?)`", words := CAUSE_TABLE["quota"]["next"])
         _shell(cluster, compact.replace("REVISION", str(cluster.status("e1")["header"]["revision"])), "e1")
         for name in cluster.peers:
             _shell(cluster, defrag, name)
