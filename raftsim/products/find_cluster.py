@@ -17,22 +17,10 @@ from raftsim.products.facts import RAFTSIM
 from raftsim.products.finder import Finder, variable
 from raftsim.products.raftsim.endpoints import STATUS
 from raftsim.products.registry import FALLBACK, PRODUCTS, REAL_PRODUCTS, load
+from raftsim.products.servers import Servers
 
 _PROBE_TIMEOUT_S: Final = 5.0  # servers respond to probes even without a leader
 _GENERAL_ADDRESS: Final = PRODUCTS[RAFTSIM].address_variable  # the general options read it
-
-
-@dataclass(frozen=True, slots=True)
-class Servers:
-    """The servers of one cluster."""
-
-    clients: Sequence[Client]
-    product: str = ""  # a key of the registry, or empty if it isn't known yet
-    token: str = ""
-
-    @property
-    def address(self) -> str:
-        return ",".join(client.address for client in self.clients)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

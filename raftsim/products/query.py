@@ -6,9 +6,9 @@ from collections.abc import Callable, Sequence
 from typing import Final, TypeVar
 
 from raftsim.api_client.client import ApiError, Client
-from raftsim.products.find_cluster import Servers
 from raftsim.products.observed_cluster import Observed
 from raftsim.products.registry import FALLBACK, load
+from raftsim.products.servers import Servers
 
 T = TypeVar("T")
 

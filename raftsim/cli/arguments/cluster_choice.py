@@ -10,7 +10,8 @@ from click.core import ParameterSource
 
 from raftsim.api_client.client import Client
 from raftsim.api_client.connectors import TlsOptions
-from raftsim.products.find_cluster import GivenOptions, Servers, find_cluster
+from raftsim.products.find_cluster import GivenOptions, find_cluster
+from raftsim.products.servers import Servers
 
 
 def chosen_cluster(clients: Sequence[Client]) -> Servers:

@@ -23,7 +23,8 @@ from raftsim.http.go_values import quote
 from raftsim.ops.why import status_reasons
 from raftsim.ops.why.collect_status import PATIENCE_S, look, own_status, status_of_leader
 from raftsim.products.facts import RAFTSIM
-from raftsim.products.find_cluster import Servers, identified
+from raftsim.products.find_cluster import identified
+from raftsim.products.servers import Servers
 
 if TYPE_CHECKING:
     from raftsim.ops.why.status_verdict import Verdict

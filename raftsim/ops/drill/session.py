@@ -29,6 +29,7 @@ from raftsim.scenario.live.live_target import LiveTarget, removed_after_kill, sp
 from raftsim.scenario.live.on_product import on_product, refusal
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.steps.basic_actions import Run
+from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import PASS, VACUOUS
 
 DRILLS: Final = ("lost-quorum", "remove-dead-peer", "leader-isolated")
@@ -124,12 +125,12 @@ class Drill:
 
         Raises ClusterError if a step cannot be taken.
         """
-        account: list[str] = []
+        account: list[Line] = []
         self._client.start()
-        report = runner.run(self._scenario, self._target, self._seed, lambda line: account.append(line.text))
+        report = runner.run(self._scenario, self._target, self._seed, account.append)
         if report.verdict not in (PASS, VACUOUS):  # whether a cut had an effect is known later
             raise ClusterError(f"the drill could not begin: {report.reason}")
-        faults = [line for line in account if line.startswith(BREAKS)]
+        faults = [line.text for line in account if line.verb in BREAKS]
         return Course(time.time(), faults, None, self._answers)
 
     def wait(self, course: Course, limit_s: float) -> None:

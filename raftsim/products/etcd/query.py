@@ -13,9 +13,9 @@ from raftsim.api_client.client import Answer, ApiError, Client
 from raftsim.base.errors import Failure
 from raftsim.products.etcd.endpoints import AUTHENTICATE, MEMBER_LIST, STATUS
 from raftsim.products.etcd.output import from_gateway, read_members, read_statuses
-from raftsim.products.find_cluster import Servers
 from raftsim.products.observed_cluster import Observed, Server
 from raftsim.products.query import MAX_URLS, first_answer, with_short_timeout
+from raftsim.products.servers import Servers
 
 _STATUS_TIMEOUT_S: Final = 3.0  # a member that's up responds immediately
 _REFUSALS: Final = (HTTPStatus.BAD_REQUEST, HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)

@@ -8,12 +8,12 @@ from http import HTTPStatus
 from typing import Any, ClassVar, Final
 
 from raftsim.api_client.client import Answer, ApiError, Client
-from raftsim.products.find_cluster import Servers
 from raftsim.products.hashicorp.endpoints import AGENT_MEMBERS, AUTOPILOT_HEALTH, RAFT_CONFIGURATION, STATUS_LEADER
 from raftsim.products.hashicorp.json_output import read_api_response
 from raftsim.products.hashicorp.raft_ports import with_port_states
 from raftsim.products.observed_cluster import Observed, View
 from raftsim.products.query import Election, first_answer, with_short_timeout
+from raftsim.products.servers import Servers
 
 NEXT_REPORT_S: Final = 4.0  # the autopilot makes a report every 2 s
 _AGAIN_S: Final = 0.25
