@@ -1,0 +1,141 @@
+"""The history of a real cluster becomes the scenario of `raftsim record`."""
+
+import time
+from pathlib import Path
+
+import pytest
+
+from raftsim.cli.main import main
+from raftsim.local_cluster import action_log, history
+from raftsim.local_cluster.cluster import LocalCluster, leader_of
+from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan
+from raftsim.local_cluster.history import HistoryEvent
+from raftsim.ops.record_cluster import ScenarioFromLog
+from raftsim.scenario.interactive.recorded_steps import MAX_DEEDS
+from raftsim.scenario.language.load import load
+
+PLAN = Plan(ClusterSpec(), tuple(NodePlan(f"n{i}", f"id{i}", 4000 + i, 5000 + i, "") for i in (1, 2, 3, 4)))
+BEGIN = [
+    HistoryEvent(0.1, history.MEMBERS, "n1", "index=1 voters=id1,id2,id3"),
+    HistoryEvent(1.0, history.ROLE, "n1", "leader"),
+    *(HistoryEvent(1.1, action_log.START, name) for name in ("n1", "n2", "n3")),
+]
+
+
+def told(*moments: HistoryEvent) -> list[str]:
+    """The recorded steps without the fixed beginning and end, shortened."""
+    story = ScenarioFromLog(PLAN, [*BEGIN, *moments])
+    steps = [" ".join(f"{verb} {value}" for verb, value in step.items()) for step in story.steps[2:]]
+    return steps[: steps.index("put 5") - 1] if "put 5" in steps else steps
+
+
+def test_recorded_steps_keep_names_and_leaders() -> None:
+    assert told(
+        HistoryEvent(5.0, action_log.KILL, "n1"),
+        HistoryEvent(6.0, history.ROLE, "n3", "candidate"),
+        HistoryEvent(6.1, history.ROLE, "n3", "leader"),
+        HistoryEvent(9.0, action_log.RESTART, "n1"),
+        HistoryEvent(90.0, action_log.PAUSE, "n2"),
+    ) == [
+        "until {'leader': 'one'}",
+        "transfer n1",
+        "until {'leader': 'n1'}",
+        "crash n1",
+        "run 4s",
+        "until {'leader': 'one'}",
+        "transfer n3",
+        "until {'leader': 'n3'}",
+        "restart n1",
+        "run 10s",
+        "pause n2",
+    ]
+
+
+def test_membership_changes_are_recorded() -> None:
+    transfer = "PUT path=/v1/operator/raft/transfer-leadership?address=127.0.0.1%3A5002 status="
+    story = told(
+        HistoryEvent(2.0, history.REQUEST, "n1", f"{transfer}500"),
+        HistoryEvent(3.0, history.REQUEST, "n1", f"{transfer}200"),
+        HistoryEvent(3.1, history.ROLE, "n1", "follower"),
+        HistoryEvent(3.2, history.ROLE, "n2", "leader"),
+        HistoryEvent(4.2, history.MEMBERS, "n2", "index=7 voters=id1,id2,id3 non-voters=id4"),
+        HistoryEvent(5.2, history.MEMBERS, "n2", "index=8 voters=id2,id3,id4 outgoing=id1,id2,id3"),
+        HistoryEvent(5.2, history.MEMBERS, "n2", "index=9 voters=id2,id3,id4"),
+        HistoryEvent(5.2, history.MEMBERS, "n3", "index=7 voters=id1,id2,id3 non-voters=id4"),
+    )
+    assert story == [
+        "transfer n2",
+        "until {'leader': 'n2'}",
+        "run 1.2s",
+        "join {'ids': ['n4'], 'voter': False}",
+        "run 1s",
+        "remove n1",
+        "promote n4",
+    ]
+
+
+def test_a_pause_is_never_shorter_than_it_was() -> None:
+    times = (2.0, 2.003, 2.103, 2.2031, 3.4)
+    story = told(
+        *(HistoryEvent(time_s, (action_log.PAUSE, action_log.RESUME)[i % 2], "n2") for i, time_s in enumerate(times))
+    )
+    assert story[3:] == [
+        "pause n2", "run 100ms", "resume n2", "run 100ms", "pause n2", "run 100ms", "resume n2", "run 1.2s", "pause n2"
+    ]  # fmt: skip
+
+
+def test_steps_without_a_counterpart_are_named_and_the_length_is_limited() -> None:
+    other = HistoryEvent(2.0, history.REQUEST, "n1", "PUT path=/v1/operator/autopilot/configuration?cas=3 status=200")
+    assert ScenarioFromLog(PLAN, [*BEGIN, other]).left_out == ["PUT /v1/operator/autopilot/configuration"]
+    endless = [HistoryEvent(2.0 + i, (action_log.PAUSE, action_log.RESUME)[i % 2], "n2") for i in range(100)]
+    assert ScenarioFromLog(PLAN, [*BEGIN, *endless]).deeds == MAX_DEEDS
+
+
+def test_the_action_log_has_a_limit_and_may_be_torn(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(action_log, "MAX_BYTES", 100)
+    for second in range(10):
+        action_log.note(tmp_path, action_log.Action(second, action_log.KILL, "n1"))
+    found = action_log.read(tmp_path)
+    assert 1 < len(found) < 5
+    (tmp_path / "doings.jsonl").write_text('{"time": 1, "what": "kill", "node": "n1"}\n{"time": 2, "wh')
+    assert action_log.read(tmp_path) == [action_log.Action(1, action_log.KILL, "n1")]
+
+
+@pytest.mark.slow
+@pytest.mark.live
+def test_record_a_real_cluster(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
+    monkeypatch.chdir(tmp_path)
+    assert main(["record"]) == 4
+    spec = ClusterSpec(http_port=0, rpc_port=0, faults=True)
+    cluster = LocalCluster.create(tmp_path / "clusters" / "default", spec, tied=True)
+    try:
+        cluster.start()
+        first = cluster.await_leader(60)
+        assert first
+        assert main(["record"]) == 3
+        cluster.kill(first.name)
+        second = cluster.await_leader(60)
+        assert second
+        monkeypatch.setenv("NOMAD_ADDR", f"http://{second.http_address}")
+        assert main(["operator", "raft", "remove-peer", f"-peer-address={first.rpc_address}"]) == 0
+        cluster.isolate(second.name)
+        deadline = time.monotonic() + 60
+        while leader_of(cluster.status()) is not None and time.monotonic() < deadline:
+            time.sleep(0.05)
+        assert len(cluster.heal()) == 2
+        assert cluster.await_leader(60)
+        assert main(["record", "-o=outage.yaml"]) == 0
+        assert main(["record", "-o=outage.yaml"]) == 2
+    finally:
+        cluster.destroy()
+    out, err = capsys.readouterr()
+    assert "Wrote outage.yaml: 4 actions. Run it: raftsim run outage.yaml\n" in out
+    assert err.endswith('File "outage.yaml" already exists\n')
+    verbs = [line.strip(" -") for line in (tmp_path / "outage.yaml").read_text().splitlines()]
+    deeds = [line for line in verbs if line.startswith(("crash", "remove", "isolate", "heal"))]
+    assert deeds == [f"crash: {first.name}", f"remove: {first.name}", f"isolate: {second.name}", "heal: all"]
+    assert load("outage.yaml").name == "outage"
+    assert main(["run", "outage.yaml", "-seed=1"]) == 0
