@@ -9,9 +9,9 @@ import click
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.arguments.file_arguments import bad_traces, check_writable, write_new
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.arguments.log_files import are_logs, explain_logs
 from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.printing.output_format import Form
-from raftsim.cli.runs.explain_logs import are_logs, explain_logs
 from raftsim.trace.cause_chain import Chain, pick
 from raftsim.trace.file import TraceReader
 from raftsim.trace.highlights import highlights

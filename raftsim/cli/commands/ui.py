@@ -30,9 +30,9 @@ def ui(*, files: tuple[str, ...], port: int) -> None:
     explain' on a time line. It is served on 127.0.0.1 until Ctrl-C, and sends nothing to other machines.
     """
     from raftsim.cli.arguments.file_arguments import bad_traces
+    from raftsim.cli.arguments.log_files import are_logs, explain_logs
     from raftsim.cli.page.background_commands import BackgroundCommands
     from raftsim.cli.page.play_tour import play
-    from raftsim.cli.runs.explain_logs import are_logs, explain_logs
     from raftsim.trace.file import TraceReader
     from raftsim.web.page_server import PageServer
 

@@ -15,10 +15,10 @@ from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.cluster_choice import chosen_cluster, given_options
 from raftsim.cli.arguments.go_style_options import command
+from raftsim.cli.arguments.log_files import refuse_log
 from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.printing.output_format import Form
 from raftsim.cli.printing.tables import is_terminal, show_hint
-from raftsim.cli.runs.explain_logs import refuse_log
 from raftsim.http.go_values import quote
 from raftsim.ops.why import status_reasons
 from raftsim.ops.why.collect_status import PATIENCE_S, look, own_status, status_of_leader

@@ -7,6 +7,9 @@ from typing import Final
 from raftsim.network.addresses import RPC_PORT
 from raftsim.raft.errors import ProtocolViolation
 
+# `raftsim why` finds the URL after this text, also in responses from other releases, so it must not change.
+API_ADDRESS_MARKER: Final = "the API is at"
+
 # The first four bytes of each protocol. As the length of a frame they exceed every limit.
 HEAD_BYTES: Final = 4
 _REQUESTS: Final = tuple(
@@ -47,7 +50,7 @@ def foreign_protocol(head: bytes) -> ForeignProtocol | None:
 
 
 def _api_at(url: str) -> str:
-    return f"; the API is at {url}" if url else ""
+    return f"; {API_ADDRESS_MARKER} {url}" if url else ""
 
 
 def _response(text: str) -> bytes:

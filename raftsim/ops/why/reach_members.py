@@ -15,12 +15,13 @@ from typing import Final, cast
 
 from raftsim.api_client.client import ApiError, Client, record
 from raftsim.network.addresses import endpoint
+from raftsim.network.wire.foreign_protocols import API_ADDRESS_MARKER
 from raftsim.ops.why.status_facts import DEAD, MUTE
 from raftsim.products.raftsim.endpoints import STATUS
 from raftsim.server.status_types import ServerStatus
 
 _TIMEOUT_S: Final = 1.5
-_API: Final = re.compile(r"the API is at (https?://\S+)")
+_API: Final = re.compile(rf"{API_ADDRESS_MARKER} (https?://\S+)")
 _MAX_BODY_BYTES: Final = 1 << 12
 
 
