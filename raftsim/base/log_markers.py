@@ -6,6 +6,7 @@ Existing cluster directories have logs with these markers, so they must not chan
 from typing import Final
 
 ROLE_ENTERED: Final = "entering %s state:"
-REQUEST_ANSWERED: Final = "answered:"
+REQUEST_ANSWERED: Final = "answered: method="
+REQUEST_FIELDS: Final = "%s path=%s status=%s"  # follows REQUEST_ANSWERED, and starts with the method
 CONFIG_IN_EFFECT: Final = "configuration in force:"
 PEERS_JSON_APPLIED: Final = ": followed."

@@ -5,12 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
 
 from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.agent.process import DEAD, RUNNING
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.local_node import ClusterNode
+
+if TYPE_CHECKING:
+    from raftsim.server.status_types import ServerStatus
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,7 +25,7 @@ class NodeStatus:
     process: str  # RUNNING, PAUSED or DEAD
     http_address: str
     rpc_address: str
-    raft: dict[str, Any] | None  # the body of /v1/raftsim/status
+    raft: ServerStatus | None  # the body of /v1/raftsim/status; a product's node has only the basic keys
 
     @property
     def role(self) -> str | None:
@@ -67,5 +70,5 @@ def _ask(node: ClusterNode, credentials: Credentials) -> NodeStatus:
         process=state,
         http_address=node.plan.http_address,
         rpc_address=node.plan.rpc_address,
-        raft=node.status(credentials) if state == RUNNING else None,
+        raft=cast("ServerStatus | None", node.status(credentials)) if state == RUNNING else None,
     )

@@ -19,11 +19,12 @@ MEMBERS: Final = "members"  # `detail` is the logged configuration
 RECOVERY: Final = "recovery"  # the server started from the members in `detail`, a peers.json
 
 _TIME: Final = r"^ *(\S+) \[[A-Z]+\] +"
+_REQUEST: Final = log_markers.REQUEST_FIELDS % (r"(?P<method>\S+)", r"(?P<path>\S+)", r"(?P<status>\d+)")
 _OWN_RECOVERY: Final = rf"raftsim\.agent: (?=.*{re.escape(log_markers.PEERS_JSON_APPLIED)} )"
 _PRODUCT_RECOVERY: Final = r"\S+ (?=found |raft recovery)"
 _LINES: Final = {
     ROLE: re.compile(_TIME + r"[\w.]+\.raft: " + log_markers.ROLE_ENTERED % r"(\S+)"),
-    REQUEST: re.compile(rf"{_TIME}raftsim\.http: {log_markers.REQUEST_ANSWERED} method=(\S+ path=\S+ status=\d+)"),
+    REQUEST: re.compile(rf"{_TIME}raftsim\.http: {log_markers.REQUEST_ANSWERED}({_REQUEST})"),
     MEMBERS: re.compile(rf"{_TIME}raftsim\.raft: {log_markers.CONFIG_IN_EFFECT} (index=\d+ .*)"),
     RECOVERY: re.compile(rf"{_TIME}(?:{_OWN_RECOVERY}|{_PRODUCT_RECOVERY})(.*peers\.json)"),
 }
@@ -57,6 +58,19 @@ def _logged(path: Path, node: str) -> Iterator[HistoryEvent]:
                         yield HistoryEvent(datetime.fromisoformat(match[1]).timestamp(), what, node, match[2])
     except FileNotFoundError:
         return
+
+
+@dataclass(frozen=True, slots=True)
+class LoggedRequest:
+    method: str
+    path: str
+    status: int
+
+
+def logged_request(event: HistoryEvent) -> LoggedRequest | None:
+    """Return the request of a REQUEST event, or None for any other event."""
+    match = re.fullmatch(_REQUEST, event.detail) if event.what == REQUEST else None
+    return None if match is None else LoggedRequest(match["method"], match["path"], int(match["status"]))
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ from collections.abc import Generator, Iterator
 from contextlib import closing, suppress
 from http.client import HTTPException
 from queue import SimpleQueue
-from typing import Any, Final, Self
+from typing import Any, Final, Self, cast
 
 from raftsim import __version__
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
@@ -21,6 +21,7 @@ from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.server.secret_filter import SecretFilter
+from raftsim.server.status_types import ServerStatus
 from raftsim.trace.events import COMMIT, CONFIG, CRASH, FAULT, PAUSE, RESUME, ROLE, START, SYNCED
 from raftsim.trace.file import Header
 from raftsim.trace.kept_events import KeptEvents, without_number
@@ -153,7 +154,7 @@ class MergedEvents:
         process = None
         while not self._ended.wait(POLL_S if self._kept.followed else IDLE_FAULTS_S):
             if node.state() == RUNNING and (status := node.status(self._cluster.credentials)):
-                facts = _facts(status)
+                facts = _facts(cast("ServerStatus", status))
                 previous_process = process
                 process = node.process()
                 if process != previous_process:
@@ -230,7 +231,7 @@ class _Watch:
         self._looked_s = now_s
 
 
-def _facts(status: dict[str, Any]) -> dict[str, Any]:
+def _facts(status: ServerStatus) -> dict[str, Any]:
     """The fields of the events that lead to a status, by their kind."""
     role = {"role": status["role"], "term": status["term"]}
     servers = status["configuration"]["servers"]

@@ -75,7 +75,8 @@ class StatusChanges:
         if role == "LEADER" and (old_role, old_term) != (role, now.term):
             yield _line(now.name, role, f"term {now.term}  commit {now.raft['commit_index']}")
         elif role == "FOLLOWER" and old_role != role:
-            leader = self._names.get(now.raft["leader"], now.raft["leader"])
+            leader_id = now.raft["leader"] or ""
+            leader = self._names.get(leader_id, leader_id)
             yield _line(now.name, role, f"term {now.term}" + (f"  leader {leader}" if leader else ""))
         elif role != old_role:
             yield _line(now.name, role, f"term {now.term}")

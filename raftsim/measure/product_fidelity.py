@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
@@ -89,3 +89,25 @@ def _course(play: Callable[[Tell, Look], Report]) -> Course:
         lost = False
     pause_s = longest_outage(report.histories.get(GROUP, []))
     return Course(report.verdict, report.problem, tuple(leaders), pause_s, lost)
+
+
+@dataclass(frozen=True, slots=True)
+class ProductComparison:
+    """`courses` has the runs by world, "simulated" or "real". `failures` has the world and seed of each failed one."""
+
+    courses: dict[str, list[Course]]
+    failures: list[tuple[str, int, Course]]
+
+
+def compare_with_product(
+    scenario: Scenario, seeds: Sequence[int], slack: float, show_progress: Callable[[str], None]
+) -> ProductComparison:
+    """Run a scenario with each seed, on simulated servers and on its product's real servers."""
+    comparison = ProductComparison({"simulated": [], "real": []}, [])
+    for number, seed in enumerate(seeds, 1):
+        show_progress(f"{scenario.name} on {scenario.cluster.product.name}: run {number} of {len(seeds)}")
+        for world, course in zip(comparison.courses, courses(scenario, seed, slack), strict=True):
+            comparison.courses[world].append(course)
+            if course.reason:
+                comparison.failures.append((world, seed, course))
+    return comparison

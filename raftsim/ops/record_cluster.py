@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 from urllib.parse import parse_qs, urlsplit
@@ -75,7 +74,7 @@ class ScenarioFromLog(RecordedSteps):
         elif moment.what in (action_log.STOP, action_log.KILL, action_log.WIPE):
             self._up.discard(name)
         if moment.what == history.REQUEST:
-            yield from self._request(moment.detail)
+            yield from self._request(history.logged_request(moment))
         elif moment.what == history.MEMBERS:
             yield from self._members(moment.detail)
         elif moment.what == action_log.RESTART:
@@ -95,18 +94,17 @@ class ScenarioFromLog(RecordedSteps):
         self._isolated.clear()
         yield {"heal": "all"}
 
-    def _request(self, detail: str) -> Iterator[Step]:
-        match = re.fullmatch(r"(\S+) path=(\S+) status=2\d\d", detail)
-        if match is None or match[1] == "GET":
+    def _request(self, request: history.LoggedRequest | None) -> Iterator[Step]:
+        if request is None or request.method == "GET" or not 200 <= request.status < 300:
             return
-        url = urlsplit(match[2])
+        url = urlsplit(request.path)
         if url.path == _TRANSFER:
             asked = parse_qs(url.query)
             word = next((asked[key][0] for key in ("id", "address") if key in asked), "")
             if word in self._names:
                 yield from hand_to(self._names[word])
         elif url.path.startswith("/v1/operator/") and url.path not in _MEMBERSHIP:
-            self.left_out.append(f"{match[1]} {url.path}")
+            self.left_out.append(f"{request.method} {url.path}")
 
     def _members(self, detail: str) -> Iterator[Step]:
         now, before = history.membership(detail), self._membership

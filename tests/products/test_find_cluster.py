@@ -55,7 +55,7 @@ def ports(monkeypatch: pytest.MonkeyPatch) -> dict[str, bool]:
     answers: dict[str, bool] = {}
     monkeypatch.setattr(raft_ports, "port_answers", lambda address: answers.get(address.partition(":")[0][-1]))
     monkeypatch.setattr(query, "NEXT_REPORT_S", 0)
-    monkeypatch.setattr("raftsim.cli.commands.why.PATIENCE_S", 0)
+    monkeypatch.setattr("raftsim.ops.why.diagnose.PATIENCE_S", 0)
     return answers
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import gc
 import os
 import signal
-from collections.abc import Callable, Iterable
-from concurrent.futures import FIRST_COMPLETED, Executor, Future, ProcessPoolExecutor, wait
+from collections.abc import Callable, Iterable, Mapping
+from concurrent.futures import FIRST_COMPLETED, Executor, Future, ProcessPoolExecutor, as_completed, wait
 from itertools import islice
 from multiprocessing import active_children, connection, parent_process
 from threading import Thread
@@ -91,3 +91,20 @@ def _end_with(sentinel: int) -> None:
     """End this process when the one behind the sentinel has ended."""
     connection.wait([sentinel])
     os._exit(1)
+
+
+def run_tasks(jobs: int, tasks: Mapping[str, tuple[Any, ...]], on_progress: Callable[[int], None]) -> dict[str, Any]:
+    """Run tasks in `jobs` processes, and return the results of those that end before Ctrl-C.
+
+    A task is a function and its arguments. Calls `on_progress` with the number of finished tasks.
+    """
+    results: dict[str, Any] = {}
+    with processes(jobs) as executor:
+        futures = {executor.submit(*task): name for name, task in tasks.items()}
+        try:
+            for future in as_completed(futures):
+                results[futures[future]] = future.result()
+                on_progress(len(results))
+        except KeyboardInterrupt:
+            executor.shutdown(wait=False, cancel_futures=True)
+    return results

@@ -13,7 +13,7 @@ from raftsim.bughunt.sweep.named_executors import BadExecutor, executor_of
 from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
 from raftsim.bughunt.sweep.saved_state import BadState, Folder
 from raftsim.bughunt.sweep.seed_result import PASS, Result
-from raftsim.bughunt.sweep.subjects import Subject
+from raftsim.bughunt.sweep.subjects import Subject, Swarm
 from raftsim.bughunt.sweep.tally import Tally
 
 SAVE_EVERY_S: Final = 5.0
@@ -71,7 +71,7 @@ class SweepJob:
     def replay(self, seed: int) -> str:
         """Return the command that repeats one seed."""
         line = self.subject.replay(seed)
-        return line + self._flags if line.startswith("raftsim sweep") else line
+        return line + self._flags if isinstance(self.subject, Swarm) else line
 
     @property
     def rest(self) -> int:

@@ -16,10 +16,10 @@ from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.printing.output_format import Form, show_answer, show_list
 from raftsim.cli.printing.tables import escaped, fields, format_kv
 from raftsim.http.go_values import quote
+from raftsim.http.nomad_errors import INVALID_POLICY_RULES
 from raftsim.machine.acl_policy import MAX_RULES_BYTES
 
 _POLICY = "/v1/acl/policy/"
-_INVALID_RULES = "failed to parse rules: "  # fixed by Nomad's API
 
 policy = GoGroup(
     "policy",
@@ -61,7 +61,7 @@ def apply(
     try:
         client.write("PUT", _POLICY + name, document)
     except ApiError as error:
-        _, wrong_rules, reason = error.body.partition(_INVALID_RULES)
+        _, wrong_rules, reason = error.body.partition(INVALID_POLICY_RULES)
         if not wrong_rules:
             raise
         source = "standard input" if path == "-" else path

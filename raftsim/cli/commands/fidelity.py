@@ -93,7 +93,7 @@ def _plain(comparison: Comparison) -> dict[str, Any]:
 
 def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: float, *, as_json: bool) -> int:
     """A scenario that a product cannot play has a row that says so."""
-    from raftsim.measure.product_fidelity import courses
+    from raftsim.measure.product_fidelity import compare_with_product
     from raftsim.scenario.live.on_product import impossible, on_product, refusal
 
     programs = [program_of(product) for product in on]
@@ -109,14 +109,11 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
             name = scenario.name
             product = scenario.cluster.product.name
             keys = impossible(scenario)
-            worlds: dict[str, list[Course]] = {"simulated": [], "real": []}
-            for number, seed in enumerate(() if keys else seeds, 1):
-                progress.show(f"{name} on {product}: run {number} of {len(seeds)}")
-                for world, course in zip(worlds, courses(scenario, seed, slack), strict=True):
-                    worlds[world].append(course)
-                    if course.reason:
-                        has_failed = True
-                        notes.append(f"{name}, {world} {product}, seed {seed}: {course.reason}")
+            compared = compare_with_product(scenario, () if keys else seeds, slack, progress.show)
+            worlds = compared.courses
+            for world, seed, course in compared.failures:
+                has_failed = True
+                notes.append(f"{name}, {world} {product}, seed {seed}: {course.reason}")
             if keys:
                 notes.append(f"{name}: {refusal(scenario)}")
             runs = {world: [*map(asdict, results)] for world, results in worlds.items()}

@@ -171,21 +171,10 @@ def _finite(number: float) -> float | None:
 
 
 def _spread(jobs: int, tasks: Mapping[str, tuple[Any, ...]]) -> dict[str, Any]:
-    """The results of the tasks that end before Ctrl-C. A task is a function and its arguments."""
-    from concurrent.futures import as_completed
+    from raftsim.bughunt.sweep.process_pool import run_tasks
 
-    from raftsim.bughunt.sweep.process_pool import processes
-
-    done: dict[str, Any] = {}
-    with processes(jobs) as executor, Progress() as progress:
-        futures = {executor.submit(*task): id for id, task in tasks.items()}
-        try:
-            for future in as_completed(futures):
-                done[futures[future]] = future.result()
-                progress.show(f"{len(done)} of {len(tasks)}")
-        except KeyboardInterrupt:
-            executor.shutdown(wait=False, cancel_futures=True)
-    return done
+    with Progress() as progress:
+        return run_tasks(jobs, tasks, lambda done: progress.show(f"{done} of {len(tasks)}"))
 
 
 def _table(rows: Sequence[Row]) -> list[str]:

@@ -24,9 +24,9 @@ from raftsim.cli.printing.output_format import Form
 from raftsim.cli.printing.tables import format_list, show_json
 from raftsim.cli.printing.variable_output import HCL, JSON, NONE
 from raftsim.http.go_values import quote
+from raftsim.http.nomad_errors import VARIABLE_NOT_FOUND
 
 TERSE = "terse"
-_NOT_FOUND_BODY = "variable not found"  # fixed by Nomad's API
 _FORMS = (HCL, JSON)
 _HCL_EXAMPLE = """\
 # The path of the variable. A path in the command has priority.
@@ -75,7 +75,7 @@ def get(client: Client, *, path: str, item: str, out: str | Form) -> None:
     try:
         variable = _variable_in(client.read(f"/v1/var/{path.strip(' /')}"))
     except ApiError as error:
-        if error.status == variable_conflict.NOT_FOUND and error.body == _NOT_FOUND_BODY:
+        if error.status == variable_conflict.NOT_FOUND and error.body == VARIABLE_NOT_FOUND:
             raise Failure("Variable not found") from error
         raise
     if not item:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
@@ -72,7 +71,7 @@ class Debrief:
 def debrief(course: Course, moments: Sequence[HistoryEvent], ended: float, mark: str, unseen: str = "") -> Debrief:
     """`moments` are all events of the cluster; the drill itself sent the requests with `mark`. It ended at `ended`."""
     began = course.broken
-    lines = [(0.0, re.sub(r" \(as \S+\)$", "", text)) for text in course.told]
+    lines = [(0.0, text) for text in course.told]
     wrong = 0
     detected: float | None = None
     # A server reads its peers.json when it starts, so the trainee had to stop it first.
@@ -86,7 +85,9 @@ def debrief(course: Course, moments: Sequence[HistoryEvent], ended: float, mark:
             lines.append((since, "first look"))
         if text := _text(moment):
             is_needed = moment.what in _STOPS and moment.time < recovered.get(moment.node, 0.0)
-            is_wrong = (moment.what in _HARM and not is_needed) or bool(re.search(r"status=[45]", moment.detail))
+            request = history.logged_request(moment)
+            has_failed = request is not None and request.status >= 400
+            is_wrong = (moment.what in _HARM and not is_needed) or has_failed
             wrong += is_wrong
             lines.append((since, f"{text}  (this did not help)" if is_wrong else text))
     mended = None if course.mended is None else round(course.mended - began, 1)
@@ -123,8 +124,9 @@ def _text(moment: HistoryEvent) -> str:
         return f"{moment.node} started from its peers.json"
     if moment.what == history.ROLE:
         return f"{moment.node} leads" if moment.detail == LEADER else ""
-    if moment.what == history.REQUEST and not moment.detail.startswith(("GET ", "HEAD ")):
-        return f"asked {moment.node}: " + unquote(re.sub(r"path=(\S+) status=(\d+)", r"\1 -> \2", moment.detail))
+    request = history.logged_request(moment)
+    if request is not None and request.method not in ("GET", "HEAD"):
+        return f"asked {moment.node}: {request.method} {unquote(request.path)} -> {request.status}"
     return ""
 
 

@@ -130,7 +130,7 @@ class Drill:
         report = runner.run(self._scenario, self._target, self._seed, account.append)
         if report.verdict not in (PASS, VACUOUS):  # whether a cut had an effect is known later
             raise ClusterError(f"the drill could not begin: {report.reason}")
-        faults = [line.text for line in account if line.verb in BREAKS]
+        faults = [line.text_without_binding for line in account if line.verb in BREAKS]
         return Course(time.time(), faults, None, self._answers)
 
     def wait(self, course: Course, limit_s: float) -> None:

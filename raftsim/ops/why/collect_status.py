@@ -116,7 +116,7 @@ def _local_facts(cluster: LocalCluster, facts: Facts | None = None) -> Facts:
             for node in cluster.plan.nodes
         },
     )
-    answers = [cast("ServerStatus", node.raft) for node in statuses if node.raft]
+    answers = [node.raft for node in statuses if node.raft]
     silent = [one for one in statuses if not one.raft]
     if answers and (not silent or any(status["configuration"]["servers"] for status in answers)):
         return facts_of_all(answers, None if facts is None else facts.asked, processes)

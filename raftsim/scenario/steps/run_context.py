@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial
@@ -25,6 +26,7 @@ from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, STOPPED, VIO
 from raftsim.scenario.steps.timed_actions import TimedActions
 from raftsim.server.status_types import ServerStatus
 
+_BINDING: Final = " (as %s)"
 DEFAULT_WITHIN_S: Final = 10.0  # the limit of a wait without `within`
 Look = Callable[[float, int, View], None]  # called with every observation: the time, the line of the file, the state
 
@@ -234,7 +236,7 @@ class RunContext:
             return ""
         self.server_groups.bound[name] = servers
         self.server_groups.history.marks[name] = self.target.now()
-        return f" (as {name})"
+        return _BINDING % name
 
     def violated(self, reason: str, judge: str = EXPECTATION) -> Ended:
         return Ended(VIOLATED, reason, judge, state=self.view().describe())
@@ -309,6 +311,12 @@ class Line:
     servers: tuple[str, ...] = ()
     subject: str = ""
     role: str = ""
+
+    @property
+    def text_without_binding(self) -> str:
+        """`text` without the note about the name that the step's `as` has bound."""
+        before, _, after = _BINDING.partition("%s")
+        return re.sub(rf"{re.escape(before)}\S+{re.escape(after)}$", "", self.text)
 
 
 @dataclass(frozen=True, slots=True)

@@ -240,4 +240,4 @@ class VirtualCluster:
             process = RUNNING
         addresses = self.http_address(name).removeprefix("http://"), self.rpc_address(name)
         status = self._world.status(name) if process == RUNNING else None
-        return NodeStatus(name, None, process, *addresses, None if status is None else dict(status))
+        return NodeStatus(name, None, process, *addresses, status)

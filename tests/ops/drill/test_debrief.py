@@ -12,7 +12,7 @@ def request(time: float, text: str, status: int = 200) -> HistoryEvent:
 
 
 def test_a_debriefing() -> None:
-    course = Course(100.0, ["crash leader = n1 (as old)"], 190.0, [99.0, 99.5, 140.0, 140.5, *range(141, 190)])
+    course = Course(100.0, ["crash leader = n1"], 190.0, [99.0, 99.5, 140.0, 140.5, *range(141, 190)])
     found = debrief(
         course,
         [

@@ -1,0 +1,6 @@
+"""Error texts that Nomad's API fixes, and that raftsim's own commands look for in responses."""
+
+from typing import Final
+
+VARIABLE_NOT_FOUND: Final = "variable not found"
+INVALID_POLICY_RULES: Final = "failed to parse rules: "
