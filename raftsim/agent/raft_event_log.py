@@ -7,7 +7,8 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from raftsim.base import log_markers
-from raftsim.raft.config import VOTER, Config
+from raftsim.raft.change_ops import VOTER
+from raftsim.raft.config import Config
 from raftsim.raft.output import ConfigChanged, DiskLost, RoleChanged, RolledBack
 from raftsim.server.autopilot import Wish
 from raftsim.trace import events

@@ -51,6 +51,7 @@ _COMPILED: Final = (
     "bughunt/swarm/*.py",
 )
 _NOT_COMPILED: Final = {
+    "raft/change_ops.py": "commands import it before they choose between the compiled build and pure Python",
     "raft/entry_serialization.py": "its patterns take unchecked data apart",
     "server/status_types.py": "it only declares types",
     "check/recorded_events.py": "its objects get their attributes from a file",

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final, Protocol
 
-from raftsim.raft.config import LEARNER, REMOVE, VOTER
+from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 
 RAFTSIM: Final = "raftsim"  # the key and the title of raftsim's own servers
 ON_SERVER: Final = "on {name}: "  # starts an instruction that must be carried out on that server

@@ -12,10 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
-VOTER = "voter"  # add, or promote a learner
-LEARNER = "learner"  # add as a non-voter, or demote a voter
-REMOVE = "remove"
-MOVE = "move"  # change the address of a member
+from raftsim.raft.change_ops import LEARNER, MOVE, REMOVE, VOTER
 
 
 class ConfigError(ValueError):

@@ -16,7 +16,8 @@ from functools import partial
 from typing import Final
 
 from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig, WithAutopilot, set_command
-from raftsim.raft.config import REMOVE, VOTER, Config
+from raftsim.raft.change_ops import REMOVE, VOTER
+from raftsim.raft.config import Config
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
 from raftsim.server.node_settings import NodeSettings

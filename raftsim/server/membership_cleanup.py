@@ -6,7 +6,7 @@ so there is nothing to update. Both are ordinary membership changes, one at a ti
 
 from __future__ import annotations
 
-from raftsim.raft.config import MOVE
+from raftsim.raft.change_ops import MOVE
 from raftsim.raft.raft import Raft
 from raftsim.server.failure_detector import FailureDetector
 from raftsim.server.requests import Ask, ChangeMembership, Outcome, RemovePeer, Request

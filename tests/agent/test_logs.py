@@ -16,7 +16,8 @@ from raftsim.agent.log_followers import MAX_WAITING_BYTES, LogFollower
 from raftsim.agent.logs import Logs
 from raftsim.agent.observers import combined
 from raftsim.agent.raft_event_log import EventLog
-from raftsim.raft.config import REMOVE, VOTER, Config, Server
+from raftsim.raft.change_ops import REMOVE, VOTER
+from raftsim.raft.config import Config, Server
 from raftsim.raft.output import ConfigChanged, DiskLost, RoleChanged, RolledBack
 from raftsim.server.autopilot import Wish
 from raftsim.trace import events

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.raft.config import LEARNER, Change, of, simple
+from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import NOOP, Entry, HardState, Restored, bootstrapped
 from raftsim.raft.messages import TimeoutNow, Vote, VoteReply
 from raftsim.raft.roles import FOLLOWER, LEADER, PRE_CANDIDATE

@@ -7,6 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from raftsim.compiled.import_hook import LIBRARY
 from raftsim.compiled.modules import fingerprint
 
@@ -14,20 +16,31 @@ PROGRAM = """
 import sys
 sys.modules["mypy_extensions"] = None  # as in an installation without the extra `compiled`
 from raftsim.cli.main import main
-sys.exit(main(["run", "leader-crash"]))
+sys.exit(main(sys.argv[1:]))
 """
 
 
-def test_a_build_of_another_environment_is_named_and_left_out(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "command",
+    [
+        "run leader-crash",
+        "sweep swarm -seeds=0..0 -storm=1s",
+        "shrink leader-crash -seed=0",
+        "explore -nodes=1",
+        "mutants vote-forgotten -search -seeds=0..0 -storm=1s",
+    ],
+)
+def test_a_build_of_another_environment_is_named_and_left_out(tmp_path: Path, command: str) -> None:
+    """This also proves that the command tries the build, which it can't once it has imported a compiled module."""
     build = tmp_path / "compiled" / fingerprint()
     build.mkdir(parents=True)
     (build / f"{LIBRARY}.py").touch()
     done = subprocess.run(
-        [sys.executable, "-c", PROGRAM],
+        [sys.executable, "-c", PROGRAM, *command.split()],
         env={**os.environ, "RAFTSIM_HOME": str(tmp_path)},
         capture_output=True,
         text=True,
         check=False,
     )
-    assert done.returncode == 0, done.stderr
+    assert "Traceback" not in done.stderr
     assert "The compiled form cannot be loaded" in done.stderr

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.raft.config import LEARNER, REMOVE, VOTER, Change, Config
+from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.config import Change, Config
 from raftsim.raft.errors import Rejected
 from raftsim.raft.settings import Settings
 from tests.raft.harness import Cluster, Host

@@ -9,10 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.config import (
-    LEARNER,
-    REMOVE,
-    VOTER,
     Change,
     Config,
     ConfigError,

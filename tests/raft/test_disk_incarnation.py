@@ -13,7 +13,8 @@ from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.ops.why import status_reasons
 from raftsim.ops.why.status_facts import Facts
 from raftsim.ops.why.status_verdict import verdict
-from raftsim.raft.config import LEARNER, REMOVE, VOTER, Change, of, simple
+from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import CONFIG, Entry, HardState, Restored
 from raftsim.raft.messages import Append, IncarnationCheck
 from raftsim.raft.raft import Raft

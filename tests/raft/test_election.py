@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.raft.config import LEARNER, Change, of, simple
+from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import HardState
 from raftsim.raft.messages import Append, AppendReply, Message, Vote, VoteReply
 from raftsim.raft.output import RoleChanged

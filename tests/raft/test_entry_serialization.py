@@ -8,7 +8,8 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from raftsim.raft.config import LEARNER, VOTER, Change, Config, enter_joint, of, simple
+from raftsim.raft.change_ops import LEARNER, VOTER
+from raftsim.raft.config import Change, Config, enter_joint, of, simple
 from raftsim.raft.entry_serialization import (
     config_from_plain,
     config_to_plain,

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.raft.config import LEARNER, Change, enter_joint, of, simple
+from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.config import Change, enter_joint, of, simple
 from raftsim.raft.errors import CHANGE_IN_FLIGHT, INVALID_CHANGE, NO_OWN_COMMIT, NO_REPLY_YET, NotLeader
 from raftsim.raft.log import CONFIG, Entry, HardState
 from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply

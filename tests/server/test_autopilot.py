@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 from raftsim.machine.autopilot_config import AutopilotConfig
-from raftsim.raft.config import LEARNER, REMOVE, VOTER, Config, Server
+from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.config import Config, Server
 from raftsim.server.autopilot import EVERY_S, wishes
 from raftsim.server.requests import ChangeMembership, Command
 from raftsim.server.server_health import Health, health, tolerance

@@ -6,7 +6,8 @@ from dataclasses import replace
 
 import pytest
 
-from raftsim.raft.config import LEARNER, Change, of, simple
+from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import COMMAND, CONFIG, Entry, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply
 from raftsim.server.requests import Command, RemovePeer

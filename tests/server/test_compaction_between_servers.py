@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 from raftsim.machine.base import UnreadableState
-from raftsim.raft.config import LEARNER, Change, of, simple
+from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import CONFIG, Entry, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply, Install, InstallReply
 from raftsim.raft.settings import Settings

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.raft.config import LEARNER, REMOVE, VOTER, Change, Server, initial, of, simple
+from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.config import Change, Server, initial, of, simple
 from raftsim.raft.log import CONFIG, Entry
 from raftsim.raft.messages import Append
 from raftsim.raft.roles import FOLLOWER

@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from raftsim.raft.config import LEARNER, Change, Config, Server, initial, of, simple
+from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.config import Change, Config, Server, initial, of, simple
 from raftsim.raft.messages import TimeoutNow, Vote
 from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.raft.settings import Settings

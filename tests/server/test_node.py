@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from raftsim.raft.config import LEARNER, Change, of, simple
+from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import CONFIG, Entry
 from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
 from raftsim.raft.roles import LEADER

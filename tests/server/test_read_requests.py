@@ -11,7 +11,8 @@ from raftsim.machine.acl_commands import put_policy_command
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.machine.base import at_once
-from raftsim.raft.config import LEARNER, Change, of, simple
+from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import COMMAND, CONFIG, Entry, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply
 from raftsim.server.node_settings import NodeSettings

@@ -5,7 +5,7 @@ from __future__ import annotations
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import leading
 from raftsim.bughunt.swarm.final_repair import elected
-from raftsim.raft.config import LEARNER, REMOVE, VOTER
+from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.roles import FOLLOWER
 from raftsim.server.requests import OK, ChangeMembership, Outcome
 from raftsim.sim.disk import RECORDS, DiskModel, Form

@@ -10,7 +10,7 @@ import pytest
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import leading
 from raftsim.bughunt.swarm.final_repair import elected
-from raftsim.raft.config import LEARNER, REMOVE, VOTER
+from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.roles import LEADER
 from raftsim.server.requests import OK, TransferLeadership
 from raftsim.sim.world import World

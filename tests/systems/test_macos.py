@@ -18,7 +18,7 @@ ENVIRONMENT = os.environ | imitating("macos")
 
 
 def printed(program: str) -> list[str]:
-    command = [sys.executable, "-c", f"from raftsim import system\n{program}"]
+    command = [sys.executable, "-c", f"from raftsim.base import system\n{program}"]
     return subprocess.check_output(command, env=ENVIRONMENT, text=True, timeout=PATIENCE_S).splitlines()
 
 
@@ -99,7 +99,8 @@ print(json.dumps([limits, system.peak_memory() / resource.getrusage(resource.RUS
 
 
 def test_a_process_ends_with_its_parent() -> None:
-    child = "from raftsim import system; import os, time; system.die_with_parent(); print(os.getpid()); time.sleep(600)"
+    imports = "import os, time; from raftsim.base import system"
+    child = f"{imports}; system.die_with_parent(); print(os.getpid()); time.sleep(600)"
     parent = [sys.executable, "-c", f"import subprocess, sys; subprocess.run([sys.executable, '-uc', {child!r}])"]
     with subprocess.Popen(parent, env=ENVIRONMENT, stdout=subprocess.PIPE) as process:
         pid = int(process.stdout.readline())

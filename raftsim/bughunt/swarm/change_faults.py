@@ -12,7 +12,7 @@ from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, c
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, ELECT_S, SERVICE, STUCK_S, demand, mend
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.check.violation import Violation
-from raftsim.raft.config import LEARNER, REMOVE
+from raftsim.raft.change_ops import LEARNER, REMOVE
 from raftsim.raft.messages import AppendReply
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.message_match import Match

@@ -25,7 +25,8 @@ from raftsim.measure.published.long_log_cluster import (
     full_but,
     log_of,
 )
-from raftsim.raft.config import LEARNER, REMOVE, VOTER, Config
+from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.config import Config
 from raftsim.raft.log import Restored
 from raftsim.raft.roles import LEADER
 from raftsim.server.requests import LAGGING, OK

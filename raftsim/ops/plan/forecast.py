@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from raftsim.products.facts import RAFTSIM, Change, Membership, Product
 from raftsim.products.registry import PRODUCTS
-from raftsim.raft.config import LEARNER, REMOVE, VOTER
+from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.scenario.language.yaml_output import Step, verb_of
 from raftsim.scenario.model.operator_calls import CHANGES
 from raftsim.scenario.model.scenario_model import Cluster

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from raftsim.products.facts import ON_SERVER, Before, Change, Membership, Product
-from raftsim.raft.config import LEARNER, REMOVE, VOTER
+from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 
 _UNHEALTHY: Final = "etcd answers 'etcdserver: unhealthy cluster'"
 _BEHIND: Final = "etcd answers 'etcdserver: can only promote a learner member which is in sync with leader'"

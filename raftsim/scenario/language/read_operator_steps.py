@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any, Final
 
-from raftsim.raft.config import LEARNER
+from raftsim.raft.change_ops import LEARNER
 from raftsim.scenario.language import schema as are
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.schema import Schema, an_object, one_of, some, words

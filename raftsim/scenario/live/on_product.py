@@ -9,7 +9,7 @@ from typing import Final
 from raftsim.products.facts import RAFTSIM, Product
 from raftsim.products.programs import adapter_of
 from raftsim.products.registry import PRODUCTS
-from raftsim.raft.config import REMOVE
+from raftsim.raft.change_ops import REMOVE
 from raftsim.raft.roles import FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.scenario.model.conditions import Answered, Condition, Number, Relative, Role, Unchanged
 from raftsim.scenario.model.scenario_model import Scenario, Step

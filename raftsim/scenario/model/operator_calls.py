@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from typing import Final, Literal
 from urllib.parse import quote
 
-from raftsim.raft.config import LEARNER, REMOVE, VOTER
+from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.server.requests import OK, REFUSED, UNKNOWN
 
 # references to servers, and to values of earlier responses, in requests

@@ -10,7 +10,7 @@ from typing import Any, Final
 from urllib.parse import quote
 
 from raftsim.products.facts import Membership
-from raftsim.raft.config import LEARNER, REMOVE, VOTER
+from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.scenario.model.history_periods import Restore
 from raftsim.scenario.model.observed_state import View
 from raftsim.scenario.model.operator_calls import Call, Reply, change_members, remove_peer, transfer_leadership

@@ -14,7 +14,7 @@ from raftsim.bughunt.sweep import sweep_output
 from raftsim.bughunt.sweep.subjects import Swarm
 from raftsim.bughunt.sweep.tally import Tally
 from raftsim.raft import membership
-from raftsim.raft.config import REMOVE
+from raftsim.raft.change_ops import REMOVE
 from raftsim.raft.settings import Settings
 from raftsim.server.requests import TransferLeadership
 from raftsim.sim.world import World

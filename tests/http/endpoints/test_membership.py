@@ -7,7 +7,7 @@ import json
 import pytest
 
 from raftsim.http.http_server import HttpServer
-from raftsim.raft.config import LEARNER, REMOVE, VOTER
+from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.server.requests import (
     INVALID,
     LAGGING,

@@ -6,7 +6,8 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from raftsim.raft.config import LEARNER, REMOVE, VOTER, Change, Server, enter_joint, initial
+from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.config import Change, Server, enter_joint, initial
 from raftsim.raft.log import COMMAND, CONFIG, NOOP, RESTORE_STEP, Entry, SnapshotMeta
 from raftsim.raft.messages import (
     Append,

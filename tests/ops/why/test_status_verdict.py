@@ -14,7 +14,7 @@ from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.ops.why.status_facts import DEAD, MUTE, PAUSED, Facts, LocalProcesses, facts_of_all
 from raftsim.ops.why.status_verdict import Verdict, verdict
-from raftsim.raft.config import LEARNER
+from raftsim.raft.change_ops import LEARNER
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, ContactServers, RemovePeer
 from raftsim.sim.world import World
