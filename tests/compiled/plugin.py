@@ -26,8 +26,9 @@ LEFT_OUT = {
     "it copies objects, which compiled classes do not allow": (
         "tests/sim/test_disk_faults.py::test_a_server_on_an_older_copy_of_its_disk_is_stopped_by_the_leader[bytes]",
     ),
-    "it looks for a generator of Python": ("tests/server/test_compaction.py::test_a_server_that_stops",),
-    "they replace a method of a server": (
+    "it looks for a generator of Python": ("tests/server/test_snapshot_restore.py::test_a_server_that_stops",),
+    "they replace a function or a method": (
+        "tests/sim/test_world_stale_data.py::test_an_id_made_from_addresses",
         "tests/sim/test_host_ended_peers.py",
         "tests/sim/test_world.py::test_an_exception_in_a_server",
     ),
