@@ -9,6 +9,7 @@ import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.state_folder import cluster_names, existing_cluster
+from raftsim.products.programs import adapter_of
 
 
 @pytest.fixture(autouse=True)
@@ -17,4 +18,4 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     monkeypatch.setenv("RAFTSIM_HOME", str(directory))
     yield directory
     for name in cluster_names():
-        LocalCluster.open(existing_cluster(name)).destroy()
+        LocalCluster.open(existing_cluster(name), adapter_of=adapter_of).destroy()

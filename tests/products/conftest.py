@@ -1,0 +1,3 @@
+from tests.local_cluster.conftest import home
+
+__all__ = ["home"]
