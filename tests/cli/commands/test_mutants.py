@@ -75,7 +75,7 @@ def test_a_search_that_is_interrupted_tells_what_is_done(
         yield next(future for future, id in futures.items() if id == ID)
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("concurrent.futures.as_completed", interrupted)
+    monkeypatch.setattr("raftsim.bughunt.sweep.process_pool.as_completed", interrupted)
     assert main(["mutants", ID, "any-log-gets-the-vote", "-j=1"]) == 130
     assert capsys.readouterr().out.splitlines()[-3].startswith(ID)
 
