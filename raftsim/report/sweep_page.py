@@ -17,8 +17,7 @@ VERDICTS: Final = {"failed": ("violated", "FAIL"), "vacuous": ("vacuous", "VACUO
 def index(sweep: Mapping[str, Any], reports: Mapping[int, str]) -> str:
     """`sweep` is the output of `raftsim sweep -json`. `reports` has the files of reports, by seed."""
     failures = sweep["failures"]  # the worst first
-    whole = ("stopped", "STOPPED") if _rest(sweep) else ("pass", "PASS")
-    verdict, word = VERDICTS[failures[0]["verdict"]] if failures else whole
+    verdict, word = _verdict(sweep)
     head = tag(
         "header",
         tag(
@@ -33,6 +32,17 @@ def index(sweep: Mapping[str, Any], reports: Mapping[int, str]) -> str:
     rows = [_failure(failure, reports.get(failure["first_seed"])) for failure in failures]
     what = tag("section", tag("h2", "What did not pass"), tag("ol", *rows, class_="failures")) if rows else None
     return frame(f"{word} {sweep['subject']}", verdict, tag("main", head, what, _seen(sweep)))
+
+
+def _verdict(sweep: Mapping[str, Any]) -> tuple[str, str]:
+    """Return the style and the word for the result of the whole sweep."""
+    if sweep["failures"]:
+        return VERDICTS[sweep["failures"][0]["verdict"]]
+    if _rest(sweep):
+        return "stopped", "STOPPED"
+    if not sweep["passed"]:
+        return "vacuous", "BLOCKED"
+    return "pass", "PASS"
 
 
 def _counts(sweep: Mapping[str, Any]) -> str:

@@ -60,6 +60,8 @@ def _total_lines(job: SweepJob, wall_s: float) -> list[str]:
         word = "VACUOUS"
     elif job.rest:
         word = "STOPPED"
+    elif not tally.passed:
+        word = "BLOCKED"
     else:
         word = "PASS"
     counts = (

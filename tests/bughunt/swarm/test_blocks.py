@@ -13,6 +13,7 @@ from raftsim.bughunt.swarm.losses import Losses
 from raftsim.bughunt.sweep import sweep_output
 from raftsim.bughunt.sweep.subjects import Swarm
 from raftsim.bughunt.sweep.tally import Tally
+from raftsim.cli.main import main
 from raftsim.raft import membership
 from raftsim.raft.change_ops import REMOVE
 from raftsim.raft.settings import Settings
@@ -117,3 +118,12 @@ def test_a_sweep_counts_blocked_seeds_separately(monkeypatch):
     assert [result[key] for key in ("passed", "failed", "vacuous", "blocked")] == [0, 0, 0, 1]
     assert (result["blocked_seeds"], result["failures"]) == ([7], [])
     assert "<skipped " in sweep_output.junit(Swarm(), resumed, 0.0)
+
+
+def test_a_sweep_in_which_every_seed_is_blocked_does_not_say_pass(monkeypatch, capsys, tmp_path):
+    blocked = swarm_run.Ending("blocked", "unavoidable block", "no server can be elected", {}, {}, 0, 0, 0.0, "")
+    monkeypatch.setattr(swarm_run, "play", lambda *_, **__: blocked)
+    page = tmp_path / "sweep.html"
+    main(["sweep", "swarm", "-seeds=7..7", "-j=1", f"-dir={tmp_path / 'sweep'}", f"-report={page}"])
+    assert "BLOCKED  swarm: 0 of 1 seed passed" in capsys.readouterr().out
+    assert "BLOCKED swarm" in page.read_text()
