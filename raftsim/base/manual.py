@@ -18,16 +18,25 @@ _TEST: Final = re.compile(r"^## As a test\n.*?^\$ raftsim run ([a-z0-9 -]*[a-z0-
 _HEADING: Final = re.compile(r"^(##+) (.*)\n", re.MULTILINE)
 MOVED_TOPICS: Final = {  # topics of earlier releases whose page or section has another name now
     "a-lost-management-token": "replace-a-lost-management-token",
-    "break-a-cluster-from-the-page": "use-the-page",
+    "break-a-cluster-from-the-page": "use-the-web-ui",
+    "change-the-members": "change-membership",
+    "check-a-maintenance": "check-a-maintenance-plan",
+    "explain-a-log": "analyze-logs",
     "from-a-failing-seed-to-a-scenario": "sweep-and-shrink",
+    "judge-the-mit-lab": "test-an-mit-lab-solution",
     "let-autopilot-clean-up": "let-the-autopilot-clean-up",
-    "look-at-a-run": "use-the-page",
+    "look-at-a-run": "use-the-web-ui",
+    "lost-quorum": "recover-from-quorum-loss",
     "one-raft-two-worlds": "simulated-and-live",
     "own-raft": "the-contract",
-    "plan-common-maintenance": "check-a-maintenance",
+    "plan-common-maintenance": "check-a-maintenance-plan",
+    "planted-bugs": "mutants",
     "rolling-restart": "restart-and-upgrade",
     "simulated-against-live": "simulated-and-live",
+    "survive-a-lost-quorum": "recover-from-quorum-loss",
     "take-a-server-out": "remove-a-server",
+    "use-the-page": "use-the-web-ui",
+    "what-is-durable-when": "durability",
 }
 
 

@@ -8,7 +8,7 @@ from textwrap import fill
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from tests.docs.tables import REFERENCE
 
-PAGE = REFERENCE / "planted-bugs.md"
+PAGE = REFERENCE / "mutants.md"
 LIST = re.compile(r"^- [a-z-]+: .*?\n\n", re.MULTILINE | re.DOTALL)
 
 

@@ -17,7 +17,7 @@ FOLDER = Path(__file__).parents[2] / "scenarios"
 BEGINNING = """# The scenarios
 
 `raftsim run NAME` runs a scenario; those with a * cannot run with `-live`. Each file begins with a description. A
-[planted bug](planted-bugs.md) in brackets is a mistake that the scenario finds: `raftsim run NAME -mutant=BUG` shows
+[planted bug](mutants.md) in brackets is a mistake that the scenario finds: `raftsim run NAME -mutant=BUG` shows
 its effect. Behind an outage stand the options that prevent it.
 """
 SECTIONS = {

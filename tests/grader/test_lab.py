@@ -132,7 +132,9 @@ def test_a_failure_has_the_rule_the_line_and_the_log(tmp_path) -> None:
     folder = solution(tmp_path, *MISTAKES["every AppendEntries truncates"], year=2025)
     result = judged(folder, "-only=3B", "-seeds=300")
     assert result.returncode == 1, result.stderr
-    (example,) = (block.body for block in blocks(DOCS / "how-to" / "judge-the-mit-lab.md") if block.language == "text")
+    (example,) = (
+        block.body for block in blocks(DOCS / "how-to" / "test-an-mit-lab-solution.md") if block.language == "text"
+    )
     assert f"{example[1]}\n" in result.stdout  # the rule
     assert f"{example[3]}\n    rf.persister.Save(" in result.stdout
     assert "The last lines that your code printed:" in result.stdout

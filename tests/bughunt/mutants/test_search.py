@@ -1,6 +1,6 @@
 """Random simulations find planted bugs of every kind, and the expected checker reports each.
 
-`raftsim mutants -search` measures how soon each is found: see docs/reference/planted-bugs.md.
+`raftsim mutants -search` measures how soon each is found: see docs/reference/mutants.md.
 """
 
 from __future__ import annotations

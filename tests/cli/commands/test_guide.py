@@ -191,7 +191,7 @@ def test_guides_and_scenarios_name_each_other(capsys: pytest.CaptureFixture[str]
     with_a_test = [topic for topic, path in TOPICS.items() if "\n## As a test\n" in path.read_text()]
     assert with_a_test == [topic for topic, found in linked.items() if found]
     assert main(["show", "remove-dead-peer"]) == 0
-    assert capsys.readouterr().out.endswith("\nRead more: raftsim guide change-the-members\n")
+    assert capsys.readouterr().out.endswith("\nRead more: raftsim guide change-membership\n")
 
 
 def test_hints_name_topics_that_exist() -> None:

@@ -7,7 +7,7 @@ from raftsim.scenario.language.operator_words import STEPS
 from tests.docs.pages import DOCS
 from tests.docs.tables import tables
 
-PAGE = DOCS / "how-to" / "check-a-maintenance.md"
+PAGE = DOCS / "how-to" / "check-a-maintenance-plan.md"
 
 
 def test_the_commands_are_those_of_the_runbook() -> None:
