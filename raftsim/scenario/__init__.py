@@ -1,12 +1,13 @@
-"""The scenario language for testing a Raft cluster, and its runner for simulated clusters and real servers.
+"""The scenario language for testing Raft clusters, and its runner for simulated and live clusters.
 
-The public API is `Cluster` and the exceptions that its steps raise: `Ended`, `InvariantBroken` and `BadScenario`.
+The public API consists of `Cluster` and the exceptions that its steps raise: `Ended`, `InvariantBroken`, and
+`BadScenario`.
 
-- `model/`: a scenario as values, and `Target`, the interface of the cluster that it runs on
+- `model/`: the scenario data model, and `Target`, the interface to the cluster under test
 - `language/`: reads and writes scenario files
-- `steps/`: carries out each step and final check
+- `steps/`: executes steps and final checks
 - `simulated/`, `live/`: the two implementations of `Target`
-- `runner.py`, `record_replay.py`, `python_api.py`: run a whole scenario, with a trace, or step by step from Python
+- `runner.py`, `record_replay.py`, `python_api.py`: run a scenario in full, with a trace, or step by step from Python
 - `interactive/`: clusters that users control from the web UI
 """
 
@@ -24,7 +25,7 @@ __all__ = ["BadScenario", "Cluster", "Ended", "InvariantBroken"]
 
 
 def __getattr__(name: str) -> Any:
-    """Loads the exported classes when one of them is first used: the command line seldom needs them."""
+    """Import the exported classes on first use, because the CLI rarely needs them."""
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     from raftsim.scenario.language.problems import BadScenario

@@ -1,1 +1,1 @@
-"""The scenario language: reads YAML and Python files into scenarios, writes YAML, and builds the schema for editors."""
+"""The scenario language: parsers for YAML and Python scenarios, a YAML writer, and a JSON Schema for editors."""

@@ -1,10 +1,15 @@
-"""`raftsim run -do='crash leader; until leader one'`: parses a scenario on the command line.
+"""Parse a scenario from the command line, as in `raftsim run -do='crash leader; until leader one'`.
 
-A step is its verb, its value, and further keys, all without punctuation. A value of several words is a mapping:
-`until leader one, committed 20` is `until: {leader: one, committed: 20}`. A value in brackets is YAML as in a file.
-A value with only one choice may be missing: `heal`, `until converged`. `add n6` starts a server and adds it without a
-vote, `add n6 voter` with one; `add n6 n7 zone eu` adds two in a zone. `stop n1 n2` is `stop: [n1, n2]`. The words in
-`operator_words.py` stand for several steps. A line that starts with a verb starts a step; any other line continues one.
+A step consists of a verb, a value, and optional keys, all written without YAML punctuation.
+
+- A multi-word value is a mapping: `until leader one, committed 20` means `until: {leader: one, committed: 20}`.
+- A value in brackets is parsed as YAML, just as it would be in a file.
+- A value can be omitted if there is only one choice, as in `heal` or `until converged`.
+- `add n6` starts a server and adds it as a non-voter, and `add n6 voter` adds it as a voter. `add n6 n7 zone eu` adds
+  two servers to a zone.
+- `stop n1 n2` means `stop: [n1, n2]`.
+- The shorthand in `operator_words.py` expands to multiple steps.
+- A line that starts with a verb starts a new step. Any other line continues the previous step.
 """
 
 from __future__ import annotations
@@ -23,23 +28,25 @@ from raftsim.scenario.language.yaml_output import flow
 from raftsim.scenario.language.yaml_parser import compose
 from raftsim.scenario.model.scenario_model import Scenario
 
-# Starts the name of an inline scenario, so that the name is also a valid option of `raftsim run`.
+# The name of an inline scenario starts with this prefix, which makes the name a valid `raftsim run` option.
 PREFIX: Final = "-do="
 _WAIT: Final = "  - until: {leader: one}\n"
 _HEAD: Final = f"name: one-line\nsteps:\n{_WAIT}"
 _BRACKETS: Final = {"[": 1, "{": 1, "]": -1, "}": -1}
-# Quoted text, which begins after a space or punctuation, or a single character
+# Matches either a quoted string that follows a space or punctuation, or a single character.
 _TOKEN: Final = re.compile(r"""(?<![^\s\[{,:])(?:"(?:[^"\\]|\\.)*"|'(?:[^']|'')*')|.""", re.DOTALL)
-_YAML: Final = (*_BRACKETS, '"', "'")  # a value that begins so is read as YAML
+_YAML: Final = (*_BRACKETS, '"', "'")  # a value that starts with one of these is parsed as YAML
 _SPACES: Final = " \t\r\n"
 _SEPARATORS: Final = ";\n"
 
 
 def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scenario:
-    """The scenario of `text`. Raises BadScenario with columns of `text`.
+    """Parse inline steps into a scenario.
 
-    `head`: the text of a scenario, to which the steps are added. By default its only step waits for a leader.
-    `planned`: the steps are meant for a real cluster, so no hint proposes a harmful one.
+    The steps are appended to the scenario text in `head`. The default has a single step, which waits for a leader. Set
+    `planned` if the steps are intended for a real cluster, so that hints never suggest a destructive step.
+
+    Raises BadScenario with positions relative to `text`.
     """
     typed = _steps(text)
     if not typed:
@@ -65,13 +72,13 @@ def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scena
 
 
 def _translated(step: str, translator: Translator, *, planned: bool) -> list[str]:
-    """The steps that `step` stands for, or itself. Raises Mistake."""
+    """Expand `step` if it is shorthand, or return it unchanged. Raises Mistake if it's invalid."""
     words = _words(step)
     verb = words[0] if words else ""
     if planned and verb not in {"add", *WORDS, *VERBS}:
         raise Mistake(Problem(1, 1, f"unknown step {verb!r}{harmless_hint(verb, VERBS)}"))
     if not words or (verb in VERBS and not planned):
-        return [step]  # only in plans does `restart` stop a running server
+        return [step]  # `restart` stops a running server only in plans.
     if verb in WORDS and _is_several(step):
         raise Mistake(Problem(1, 1, ""))
     try:
@@ -81,7 +88,7 @@ def _translated(step: str, translator: Translator, *, planned: bool) -> list[str
 
 
 def _steps(text: str) -> list[tuple[int, str]]:
-    """The steps, each with the column at which it begins."""
+    """Split `text` into steps, and return each step with its starting column."""
     steps: list[tuple[int, str]] = []
     for column, part in _split(text, _SEPARATORS):
         begin = column - 1 - (len(part) - len(part.lstrip()))
@@ -93,7 +100,10 @@ def _steps(text: str) -> list[tuple[int, str]]:
 
 
 def _continues(step: str, line: str) -> bool:
-    """Whether `line` belongs to the step before it: it begins with no verb, or with a key of that step."""
+    """Return whether `line` continues `step`.
+
+    It does unless it starts with a verb that isn't also one of the step's keys.
+    """
     step_words = _words(step)
     if not step_words:
         return False
@@ -102,7 +112,7 @@ def _continues(step: str, line: str) -> bool:
 
 
 def _problem(text: str, column: int, step: str, message: str) -> Problem:
-    """The problem of a step that begins at `column` of `text`."""
+    """Build a Problem for the step that starts at `column` of `text`."""
     if _is_several(step):
         message = "';' separates steps, as in 'stop n2; start n2'"
     before = text[: column - 1]
@@ -110,7 +120,7 @@ def _problem(text: str, column: int, step: str, message: str) -> Problem:
 
 
 def _is_several(text: str) -> bool:
-    """Whether a step on servers contains another verb, as in `stop n2, start n2`."""
+    """Return whether a step that takes servers contains a second verb, as in `stop n2, start n2`."""
     words = _words(text)
     if not words:
         return False
@@ -120,12 +130,15 @@ def _is_several(text: str) -> bool:
 
 
 def _other_verbs(verb: str) -> set[str]:
-    """The verbs that begin a new step after `verb`: all but those that are keys of its step."""
+    """Return the verbs that would start a new step after `verb`, which excludes any that are also its keys."""
     return {"add", *WORDS, *VERBS}.difference(VERBS[verb].keys if verb in VERBS else ())
 
 
 def _step(text: str) -> dict[str, Any]:
-    """The step of `text` as in a file. Raises Mistake for a number that JSON does not have, and for `add` alone."""
+    """Convert an inline step to the mapping that a scenario file would contain.
+
+    Raises Mistake for a number that JSON can't represent, and for `add` without a server.
+    """
     verb, *words = [word for _, word in _split(text, _SPACES) if word]
     if verb == "add":
         return _added(words)
@@ -149,12 +162,12 @@ def _step(text: str) -> dict[str, Any]:
 
 
 def _words(text: str) -> list[str]:
-    """The words between spaces and commas."""
+    """Split `text` on spaces and commas."""
     return [word for _, word in _split(text, f"{_SPACES},") if word]
 
 
 def _added(words: list[str]) -> dict[str, Any]:
-    """The step `join` for `n6 n7 zone eu voter`. Raises Mistake."""
+    """Build a `join` step from arguments such as `n6 n7 zone eu voter`. Raises Mistake if they're invalid."""
     votes = len(words) > 1 and words[-1] == "voter"
     words = words[:-1] if votes else words
     at = words.index("zone") if "zone" in words else len(words)
@@ -175,7 +188,7 @@ def _added(words: list[str]) -> dict[str, Any]:
 def _value(text: str) -> Any:
     if text[:1] in _YAML:
         return _yaml(text)
-    if " " not in text or not text[0].isalpha():  # one word, or a comparison such as >= 20
+    if " " not in text or not text[0].isalpha():  # a single word, or a comparison such as >= 20
         return _word(text)
     mapping = {}
     for _column, part in _split(text, ","):
@@ -191,7 +204,7 @@ def _word(text: str) -> Any:
 
 
 def _yaml(text: str) -> Any:
-    """The YAML value of `text`. Malformed YAML stays text, which the parser of steps then rejects."""
+    """Parse `text` as YAML. Malformed YAML is returned as a string, which the step parser then rejects."""
     try:
         node = compose(text)
     except Mistake:
@@ -200,7 +213,7 @@ def _yaml(text: str) -> Any:
 
 
 def _split(text: str, separators: str) -> Iterator[tuple[int, str]]:
-    """The parts between separators outside brackets and quotes, each with the column of its first letter."""
+    """Split `text` on separators outside brackets and quotes, and yield each part with its starting column."""
     depth = start = 0
     for token in _TOKEN.finditer(f"{text}{separators[0]}"):
         depth += _BRACKETS.get(token[0], 0)

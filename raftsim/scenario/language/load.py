@@ -1,4 +1,4 @@
-"""Loads a scenario from a file or a string, and reports all errors in it."""
+"""Load a scenario from a file or a string, and report all of its errors."""
 
 from __future__ import annotations
 
@@ -25,12 +25,15 @@ MAX_BYTES = 256 << 10
 
 
 def load(file: str) -> Scenario:
-    """Read a scenario. Raises BadScenario if the file cannot be read or has a mistake."""
+    """Load a scenario file. Raises BadScenario if the file can't be read or contains an error."""
     return with_machine(parse(text_of(file), file))
 
 
 def with_machine(scenario: Scenario) -> Scenario:
-    """The same scenario. Imports its own state machine, which `parse` does not do. Raises BadScenario if that fails."""
+    """Import the scenario's custom state machine, if it has one, and return the scenario.
+
+    `parse` doesn't do this import. Raises BadScenario if the import fails.
+    """
     if isinstance(scenario.machine, NamedMachine):
         try:
             scenario.machine.for_clients()
@@ -42,7 +45,7 @@ def with_machine(scenario: Scenario) -> Scenario:
 
 
 def text_of(file: str) -> str:
-    """The text of a file. Raises BadScenario if it cannot be read."""
+    """Return the contents of a file. Raises BadScenario if it can't be read."""
     try:
         if os.stat(file).st_size > MAX_BYTES:
             raise BadScenario(file, [Problem(1, 1, f"larger than {MAX_BYTES >> 10} KiB")])
@@ -54,10 +57,10 @@ def text_of(file: str) -> str:
 
 
 def parse(text: str, file: str, seed: int | None = None) -> Scenario:
-    """The scenario in `text`. Raises BadScenario.
+    """Parse `text` as a scenario. Raises BadScenario if it contains errors.
 
-    `file` is for messages; a name that ends in `.py` means a Python scenario. `seed` draws the values of `vary`;
-    without a seed, the file is checked with every extreme value.
+    `file` is used in error messages, and a `.py` suffix marks a Python scenario. `seed` determines the `vary` values.
+    Without a seed, the scenario is validated against every extreme value.
     """
     if file.endswith(PROGRAM):
         return program(text, file)
@@ -75,19 +78,25 @@ def parse(text: str, file: str, seed: int | None = None) -> Scenario:
 
 
 def drawn(scenario: Scenario, seed: int) -> Scenario:
-    """The scenario with the values that this seed draws for `vary`."""
+    """Return the scenario with its `vary` values chosen for this seed."""
     return parse(scenario.text, scenario.file, seed) if scenario.varies else scenario
 
 
 def _misread(root: Field | None) -> Iterator[Problem]:
-    """A word that a special space or a typographic quote has spoiled. Without another mistake it is a text."""
+    """Yield a problem if a word contains an unusual space character or a typographic quote.
+
+    This is only reported along with another error. Otherwise, the word is treated as an ordinary string.
+    """
     if root is not None and (misread := misread_word(root.node)):
         mark, name = misread
         yield Problem(mark.line + 1, mark.column + 1, name)
 
 
 def _first_ones(problems: Iterable[Problem]) -> list[Problem]:
-    """The first problem at each place. Others follow from it: an unknown `$name` is no duration either."""
+    """Keep only the first problem at each position.
+
+    The rest are consequences of the first. For example, an unknown `$name` also isn't a valid duration.
+    """
     first: dict[tuple[int, int], Problem] = {}
     for problem in problems:
         first.setdefault((problem.line, problem.column), problem)
@@ -95,7 +104,7 @@ def _first_ones(problems: Iterable[Problem]) -> list[Problem]:
 
 
 def _document(text: str, noted: Notes) -> Field:
-    """The root of the one YAML document in `text`. Raises Mistake."""
+    """Return the root of the single YAML document in `text`. Raises Mistake if it's empty or malformed."""
     root = compose(text)
     if root is None:
         raise Mistake(Problem(1, 1, "the file is empty"))
@@ -103,7 +112,7 @@ def _document(text: str, noted: Notes) -> Field:
 
 
 def _choices(root: Field) -> dict[str, Choice] | None:
-    """The choices under `vary`, None without that key."""
+    """Return the choices in the `vary` section, or None if there is no such section."""
     entries = root.node.value if root.is_mapping else ()
     vary = next((value for key, value in entries if key.value == "vary"), None)
     return None if vary is None else read_choices(Field(vary, root.noted))

@@ -1,4 +1,4 @@
-"""Translates operator shorthand in inline steps, such as `upgrade n2`, into scenario steps."""
+"""Expand operator shorthand in inline steps, such as `upgrade n2`, into scenario steps."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from difflib import get_close_matches
 from itertools import takewhile
 from typing import Final
 
-RESTARTS: Final = ("restart", "reboot", "upgrade")  # of each server in turn, if it is up
-STEPS: Final[Mapping[str, tuple[str, ...]]] = {  # the form of a word -> its steps; capitals stand for what is typed
+RESTARTS: Final = ("restart", "reboot", "upgrade")  # restart servers one at a time, stopping any that are up
+STEPS: Final[Mapping[str, tuple[str, ...]]] = {  # shorthand -> expansion; uppercase words are placeholders
     **{f"{word} SERVER": ("stop SERVER", "start SERVER") for word in RESTARTS},
     "replace OLD with NEW": ("add NEW", "promote NEW", "leave OLD"),
     "replace OLD with NEW zone ZONE": ("add NEW zone ZONE", "promote NEW", "leave OLD"),
@@ -20,27 +20,28 @@ NO_STEPS: Final = {
 WORDS: Final = frozenset({*(form.split()[0] for form in STEPS), *NO_STEPS})
 _ENDS: Final = frozenset({"stop", "crash", "wipe", "leave", "disk"})
 _STARTS: Final = frozenset({"start", "restart"})
-_HARMFUL: Final = frozenset(  # verbs that lose data or members
+_HARMFUL: Final = frozenset(  # verbs that discard data or remove members
     {"wipe", "crash", "remove", "leave", "replace", "change", "demote", "disk", "peers_json", "readdress"}
 )
 
 
 class Translator:
-    """Translates the steps of a plan, in order. It knows which servers are down, as far as the steps name them.
+    """Expands a plan's steps in order, tracking which servers are down whenever the steps identify them by name.
 
-    `down`: the servers that are down at first. `zone_of`: the zones of the servers.
+    `down` lists the servers that start out down, and `zone_of` maps each server to its zone.
     """
 
     def __init__(self, names: Collection[str], down: Collection[str], zone_of: Mapping[str, str]) -> None:
         self._names = set(names)
         self._down = set(down)
         self._zone_of = zone_of
-        self._unsure = False  # whether an earlier step has ended servers that it does not name
+        self._unsure = False  # whether an earlier step took servers down without naming them
 
     def steps(self, words: Sequence[str], keys: Collection[str]) -> list[str] | None:
-        """The steps that `words` stand for; None if they are a step themselves. Raises ValueError.
+        """Return the steps that `words` expand to, or None if they already form a regular step.
 
-        `keys`: those that the step may have beside its verb. With one of them it is meant as in a file.
+        `keys` lists the optional keys that the verb accepts. A step that uses any of them has the same meaning as in a
+        scenario file. Raises ValueError for invalid shorthand.
         """
         steps = self._translated(words) if set(keys).isdisjoint(words) else None
         for step in [" ".join(words)] if steps is None else steps:
@@ -71,13 +72,18 @@ class Translator:
 
     def _filled(self, steps: Sequence[str], typed: Mapping[str, str]) -> list[str]:
         filled = [" ".join(typed.get(word, word) for word in step.split()) for step in steps]
-        # a member that is down is removed first: some products add no other before
+        # Remove a dead member first, because some products won't add a new member until it's gone.
         if filled[-1].startswith("leave ") and typed["OLD"] in self._down:
             return [f"remove {typed['OLD']}", *filled[:-1]]
         return filled
 
     def _restarts(self, verb: str, values: Sequence[str]) -> list[str] | None:
-        """Without names, or after a step that ended unknown servers, `restart` starts the servers that are down."""
+        """Expand a restart into stop and start steps.
+
+        Returns None if `restart` should only start servers that are down. That applies when the selected servers are
+        already down, when a selector is used while any server is down, or when an earlier step took down unnamed
+        servers.
+        """
         if not values:
             raise ValueError(f"'{verb}' needs the name of a server")
         are_names = self._names.issuperset(values)
@@ -92,7 +98,7 @@ class Translator:
                     steps.append(f"{stop} {name}")
                 steps.append(f"{start} {name}")
             return steps
-        if len(values) == 1:  # such as `leader`, which is another server after the stop
+        if len(values) == 1:  # A selector such as `leader` would match a different server after the stop.
             return [f"{stop} {values[0]} as restarted", f"{start} restarted"]
         return [f"{step} {' '.join(values)}" for step in (stop, start)]
 
@@ -109,7 +115,10 @@ class Translator:
 
 
 def harmless_hint(word: str, verbs: Collection[str]) -> str:
-    """The end of a message on an unknown word: the nearest one, or all if that one loses data or members."""
+    """Return a hint to append to an error about an unknown verb.
+
+    The hint suggests the closest match. If that verb would discard data or remove members, it lists all verbs instead.
+    """
     known = sorted({"add", *WORDS, *verbs})
     near = get_close_matches(word, known, n=1, cutoff=0.6)
     if near and near[0] not in _HARMFUL:

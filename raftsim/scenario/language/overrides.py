@@ -1,7 +1,7 @@
-"""Applies `-set key=value` to the text of a scenario file.
+"""Apply `-set key=value` overrides to the text of a scenario file.
 
-Traces, reports, and worker processes all receive the modified text, so they see the same scenario. Line numbers are
-preserved: blank lines pad a replaced value that spanned several lines.
+Traces, reports, and worker processes all receive the modified text, so they see the same scenario. To preserve line
+numbers, a value that replaces several lines is padded with blank lines.
 """
 
 from __future__ import annotations
@@ -19,15 +19,15 @@ from raftsim.scenario.language.yaml_parser import compose
 
 
 def text_from_here(text: str, file: str) -> str:
-    """The text of the scenario `file`, whose own state machine is named from the working directory."""
+    """Return the scenario text with its custom state machine's path resolved for the working directory."""
     machine = parse(text, file).machine
     return override(text, [f"machine={json.dumps(machine.name)}"]) if isinstance(machine, NamedMachine) else text
 
 
 def override(text: str, settings: Sequence[str]) -> str:
-    """The scenario `text` with the `settings`, such as `cluster.nodes=5`. Raises Failure for a malformed setting.
+    """Apply settings such as `cluster.nodes=5` to the scenario text, and return the result.
 
-    The values themselves are checked when the new text is parsed.
+    Raises Failure for a malformed setting. The values themselves aren't validated until the new text is parsed.
     """
     for setting in settings:
         path, equals, value = setting.partition("=")
@@ -62,7 +62,7 @@ def _set(text: str, keys: Sequence[str], value: Any) -> str:
 
 
 def _child(node: Any, key: str) -> Any:
-    """The value of this key, or the element of this number, counted from 1; None if there is none."""
+    """Return the child of a mapping by key, or of a list by 1-based index. Return None if it doesn't exist."""
     if node.id == "mapping":
         return next((value for name, value in node.value if str(name.value) == key), None)
     if node.id == "sequence" and key.isascii() and key.isdigit() and 0 < int(key[:9]) <= len(node.value):

@@ -1,4 +1,4 @@
-"""The errors in a scenario file, each with its line and column."""
+"""Errors in scenario files, with line and column numbers."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from difflib import get_close_matches
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """One mistake in a file. Lines and columns count from 1."""
+    """A single error in a file. Lines and columns are 1-based."""
 
     line: int
     column: int
@@ -17,7 +17,7 @@ class Problem:
 
 
 class Mistake(Exception):
-    """Raised for a field that cannot be read. The reader notes the problem and continues with the next field."""
+    """Raised when a field is invalid. The parser records the problem and continues with the next field."""
 
     def __init__(self, problem: Problem) -> None:
         super().__init__(problem.text)
@@ -25,7 +25,7 @@ class Mistake(Exception):
 
 
 class BadScenario(ValueError):
-    """A scenario has mistakes. `problems` holds all of them, in the order of the file."""
+    """Raised when a scenario contains errors. `problems` lists all of them in file order."""
 
     def __init__(self, file: str, problems: Collection[Problem]) -> None:
         self.file = file
@@ -33,16 +33,16 @@ class BadScenario(ValueError):
         super().__init__("\n".join(self.lines()))
 
     def lines(self) -> list[str]:
-        """One line for each problem: `file:line:column: error: text`."""
+        """Format each problem as `file:line:column: error: text`."""
         return [f"{self.file}:{p.line}:{p.column}: error: {p.text}" for p in self.problems]
 
     def told(self) -> str:
-        """All problems without their places, for callers that name the place themselves."""
+        """Return all messages without their positions, for callers that report the location themselves."""
         return "; ".join(problem.text for problem in self.problems)
 
 
 def did_you_mean(word: str, known: Collection[str]) -> str:
-    """` (did you mean 'crash'?)`, or all known words if none is similar."""
+    """Return a hint such as ` (did you mean 'crash'?)`, or a list of all valid words if none is similar."""
     near = get_close_matches(word, sorted(known), n=1, cutoff=0.5)
     if near:
         return f" (did you mean {near[0]!r}?)"

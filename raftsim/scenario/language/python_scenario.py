@@ -1,7 +1,7 @@
-"""Reads Python scenarios: files with a function `scenario(c)`, for scenarios that need loops.
+"""Load Python scenarios, which are useful when a scenario needs loops.
 
-The function gets a `Cluster`. The dictionary `HEAD` has the keys that a YAML file has above its steps. The docstring
-of the file describes the scenario.
+The file defines a function `scenario(c)` that receives a `Cluster`. An optional `HEAD` dictionary holds the keys that
+would precede the steps in a YAML file. The module docstring is the scenario's description.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from raftsim.scenario.model.scenario_model import Scenario
 
 
 def program(text: str, file: str) -> Scenario:
-    """The scenario in a Python file, which is executed for that. Raises BadScenario."""
+    """Execute a Python file and return the scenario it defines. Raises BadScenario if that fails."""
     module: dict[str, Any] = {"__name__": Path(file).stem, "__file__": file}
     try:
         exec(compile(text, file, "exec"), module)
@@ -39,11 +39,11 @@ def program(text: str, file: str) -> Scenario:
 
 
 def error_text(error: BaseException) -> str:
-    """The message for an exception in a Python scenario, without its place."""
+    """Format an exception from a Python scenario, without its location."""
     return error.told() if isinstance(error, BadScenario) else f"{type(error).__name__}: {error}"
 
 
 def line_in(file: str, error: BaseException) -> int:
-    """The last line of `file` in the traceback of this exception."""
+    """Return the line number of the innermost traceback frame in `file`."""
     frames = traceback.extract_tb(error.__traceback__)
     return next((frame.lineno or 1 for frame in reversed(frames) if frame.filename == file), 1)

@@ -1,4 +1,4 @@
-"""Converts Python values into YAML nodes, so that programs and files share the same readers."""
+"""Convert Python values to YAML nodes, so that Python and YAML scenarios share the same parsers."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from raftsim.scenario.language.yaml_fields import Field, Notes
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """A position in a file. Lines and columns count from 0, as in YAML nodes."""
+    """A position in a file. Lines and columns are 0-based, as they are in YAML nodes."""
 
     line: int = 0
     column: int = 0
@@ -26,7 +26,7 @@ class Node:
 
 
 def field_of(value: Any, noted: Notes, line: int = 0) -> Field:
-    """A field with a Python value: text, a number, a list or a dictionary. Raises TypeError for other types."""
+    """Wrap a string, number, list, or dictionary in a Field. Raises TypeError for other types."""
     return Field(_node(value, Place(max(0, line - 1))), noted)
 
 
@@ -53,6 +53,6 @@ def _node(value: Any, place: Place) -> Node:
 
 
 def _decimal(value: float) -> str:
-    """The number with up to 9 decimals, as files have it; exactly, if that would lose its first digits."""
+    """Format a number with up to 9 decimal places, as in a file, or exactly if rounding would lose precision."""
     text = f"{value:.9f}".rstrip("0").removesuffix(".")
     return text if isclose(float(text), value, rel_tol=1e-9) else repr(value)

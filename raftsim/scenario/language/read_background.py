@@ -1,4 +1,4 @@
-"""Reads the `background` section: faults that occur at random times."""
+"""Parse the `background` section, which injects faults at random times."""
 
 from __future__ import annotations
 
@@ -39,7 +39,8 @@ def background(field: Field, names: Names) -> Background:
 
 def _chance(kind: str, field: Field, names: Names) -> Chance:
     block = field.block(f"{kind!r}", BACKGROUND_KEYS[kind]["properties"])
-    block.get("unit", lambda value: value.choice(("election",)), "")  # the unit of `2x`; elections are the only one
+    # The unit of `2x`. Only election timeouts are supported.
+    block.get("unit", lambda value: value.choice(("election",)), "")
     server = block.get("node", names.selector, ANY)
     for_s = block.need("for", delay, USUALLY)
     argument = MENU[kind]
@@ -58,14 +59,14 @@ def _chance_schema(kind: str) -> Schema:
 
 
 def _shapes(field: Field) -> tuple[str, ...]:
-    """One shape, or `{choose: [halves, ring]}`."""
+    """Parse a single partition shape, or a choice such as `{choose: [halves, ring]}`."""
     if field.is_mapping:
         field = field.block("'split'", ("choose",)).entries["choose"][1]
     return tuple(item.choice(SHAPES) for item in field.one_or_more())
 
 
 _SHAPES: Final = some(words(SHAPES))
-# fault -> the key of its argument with its reader and its schema, None without an argument
+# Maps each fault to its argument's key, parser, and schema, or to None if it takes no argument.
 MENU: Final[dict[str, tuple[str, Callable[[Field], Any], Schema] | None]] = {
     "crash": None,
     "pause": None,

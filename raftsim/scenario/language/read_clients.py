@@ -1,4 +1,4 @@
-"""Reads the `clients` section, and the conditions on the results of clients."""
+"""Parse the `clients` section and conditions on client results."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ _LIMITS: Final = {"min": are.DURATION, "max": are.DURATION}
 _WHOSE: Final = {"client": are.NAME, "since": are.NAME}
 _UNAVAILABLE: Final = _WHOSE | _LIMITS
 _LATENCY: Final = _WHOSE | dict.fromkeys(SHARES, one_of(are.DURATION, an_object(_LIMITS)))
-CLAUSE_KEYS: Final = {  # of conditions
+CLAUSE_KEYS: Final = {  # keys allowed in conditions
     "client": are.NAME,
     "acked": are.COMPARISON,
     "since": are.NAME,
@@ -69,7 +69,7 @@ def _group(field: Field, names: Names) -> ClientGroup:
 
 
 def _mix(field: Field, keys: int) -> Mix:
-    """`{put: 5, get: 5}`: the relative frequency of each operation."""
+    """Parse the relative frequency of each operation, such as `{put: 5, get: 5}`."""
     block = field.block("'mix'", MIX)
     shares = {name: block.get(key, lambda value: value.number(0, 1000), 0.0) for key, name in MIX.items()}
     if not any(shares.values()) and not field.noted:
@@ -85,7 +85,10 @@ def _rate(field: Field) -> float:
 
 
 def client_clauses(block: Block, names: Names) -> list[Clause]:
-    """`{client: far, acked: "> 50", since: isolate}`, `elections`, `unavailable`, `latency`."""
+    """Parse the `acked`, `elections`, `unavailable`, and `latency` clauses of a condition.
+
+    An example is `{client: far, acked: "> 50", since: isolate}`.
+    """
     clauses: list[Clause | None] = []
     since = block.get("since", names.mark, None)
     client = block.get("client", names.client, None)
@@ -100,7 +103,7 @@ def client_clauses(block: Block, names: Names) -> list[Clause]:
 
 
 def _at_most(field: Field) -> Comparison:
-    """`{max: 3}`, or a comparison."""
+    """Parse either an upper limit such as `{max: 3}` or a comparison."""
     if not field.is_mapping:
         return comparison(field)
     return Comparison("<=", field.block("'elections'", ("max",)).need("max", lambda value: value.integer(0, 10**6), 0))
@@ -129,7 +132,7 @@ def _latency(field: Field, names: Names) -> Clause:
 
 
 def _limits(field: Field) -> tuple[float, float]:
-    """The least and the greatest duration: `40ms` is the greatest one, `{min: 40ms}` the least one."""
+    """Parse a minimum and maximum duration. A bare `40ms` sets the maximum, and `{min: 40ms}` sets the minimum."""
     if not field.is_mapping:
         return 0.0, field.duration_s()
     block = field.block("a duration", _LIMITS)

@@ -1,4 +1,4 @@
-"""Reads the `clock` section: clocks that drift from the start of a run."""
+"""Parse the `clock` section, which makes clocks drift from the start of a run."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ MAX_DRIFT: Final = 0.9
 
 
 def clocks(field: Field, names: Names) -> tuple[ClockDrift, ...]:
-    """`{n3: {drift: 100ppm, max_error: 50ms}}`."""
+    """Parse per-server clock settings, such as `{n3: {drift: 100ppm, max_error: 50ms}}`."""
     drifts = []
     for server, value in field.pairs("'clock'", "{n3: {drift: 100ppm}}"):
         names.known(server, server.word)
@@ -28,7 +28,7 @@ def clocks(field: Field, names: Names) -> tuple[ClockDrift, ...]:
 
 
 def _drift(field: Field) -> float:
-    """`100ppm`, `-1%` or a fraction: the error of a clock's rate."""
+    """Parse a clock's rate error, written as `100ppm`, `-1%`, or a fraction."""
     match = DRIFT.fullmatch(field.word)
     drift = float(match[1]) * PARTS[match[2]] if match else 1.0
     if abs(drift) > MAX_DRIFT:

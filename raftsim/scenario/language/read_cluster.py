@@ -1,4 +1,4 @@
-"""Reads the `cluster` section: the servers, their zones, their timeouts, and the product they model."""
+"""Parse the `cluster` section: servers, zones, timeouts, and the product being modeled."""
 
 from __future__ import annotations
 
@@ -23,15 +23,15 @@ from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL
 from raftsim.sim.server_identities import Identity
 
 SNAPSHOT: Final = ("snapshot_threshold_entries", "trailing_entries")
-EARLY_ENTRIES: Final = 10  # between two snapshots of an own machine
-GIVEN: Final = {  # key -> the settings that it sets
+EARLY_ENTRIES: Final = 10  # entries between snapshots of a custom state machine
+GIVEN: Final = {  # key -> settings that it controls
     "lease_reads": ("lease_reads",),
     "snapshot": SNAPSHOT,
 }
-UNKNOWN: Final = "unknown"  # of `up`: the server is taken to be up, and plans say so
+UNKNOWN: Final = "unknown"  # value of `up`: assume that the server is up, and mention the assumption in plans
 NEVER_S: Final = 1e9
 MAX_NODES: Final = 9
-VERSION: Final = re.compile(r"v?[0-9]{1,4}\.[0-9]{1,4}\.[0-9][a-zA-Z0-9.+-]{0,32}")  # YAML takes 1.10 for 1.1
+VERSION: Final = re.compile(r"v?[0-9]{1,4}\.[0-9]{1,4}\.[0-9][a-zA-Z0-9.+-]{0,32}")  # YAML reads 1.10 as 1.1
 ZONE: Final = re.compile(r"[a-z0-9]{1,16}")
 NODE_KEYS: Final = {
     "id": are.NAME,
@@ -70,7 +70,7 @@ class _Node:
 
 
 def read_cluster(field: Field, of_twin: Mapping[str, str]) -> Cluster:
-    """`of_twin`: the defaults of `product` and `version`."""
+    """Parse the `cluster` section. `twin_defaults` provides the defaults for `product` and `version`."""
     block = field.block("'cluster'", KEYS)
     name = block.get("product", lambda value: value.choice(PRODUCTS), of_twin.get("product", RAFTSIM))
     product = PRODUCTS[name].at(block.get("version", _version, of_twin.get("version", "")))
@@ -93,8 +93,9 @@ def read_cluster(field: Field, of_twin: Mapping[str, str]) -> Cluster:
     except ValueError:
         raise field.problem("the heartbeat must be shorter than the shortest election timeout") from None
     node_settings = block.get("snapshot", _snapshot, NodeSettings())
-    if product.has_autopilot and all(node.voter for node in nodes):  # some non-voters are to stay so
-        # The products have more frequent contacts than their heartbeats, which are all that a simulated leader has.
+    if product.has_autopilot and all(node.voter for node in nodes):  # some non-voters must not be promoted
+        # Real products contact followers more often than their heartbeat interval, but a simulated leader only has
+        # heartbeats.
         first = replace(node_settings.first_autopilot, last_contact_threshold_ns=round(election[0] * 1e9))
         dead_after_s = product.removes_dead_s or NEVER_S
         node_settings = replace(node_settings, autopilot=True, dead_after_s=dead_after_s, first_autopilot=first)
@@ -118,7 +119,10 @@ def read_cluster(field: Field, of_twin: Mapping[str, str]) -> Cluster:
 
 
 def with_early_snapshots(cluster: Cluster) -> Cluster:
-    """The cluster of an own machine: unless its file says otherwise, it saves and restores snapshots all the time."""
+    """Configure frequent snapshots for a custom state machine, unless the file sets its own snapshot threshold.
+
+    The servers then save and restore snapshots throughout the run.
+    """
     given = cluster.settings_given
     if SNAPSHOT[0] in given:
         return cluster
@@ -131,7 +135,10 @@ def peer_protocol(field: Field) -> int:
 
 
 def _snapshot(field: Field) -> NodeSettings:
-    """`{threshold: 200, trailing: 50}`: entries between two snapshots, and entries kept before a snapshot."""
+    """Parse snapshot settings such as `{threshold: 200, trailing: 50}`.
+
+    `threshold` is the number of entries between snapshots, and `trailing` is the number kept after compaction.
+    """
     block = field.block("'snapshot'", _SNAPSHOT_KEYS)
     usual = NodeSettings()
     threshold = block.get("threshold", lambda value: value.integer(1, MAX_NUMBER), usual.snapshot_threshold_entries)
@@ -140,7 +147,7 @@ def _snapshot(field: Field) -> NodeSettings:
 
 
 def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:
-    """The servers, from a number or from a list as in `[{id: n1, zone: eu}]`."""
+    """Parse the servers, given either as a count or as a list such as `[{id: n1, zone: eu}]`."""
     if not field.is_sequence:
         return tuple(map(_Node, Cluster.numbered(field.integer(1, MAX_NODES))))
     items = list(field.items("'nodes'"))
@@ -165,7 +172,7 @@ def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:
             given.add((key, value))
         nodes.append(node)
     if not any(node.voter for node in nodes):
-        field.note("one server at least needs a vote")  # the steps can still be read
+        field.note("one server at least needs a vote")  # Don't raise, so the steps can still be parsed.
     return tuple(nodes)
 
 

@@ -1,4 +1,4 @@
-"""Reads whole numbers and comparisons, such as `>= 20` or `>= leader.committed - 10`."""
+"""Parse integers and comparisons, such as `>= 20` or `>= leader.committed - 10`."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ RELATIVE: Final = re.compile(
 
 
 def comparison(field: Field) -> Comparison:
-    """A whole number, or text such as `>= 20`."""
+    """Parse an integer or a comparison such as `>= 20`."""
     match = COMPARISON_PATTERN.fullmatch(str(field.node.value)) if field.node.id == "scalar" else None
     if match is None:
         known = ", ".join(OPERATORS)
@@ -28,7 +28,7 @@ def comparison(field: Field) -> Comparison:
 
 
 def number(field: Field, names: Names) -> Comparison | Relative:
-    """A comparison, or one with a number of another server: `leader.committed`, `>= survivor.committed - 10`."""
+    """Parse a comparison that may refer to another server, such as `>= survivor.committed - 10`."""
     match = RELATIVE.fullmatch(str(field.node.value)) if field.node.id == "scalar" else None
     if match is None:
         return comparison(field)

@@ -1,4 +1,4 @@
-"""Reads conditions from YAML."""
+"""Parse conditions from YAML."""
 
 from __future__ import annotations
 
@@ -33,9 +33,9 @@ MAX_CONDITIONS = 32
 
 
 def conditions(field: Field, names: Names, *, final: bool = False, unchanged: bool = False) -> tuple[Condition, ...]:
-    """One condition, or a list of them.
+    """Parse a condition or a list of conditions.
 
-    `final`: final checks are allowed. `unchanged`: a number may be `unchanged`.
+    `final` allows final checks, and `unchanged` allows the keyword `unchanged` as the value of a numeric field.
     """
     if not field.is_sequence:
         return (condition(field, names, final=final, unchanged=unchanged),)
@@ -51,7 +51,7 @@ def conditions(field: Field, names: Names, *, final: bool = False, unchanged: bo
 
 
 def condition(field: Field, names: Names, *, final: bool = False, unchanged: bool = False) -> Condition:
-    """One mapping, whose keys must all hold."""
+    """Parse a single condition, which is a mapping whose keys must all hold."""
     block = field.block("a condition", (*KEYS, *FINAL_CHECK_KEYS), ALIASES)
     if not final:
         for key in sorted(set(FINAL_CHECK_KEYS) & set(block.entries)):
@@ -106,7 +106,7 @@ def _converged(block: Block) -> list[Clause]:
 
 
 def _held(block: Block, names: Names) -> list[Clause]:
-    """`held: stale` (one message at least), or `held: {stale: ">= 3"}`."""
+    """Parse `held: {stale: ">= 3"}`, or `held: stale`, which means at least one message."""
 
     def read(field: Field) -> list[Clause]:
         if not field.is_mapping:

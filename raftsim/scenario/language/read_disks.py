@@ -1,4 +1,4 @@
-"""Reads the `disks` section: the model of every server's disk."""
+"""Parse the `disks` section, which sets the disk model for all servers."""
 
 from __future__ import annotations
 

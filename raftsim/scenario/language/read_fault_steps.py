@@ -1,5 +1,7 @@
-"""Reads the steps that cause or end a fault: `hold` to `duplicate` for messages, `link`, `partition`, `disk`, `clock`,
-and `wipe`, `slow`, `pause` and `resume` for servers. `FaultSteps` has a row for each.
+"""Parse the steps that inject or clear faults.
+
+These cover messages (`hold`, `deliver`, `drop`, `duplicate`), the network (`link`, `partition`), and servers (`disk`,
+`clock`, `wipe`, `slow`, `pause`, `resume`). `FaultSteps` has a method for each step.
 """
 
 from __future__ import annotations
@@ -132,7 +134,7 @@ def _stall(field: Field) -> float:
     return inf if field.node.value == "forever" else field.duration_s()
 
 
-DISK: Final[dict[str, tuple[Callable[[Field], Any], Schema]]] = {  # fault -> the reader of its value, and its schema
+DISK: Final[dict[str, tuple[Callable[[Field], Any], Schema]]] = {  # fault -> (value parser, schema)
     "stall": (_stall, one_of(are.DURATION, {"const": "forever"})),
     "slow": _number_of(2, MAX_FACTOR),
     "fail": (lambda field: field.choice(MUTATING), words(MUTATING)),
@@ -145,48 +147,48 @@ DISK: Final[dict[str, tuple[Callable[[Field], Any], Schema]]] = {  # fault -> th
     "mend": (_true, are.TRUE),
 }
 _DISK: Final = {"node": are.SELECTOR, **{fault: schema for fault, (_, schema) in DISK.items()}}
-# These need a simulated disk that runs the real log over simulated files.
+# These faults require a simulated disk that runs the real log code on simulated files.
 IN_BYTES: Final = tuple(fault for fault in DISK if fault not in ("stall", "slow", "mend"))
 
 
 class FaultSteps(StepMethods):
-    """The steps that cause or end a fault."""
+    """Steps that inject or clear faults."""
 
     @step(_hold, an_object(_HOLD), "as")
     def hold(self, wish: dict[str, Any], **beside: Any) -> None:
-        """Hold back matching messages from now on."""
+        """Start holding back messages that match a filter."""
 
     @step(_release("deliver"), are.NAME, "count", "which")
     def deliver(self, hold: str, **beside: Any) -> None:
-        """Deliver the messages of a hold."""
+        """Deliver held messages."""
 
     @step(_release("drop"), are.NAME, "count", "which")
     def drop(self, hold: str, **beside: Any) -> None:
-        """Drop the messages of a hold."""
+        """Drop held messages."""
 
     @step(_release("duplicate"), are.NAME, "count", "which")
     def duplicate(self, hold: str, **beside: Any) -> None:
-        """Deliver copies of the messages of a hold, and keep the originals."""
+        """Deliver copies of held messages, and keep holding the originals."""
 
     @step(_link, an_object(_LINK, required=("from", "to")))
     def link(self, wish: dict[str, Any]) -> None:
-        """Change, cut or clog links, in one direction."""
+        """Cut or clog links, or change their properties. Only one direction is affected."""
 
     @step(_partition, one_of(words(SHAPES), {"type": "array", "minItems": 2, "items": are.SELECTORS}))
     def partition(self, shape: str | list[Any]) -> None:
-        """Cut the links between servers that are in no group together."""
+        """Partition the network by cutting the links between servers that don't share a group."""
 
     @step(_disk, {**an_object(_DISK, required=("node",)), "maxProperties": 2}, "as")
     def disk(self, wish: dict[str, Any], **beside: Any) -> None:
-        """Cause or repair a disk fault."""
+        """Inject or clear a disk fault."""
 
     @step(_clock, an_object(_CLOCK, required=("node",)))
     def clock(self, wish: dict[str, Any]) -> None:
-        """Change the clock of a server. Restarts keep the change."""
+        """Change a server's clock. The change persists across restarts."""
 
     @step(for_servers(fault_actions.Wipe), are.SELECTOR, "as")
     def wipe(self, servers: Any, **beside: Any) -> None:
-        """Crash servers and empty their disks."""
+        """Kill servers and erase their disks."""
 
     @step(_slow, an_object(_SLOW, required=_SLOW), "as")
     def slow(self, wish: dict[str, Any], **beside: Any) -> None:
@@ -194,8 +196,9 @@ class FaultSteps(StepMethods):
 
     @step(for_servers(fault_actions.Pause), are.SELECTOR, "as")
     def pause(self, servers: Any, **beside: Any) -> None:
-        """Freeze servers: incoming messages wait, timers are late, conditions get no answer."""
+        """Pause servers. Their incoming messages queue up, their timers fire late, and they don't report their status.
+        """
 
     @step(for_servers(fault_actions.Resume), are.SELECTOR)
     def resume(self, servers: Any) -> None:
-        """Resume frozen servers."""
+        """Resume paused servers."""

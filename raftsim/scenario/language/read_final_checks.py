@@ -1,4 +1,4 @@
-"""Reads final checks, such as `linearizable`. Only `check` and `expect` accept them."""
+"""Parse final checks such as `linearizable`, which are only allowed in `check` and `expect`."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ FINAL_CHECK_KEYS: Final = {
 
 
 def final_checks_of(block: Block, server: Selector | None, names: Names) -> list[Action]:
-    """The final checks in a condition."""
+    """Parse the final checks in a condition."""
     readers: dict[str, Callable[[Field], Action]] = {
         "linearizable": lambda value: _linearizable(value, names),
         "exactly_once": _wished(at_end.ExactlyOnce()),
@@ -44,7 +44,7 @@ def final_checks_of(block: Block, server: Selector | None, names: Names) -> list
         "peers_json": _consumed,
         "operator": lambda value: model.Answered(request(block, value, names)),
     }
-    if "client" not in block:  # with `client`, `acked` is a number of acknowledged operations
+    if "client" not in block:  # With `client`, `acked` counts acknowledged operations instead.
         readers["acked"] = _present
     for key in {"status", "body"} & set(block.entries):
         if "operator" not in block:
@@ -64,7 +64,7 @@ def _consumed(field: Field) -> Action:
 
 
 def _wished(final_check: Action) -> Callable[[Field], Action]:
-    """Reads `true` or `ok`, the only values that these keys have."""
+    """Return a parser for a key that only accepts `true` or `ok`."""
 
     def read(field: Field) -> Action:
         if field.node.value != "ok" and not field.boolean():

@@ -1,4 +1,4 @@
-"""Reads the `network` section: the default link model, and the models of links between zones."""
+"""Parse the `network` section, which sets the default link model and the models for links between zones."""
 
 from __future__ import annotations
 
@@ -17,12 +17,13 @@ from raftsim.scenario.model.scenario_model import Network
 from raftsim.server.faults.delays import Delay, Exponential, LongTail, Normal, Uniform
 from raftsim.server.faults.link_model import NetworkModel
 
-_TYPO: Final = 0.75  # similarity of a pair with an unknown zone to a pair of known zones that has no model
+# A pair with an unknown zone is treated as a typo if it's at least this similar to a known pair that has no model.
+_TYPO: Final = 0.75
 _PAIR: Final = re.compile(f"{ZONE.pattern}-{ZONE.pattern}")
 
 
 def network(field: Field, zones: Collection[str]) -> Network:
-    """`zones`: the zones that have servers."""
+    """Parse the `network` section. `zones` lists the zones that contain servers."""
     block = field.block("'network'", NETWORK_KEYS)
     model = replace(NetworkModel(), **changes(block))
     matrix = block.get("zones", lambda value: _matrix(value, zones, model), {})
@@ -30,13 +31,13 @@ def network(field: Field, zones: Collection[str]) -> Network:
 
 
 def changes(block: Block) -> dict[str, Any]:
-    """The fields of a NetworkModel that the keys of LINK set."""
+    """Return the NetworkModel fields that the block sets through the keys in LINK."""
     values = {name: block.get(key, read, None) for key, (name, read, _) in LINK.items()}
     return {name: value for name, value in values.items() if value is not None}
 
 
 def _matrix(field: Field, zones: Collection[str], model: NetworkModel) -> dict[tuple[str, str], NetworkModel]:
-    """`{eu-us: {...}}` applies to both directions unless `us-eu` is given too."""
+    """Parse the link models for pairs of zones. `eu-us` applies in both directions unless `us-eu` is also specified."""
     known = [f"{here}-{there}" for here in sorted(zones) for there in sorted(zones)]
     if not known:
         raise field.problem("no server is in a zone: 'cluster.nodes' can be a list such as [{id: n1, zone: eu}]")
@@ -57,13 +58,13 @@ def _matrix(field: Field, zones: Collection[str], model: NetworkModel) -> dict[t
 
 
 def _planned(pairs: Iterable[str], zones: set[str]) -> set[str]:
-    """`zones`, and the zones that `pairs` connects with them: a later step may add servers there."""
+    """Return `zones` plus any zones that `pairs` connects them to, because a later step may add servers there."""
     connected = (set(pair.split("-")) for pair in pairs if _PAIR.fullmatch(pair))
     return zones.union(*(pair for pair in connected if pair & zones))
 
 
 def delay(field: Field) -> Delay:
-    """`5ms`, `[1ms, 5ms]`, or a distribution with its parameters."""
+    """Parse a delay, written as `5ms`, `[1ms, 5ms]`, or a distribution and its parameters."""
     if field.is_sequence:
         return Uniform(*field.durations())
     if not field.is_mapping:
@@ -81,7 +82,7 @@ def delay(field: Field) -> Delay:
     return Uniform(*value.durations()) if name == "uniform" else LongTail(*value.durations())
 
 
-LINK: Final[dict[str, tuple[str, Callable[[Field], Any], Schema]]] = {  # key -> field of NetworkModel, reader, schema
+LINK: Final[dict[str, tuple[str, Callable[[Field], Any], Schema]]] = {  # key -> (NetworkModel field, parser, schema)
     "delay": ("delay", delay, are.DELAY),
     "loss": ("loss", Field.share, are.SHARE),
     "duplicate": ("duplicate", Field.share, are.SHARE),
@@ -89,5 +90,5 @@ LINK: Final[dict[str, tuple[str, Callable[[Field], Any], Schema]]] = {  # key ->
     "bandwidth": ("bytes_per_s", Field.bytes_per_s, are.reference("bandwidth")),
     "queue_bytes": ("queue_bytes", lambda field: field.integer(1, MAX_NUMBER), are.AMOUNT),
 }
-LINK_KEYS: Final = {key: schema for key, (_, _, schema) in LINK.items()}  # of `network` and of the step `link`
+LINK_KEYS: Final = {key: schema for key, (_, _, schema) in LINK.items()}  # shared by `network` and the `link` step
 NETWORK_KEYS: Final = {**LINK_KEYS, "zones": {"type": "object", "additionalProperties": an_object(LINK_KEYS)}}

@@ -1,4 +1,4 @@
-"""Reads the steps of operators from YAML."""
+"""Parse operator steps from YAML."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def _leave(block: Block, field: Field, names: Names) -> operator_actions.Leave:
 
 
 def _change(block: Block, field: Field, names: Names) -> operator_actions.Change:
-    """`{n2: remove, n3: voter}`."""
+    """Parse a membership change such as `{n2: remove, n3: voter}`."""
     pairs = field.pairs("'change'", "{n2: remove, n3: voter}")
     changes = tuple((CHANGES[op.choice(CHANGES)], names.selector(server)) for server, op in pairs)
     return operator_actions.Change(changes, _retry_policy(block, names), waits(block), field.render())
@@ -86,7 +86,8 @@ def _transfer(block: Block, field: Field, names: Names) -> operator_actions.Tran
 
 
 def _join(block: Block, field: Field, names: Names) -> operator_actions.Join:
-    """`2`, or `{ids: [b1, b2], zones: [us, ap], voter: false}`."""
+    """Parse a `join` step, given as a count or as a mapping such as `{ids: [b1, b2], zones: [us, ap], voter: false}`.
+    """
     zones: tuple[str, ...] = ()
     member = True
     voter = True
@@ -131,7 +132,7 @@ def _restore(block: Block, field: Field, names: Names) -> operator_actions.Resto
 
 
 def _peers_json(_block: Block, field: Field, names: Names) -> PeersJson:
-    """`{node: survivor, voters: [survivor]}`."""
+    """Parse a `peers_json` step such as `{node: survivor, voters: [survivor]}`."""
     wish = field.block("'peers_json'", _PEERS_JSON)
     server = wish.need("node", names.selector, ALL)
     voters = wish.need("voters", names.several, (ALL,))
@@ -139,7 +140,10 @@ def _peers_json(_block: Block, field: Field, names: Names) -> PeersJson:
 
 
 def request(block: Block, field: Field, names: Names) -> operator_actions.Operator:
-    """`{node: n1, get: /v1/status/leader}`; the expected `status` and `body` are keys of the step."""
+    """Parse a request such as `{node: n1, get: /v1/status/leader}`.
+
+    The expected `status` and `body` come from `block`, because they are keys of the step itself.
+    """
     wish = field.block("'operator'", REQUEST)
     methods = [key for key in METHODS if key in wish]
     if len(methods) != 1:
@@ -162,7 +166,7 @@ def request(block: Block, field: Field, names: Names) -> operator_actions.Operat
 
 
 def _kept(field: Field, names: Names) -> tuple[tuple[str, str], ...]:
-    """`{lock: Lock.ID}`: a name for later steps, and the place of the value in the response."""
+    """Parse a mapping such as `{lock: Lock.ID}`, which binds names to values in the response for later steps."""
     return tuple((names.keep(name), path.text()) for name, path in field.pairs("'keep'", "{lock: Lock.ID}"))
 
 
@@ -181,7 +185,7 @@ def _body(field: Field, names: Names) -> Any:
 
 
 def _references(field: Field, text: str, names: Names) -> None:
-    """Every server and every value that `text` refers to must be known."""
+    """Check that every server and saved value referenced in `text` is defined."""
     for reference in REFERENCE.finditer(text):
         if not names.is_kept(reference[1]):
             names.known(field, reference[1])
@@ -190,7 +194,7 @@ def _references(field: Field, text: str, names: Names) -> None:
 
 
 def _servers(field: Field, names: Names) -> Selector:
-    """A selector, or `{id: n1}` as in the operator API."""
+    """Parse a selector, or the `{id: n1}` form that the operator API uses."""
     if field.is_mapping and len(field.node.value) == 1 and field.node.value[0][0].value in SERVER_KEYS:
         return names.selector(Field(field.node.value[0][1], field.noted))
     return names.selector(field)
@@ -210,7 +214,7 @@ _RETRY: Final = ("via", "within", "retry")
 
 
 class OperatorSteps(StepMethods):
-    """The steps that send requests to the operator API of a server."""
+    """Steps that send requests to a server's operator API."""
 
     @step(_remove, one_of(are.SELECTOR, *_BY_KEY), "as", *_RETRY)
     def remove(self, servers: Any, **beside: Any) -> None:
@@ -218,15 +222,19 @@ class OperatorSteps(StepMethods):
 
     @step(_leave, one_of(are.SELECTOR, *_BY_KEY), "as", *_RETRY)
     def leave(self, servers: Any, **beside: Any) -> None:
-        """Let servers leave: each hands over its leadership, is removed from the configuration, and stops."""
+        """Remove servers gracefully. Each server transfers leadership if needed, leaves the configuration, and stops.
+        """
 
     @step(_change, are.mapped(words(CHANGES)), "wait", *_RETRY)
     def change(self, wish: dict[str, Any], **beside: Any) -> None:
-        """Change the membership in one step, as in `{n2: non-voter, n3: remove}`: `voter`, `non-voter` or `remove`."""
+        """Make several membership changes in one step, as in `{n2: non-voter, n3: remove}`.
+
+        Each value is `voter`, `non-voter`, or `remove`.
+        """
 
     @step(_transfer, one_of(are.SERVER, *_BY_KEY), "as", "wait", *_RETRY)
     def transfer(self, servers: Any, **beside: Any) -> None:
-        """Transfer leadership to that server."""
+        """Transfer leadership to the selected server."""
 
     @step(_join, one_of(are.AMOUNT, an_object(_JOIN)), "as", *_RETRY)
     def join(self, servers: int | dict[str, Any], **beside: Any) -> None:
@@ -234,28 +242,31 @@ class OperatorSteps(StepMethods):
 
     @step(_promote, one_of(are.SELECTOR, an_object(_PROMOTE)), "as", *_RETRY)
     def promote(self, servers: Any, **beside: Any) -> None:
-        """Give non-voters a vote."""
+        """Promote non-voters to voters."""
 
     @step(_demote, one_of(are.SELECTOR, *_BY_KEY), "as", "wait", *_RETRY)
     def demote(self, servers: Any, **beside: Any) -> None:
-        """Turn voters into non-voters."""
+        """Demote voters to non-voters."""
 
     @step(_peers_json, an_object(_PEERS_JSON, required=("node", "voters")))
     def peers_json(self, wish: dict[str, Any]) -> None:
         """Write `peers.json` on stopped servers, as in `{node: X, voters: [X], non_voters: []}`.
 
-        It sets the members from their next start on, to recover from a lost majority. A server that is not listed must
-        not restart with its old disk: that would make two clusters, which is a violation.
+        Use this to recover from quorum loss. The file sets the membership the next time each server starts. Don't
+        restart an unlisted server with its old data. That would create two clusters, which is reported as a violation.
         """
 
     @step(_save, are.NAME, *_RETRY)
     def save(self, snapshot: str, **beside: Any) -> None:
-        """Save a snapshot of the cluster's state under this name."""
+        """Save a snapshot of the cluster's state under the given name."""
 
     @step(_restore, are.NAME, *_RETRY)
     def restore(self, snapshot: str, **beside: Any) -> None:
-        """Replace the cluster's state by a saved snapshot. Later writes are gone."""
+        """Restore the cluster's state from a saved snapshot. Writes made after the snapshot are lost."""
 
     @step(request, are.reference("request"), "status", "body", "keep", "within", "retry")
     def operator(self, wish: dict[str, Any], **beside: Any) -> None:
-        """Send any request to the operator API, and check the response. `keep` names values of it for later steps."""
+        """Send an arbitrary request to the operator API and check the response.
+
+        Use `keep` to save values from the response for later steps.
+        """

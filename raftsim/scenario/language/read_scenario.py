@@ -1,4 +1,4 @@
-"""Reads a whole scenario from its YAML document by passing each section to its reader."""
+"""Parse a complete scenario from a YAML document by passing each section to its parser."""
 
 from __future__ import annotations
 
@@ -30,9 +30,9 @@ from raftsim.scenario.language.schema import Schema, an_object, one_of, some
 from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.model.scenario_model import Cluster, Disks, Network, Scenario
 
-FILES: Final = (".yaml", ".yml", ".json", ".py")  # a scenario can also have a name that is no path
+FILES: Final = (".yaml", ".yml", ".json", ".py")  # a scenario's name isn't always a file path
 NAME = re.compile(r"[a-z0-9][a-z0-9-]{0,63}")
-CHOICE_KEYS: Final[dict[str, Schema]] = {  # of a value under `vary`
+CHOICE_KEYS: Final[dict[str, Schema]] = {  # keys of an entry in `vary`
     **{kind: {"type": "array", "minItems": 1} for kind in ("uniform", "choose", "subset")},
     "at_least": {"type": "integer"},
 }
@@ -81,7 +81,7 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
         background=block.get("background", lambda field: read_background.background(field, known), None),
         steps=need_unless_program("steps", lambda field: steps(field, known), ()),
         program=program,
-        # Read last, when every name is bound.
+        # Parse these last, after all names have been bound.
         always=block.get("always", lambda field: conditions(field, known), ()),
         expect=block.get("expect", lambda field: conditions(field, known, final=True), ()),
         machine=machine,
@@ -89,7 +89,7 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
 
 
 def schema() -> Schema:
-    """The JSON Schema of scenario files, as plain data."""
+    """Return the JSON Schema for scenario files as plain data."""
     looks = {"condition": condition_schema(final=True), "look": condition_schema(final=False)}
     step = one_of(*(verb.schema(name) for name, verb in VERBS.items()))
     return {
@@ -101,7 +101,7 @@ def schema() -> Schema:
 
 
 def headed(head: dict[str, Any], file: str, text: str = "", program: Callable[[Any], None] | None = None) -> Scenario:
-    """A scenario without steps, from the keys that a file has above them. Raises BadScenario."""
+    """Build a scenario without steps from a file's other top-level keys. Raises BadScenario if they're invalid."""
     noted = Notes()
     try:
         if "vary" in head:
@@ -116,11 +116,11 @@ def headed(head: dict[str, Any], file: str, text: str = "", program: Callable[[A
 
 
 def _nothing(_: Any) -> None:
-    """The program of a scenario whose steps are taken one by one."""
+    """Do nothing. This is the program for a scenario whose caller runs each step directly."""
 
 
 def folder_of(file: str) -> Path:
-    """The folder of a scenario, from which the path of its machine is found."""
+    """Return the scenario's directory, which its state machine path is relative to."""
     return Path(file).parent if file.endswith(FILES) else Path()
 
 
@@ -132,7 +132,7 @@ def _machine(field: Field, file: str) -> NamedMachine:
 
 
 def _zones_of_joining(field: Field) -> set[str]:
-    """The zones that `join` steps define. Mistakes in these steps are reported when the steps are read."""
+    """Return the zones that `join` steps introduce. Errors in those steps are reported later, when they're parsed."""
     zones: set[str] = set()
     if not field.is_sequence:
         return zones

@@ -1,4 +1,4 @@
-"""Reads selectors, such as `leader`, `follower:2` or `{zone: eu}`, from YAML."""
+"""Parse selectors such as `leader`, `follower:2`, and `{zone: eu}` from YAML."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ from raftsim.scenario.model.selectors import Selector
 
 
 def read_selector(field: Field, servers: frozenset[str], bound: frozenset[str]) -> Selector:
-    """`servers` and `bound`: the names of the servers, and those that earlier steps gave. Raises Mistake."""
+    """Parse a selector. Raises Mistake if it's invalid.
+
+    `servers` holds the server names, and `bound` holds the names that earlier steps bound with `as`.
+    """
     if field.is_mapping:
         return _by_key(field, servers, bound)
     known = servers | bound
@@ -41,7 +44,7 @@ def read_selector(field: Field, servers: frozenset[str], bound: frozenset[str]) 
 
 
 def member_of(name: str, bound: Collection[str]) -> Selector | None:
-    """The selector for one of the servers that a step named, as in `old.1`; None if `name` is no such name."""
+    """Return a selector for one member of a bound group, such as `old.1`, or None if `name` doesn't refer to one."""
     group, dot, number = name.partition(".")
     if dot and group in bound and re.fullmatch(r"\d{1,2}", number, re.ASCII):
         return selectors.member(group, int(number))
@@ -49,7 +52,7 @@ def member_of(name: str, bound: Collection[str]) -> Selector | None:
 
 
 def _by_key(field: Field, servers: frozenset[str], bound: frozenset[str]) -> Selector:
-    """`{others: X}` or `{zone: eu}`."""
+    """Parse a selector of the form `{others: X}` or `{zone: eu}`."""
     block = field.block("a selector", ("others", "zone"))
     if len(block.entries) != 1:
         raise field.problem("expected 'others' or 'zone'")

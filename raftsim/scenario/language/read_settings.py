@@ -1,6 +1,6 @@
-"""Reads the `settings` section, whose keys are the fields of `Settings` and `NodeSettings`.
+"""Parse the `settings` section, whose keys are the fields of `Settings` and `NodeSettings`.
 
-The keys of durations omit the suffix `_s`, because a duration includes its unit.
+Duration keys omit the `_s` suffix, because their values include a unit.
 """
 
 from __future__ import annotations
@@ -16,18 +16,18 @@ from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Field
 from raftsim.scenario.model.scenario_model import Cluster
 from raftsim.server.node_settings import NodeSettings
 
-ELSEWHERE: Final = (  # keys of `cluster`
+ELSEWHERE: Final = (  # configured in the `cluster` section instead
     "election_timeout_min_s",
     "election_timeout_max_s",
     "heartbeat_interval_s",
-    "first_autopilot",  # set by a step of an operator
+    "first_autopilot",  # set by an operator step
     "pre_vote",
     "check_quorum",
 )
 
 
 def settings(field: Field, cluster: Cluster) -> Cluster:
-    """The cluster with these settings. Raises Mistake, also if two settings contradict each other."""
+    """Return the cluster with these settings applied. Raises Mistake if they're invalid or conflict with each other."""
     block = field.block("'settings'", SETTINGS)
     changes: dict[type, dict[str, Any]] = {Settings: {}, NodeSettings: {}}
     for key, (of, name, read) in SETTINGS.items():

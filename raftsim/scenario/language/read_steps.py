@@ -1,4 +1,4 @@
-"""Reads the `steps` section. `VERBS` lists every step of the language."""
+"""Parse the `steps` section. `VERBS` lists every step in the language."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from raftsim.scenario.model.scenario_model import Step
 from raftsim.scenario.steps.run_phases import Repeat
 
 MAX_STEPS: Final = 200
-_SYNONYMS: Final = {  # words of the page and of other tools
+_SYNONYMS: Final = {  # terms from the web UI and other tools
     "freeze": "pause",
     "kill": "crash",
     "read": "get",
@@ -31,11 +31,11 @@ def _repeat(block: Block, field: Field, names: Names) -> Repeat:
 
 
 class ClusterSteps(BasicSteps, OperatorSteps, FaultSteps):
-    """All steps, as the methods of `Cluster`."""
+    """All steps, exposed as methods of `Cluster`."""
 
     @step(_repeat, are.AMOUNT, "steps")
     def repeat(self, count: int, **beside: Any) -> None:
-        """Take the list `steps` several times."""
+        """Run the steps in `steps` the given number of times."""
 
 
 VERBS: Final = verbs_of(ClusterSteps)
@@ -58,7 +58,7 @@ def steps(field: Field, names: Names) -> tuple[Step, ...]:
 
 
 def read_step(field: Field, names: Names) -> Step:
-    """One mapping. Raises Mistake."""
+    """Parse a single step from a mapping. Raises Mistake if it's invalid."""
     if not field.is_mapping or not field.node.value:
         raise field.problem(f"a step is a mapping such as 'crash: leader', got {field.show()}")
     keys = [Field(key, field.noted) for key, _ in field.node.value]
@@ -78,7 +78,7 @@ def read_step(field: Field, names: Names) -> Step:
 
 
 def _assume_names(field: Field, names: Names) -> None:
-    """Take the name that a broken step binds for bound, so that later steps with that name are no mistakes."""
+    """Treat the name in an invalid step's `as` key as bound, so that later uses of it don't cause more errors."""
     if not field.is_mapping:
         return
     for key, value in field.node.value:

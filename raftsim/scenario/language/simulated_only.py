@@ -1,4 +1,4 @@
-"""Finds the parts of a scenario that only a simulated cluster supports."""
+"""Find the features of a scenario that only work on a simulated cluster."""
 
 from __future__ import annotations
 
@@ -12,14 +12,15 @@ from raftsim.scenario.steps.fault_actions import Disk, Hold
 from raftsim.scenario.steps.final_checks import Watched
 from raftsim.scenario.steps.operator_actions import Join
 
-NOT_LIVE: Final = ("cut_power", "lie", "misdirect")  # faults of simulated disks only
+NOT_LIVE: Final = ("cut_power", "lie", "misdirect")  # faults that require a simulated disk
 
 
 def only_simulated(scenario: Scenario) -> list[str]:
-    """The keys of the scenario that real servers do not support."""
+    """Return the scenario's keys that live servers don't support."""
     keys = [f"disks.{key}" for key in scenario.disks.given if key == "save"]
     if not scenario.cluster.settings.stickiness:
-        keys.append("settings.stickiness")  # then milliseconds decide elections, and no real machine is that exact
+        # Without stickiness, elections come down to milliseconds, and real machines aren't that precise.
+        keys.append("settings.stickiness")
     if scenario.cluster.acl:
         keys.append("cluster.acl")
     for step in scenario.steps:
@@ -28,7 +29,7 @@ def only_simulated(scenario: Scenario) -> list[str]:
             keys.append(f"disk: {action.fault}")
         if isinstance(action, Join) and action.raft_protocol is not None:
             keys.append("join: raft_protocol")
-        # Each server counts the messages that it holds; there is no common count.
+        # Each server counts its own held messages, so a limit can't span multiple servers.
         if isinstance(action, Hold) and action.limit is not None and (not action.dst or action.dst[0] is ALL):
             keys.append("hold: a limit without one server in 'to'")
     checks = [step.action.conditions for step in scenario.steps if isinstance(step.action, Check)]

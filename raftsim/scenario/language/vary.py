@@ -1,6 +1,6 @@
-"""Reads the `vary` section, draws its values for each seed, and substitutes them for `$name`.
+"""Parse the `vary` section, choose its values for each seed, and substitute them for `$name` references.
 
-A file is checked with every extreme value, one name at a time, so that no seed can make it invalid.
+A file is validated against every extreme value, one variable at a time, so that no seed can make it invalid.
 """
 
 from __future__ import annotations
@@ -21,21 +21,28 @@ MAX_NAMES: Final = 16
 MAX_OPTIONS: Final = 16
 USE: Final = re.compile(r"\$([A-Za-z0-9_-]+)")
 AMOUNT: Final = re.compile(r"(\d{1,12}(?:\.\d{1,9})?)([a-z%]*)")
-FIXED: Final = ("vary", "nodes")  # the set of servers is the same for every seed
+FIXED: Final = ("vary", "nodes")  # every seed must use the same set of servers
 
 Values = Mapping[str, Any]  # name -> YAML node
 
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """`extremes`: the values with which a file is checked."""
+    """One entry in `vary`. The file is validated against each value in `extremes`."""
 
     extremes: tuple[Any, ...]
     draw: Callable[[Random], Any]
 
 
 def read_choices(field: Field) -> dict[str, Choice]:
-    """`{loss: {uniform: [0, 5%]}, size: {choose: [1, 64]}, chaos: {subset: [crash, pause], at_least: 1}}`."""
+    """Parse the `vary` section.
+
+    For example:
+
+        loss: {uniform: [0, 5%]}
+        size: {choose: [1, 64]}
+        chaos: {subset: [crash, pause], at_least: 1}
+    """
     pairs = field.pairs("'vary'", "{loss: {uniform: [0, 5%]}}")
     if len(pairs) > MAX_NAMES:
         raise field.problem(f"at most {MAX_NAMES} names can vary, got {len(pairs)}")
@@ -66,14 +73,14 @@ def _choice(field: Field) -> Choice:
 
 
 def _subset(node: Any, rng: Random, least: int) -> Any:
-    """A random number of the items, at least `least`, in their order."""
+    """Return a random subset of at least `min_count` items, in their original order."""
     count = rng.randint(least, len(node.value))
     chosen = set(rng.sample(range(len(node.value)), count))
     return _with(node, [item for place, item in enumerate(node.value) if place in chosen])
 
 
 def _uniform(field: Field, ends: list[Field]) -> Choice:
-    """A random amount between two amounts of the same unit. Whole numbers stay whole."""
+    """Parse a uniform range whose bounds have the same unit. Integer bounds produce integers."""
     amounts = [AMOUNT.fullmatch(end.word) for end in ends]
     low, high = amounts if len(amounts) == 2 else (None, None)
     if low is None or high is None or (low[2] != high[2] and float(low[1]) and float(high[1])):
@@ -93,7 +100,7 @@ def _uniform(field: Field, ends: list[Field]) -> Choice:
 
 
 def extremes(choices: Mapping[str, Choice]) -> Iterator[Values]:
-    """The first values of all names; then, for each name, every other extreme value."""
+    """Yield the first value of every variable, then each remaining extreme value, one variable at a time."""
     first = {name: choice.extremes[0] for name, choice in choices.items()}
     yield first
     for name, choice in choices.items():
@@ -105,7 +112,7 @@ def draw_values(choices: Mapping[str, Choice], seed: int) -> Values:
 
 
 def filled_in(root: Field, values: Values) -> Field:
-    """The document with values in place of `$name`. An unknown name is noted as a problem, and stays."""
+    """Substitute values for `$name` references in the document. Unknown names are reported and left unchanged."""
     return Field(_filled(root.node, values, root, fixed=False), root.noted)
 
 
@@ -124,7 +131,7 @@ def _filled(node: Any, values: Values, root: Field, *, fixed: bool) -> Any:
         root.noted.append(field.problem("who the servers are does not vary" if fixed else unknown).problem)
         return node
     value = copy(values[use[1]])
-    value.start_mark = node.start_mark  # mistakes are reported at the place of `$name`
+    value.start_mark = node.start_mark  # Report errors at the position of `$name`.
     return value
 
 

@@ -1,7 +1,8 @@
-"""Reads a YAML document node by node, and reports all mistakes of a file with their lines and columns.
+"""Read a YAML document node by node, collecting every error along with its line and column.
 
-A `Field` is one node. Its methods return the value or raise `Mistake`. A `Block` is a mapping; its `get` and `need`
-catch the mistake of one field, note it, and go on with a default, so that reading continues to the end of the file.
+A `Field` wraps one node. Its methods either return the parsed value or raise `Mistake`. A `Block` wraps a mapping. Its
+`get` and `require` methods catch a field's error, record it, and return a default, so that parsing can continue to the
+end of the file.
 """
 
 from __future__ import annotations
@@ -18,25 +19,28 @@ from raftsim.scenario.language.problems import Mistake, Problem, did_you_mean
 T = TypeVar("T")
 D = TypeVar("D")
 
-TIMEOUTS = "x"  # the unit for multiples of the shortest election timeout
+TIMEOUTS = "x"  # unit for multiples of the minimum election timeout
 DURATION = re.compile(r"(\d+(?:\.\d+)?)(us|ms|s|m|x)")
 SECONDS = {"us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0}
 MAX_DURATION_S = 3600.0
 NUMBER = re.compile(r"[+-]?\d+")
 BITS = {"kbit": 1e3, "mbit": 1e6, "gbit": 1e9}
-MAX_NUMBER = 1 << 40  # the limit for counts and sizes
-MAX_SHOWN = 40  # characters of a wrong value in its message
+MAX_NUMBER = 1 << 40  # upper limit for counts and sizes
+MAX_SHOWN = 40  # maximum number of characters to quote from an invalid value
 
 
 class Notes(list[Problem]):
-    """The problems of a file. `election_s`: the shortest election timeout, the unit of durations as in `0.5x`."""
+    """The problems found in a file.
+
+    `election_s` is the minimum election timeout, which is the unit for durations such as `0.5x`.
+    """
 
     election_s: float = 0.5
 
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """One YAML node and the list that takes its problems."""
+    """A YAML node, paired with the list that collects its problems."""
 
     node: Any
     noted: Notes
@@ -46,7 +50,7 @@ class Field:
         return Mistake(Problem(mark.line + 1, mark.column + 1, text))
 
     def note(self, text: str) -> None:
-        """Record a problem that does not stop the reading of this field."""
+        """Record a problem without aborting the parsing of this field."""
         self.noted.append(self.problem(text).problem)
 
     @property
@@ -55,7 +59,7 @@ class Field:
 
     @property
     def word(self) -> str:
-        """The text of a scalar, or the YAML of any other node."""
+        """The text of a scalar, or the YAML representation of any other node."""
         return str(self.node.value) if self.node.id == "scalar" else self.show()
 
     @property
@@ -75,11 +79,12 @@ class Field:
         return str(self.node.tag).rpartition(":")[2]
 
     def one_or_more(self) -> list[Field]:
-        """The elements of a list, or this field alone."""
+        """Return the elements of a list, or this field wrapped in a list."""
         return list(self.items("a list")) if self.is_sequence else [self]
 
     def block(self, what: str, known: Collection[str], aliases: Mapping[str, str] | None = None) -> Block:
-        """This mapping, with the keys in `known`. `aliases`: other words for some of the keys."""
+        """Parse this field as a mapping whose keys must be in `known`. `aliases` maps alternative names to those keys.
+        """
         if not self.is_mapping:
             raise self.problem(f"{what} must be a mapping of {', '.join(sorted(known))}, got {self.show()}")
         entries: dict[str, tuple[Field, Field]] = {}
@@ -95,7 +100,7 @@ class Field:
         return Block(self, entries)
 
     def pairs(self, what: str, example: str) -> list[tuple[Field, Field]]:
-        """The pairs of this mapping, with any keys. A repeated key is a problem."""
+        """Return the key-value pairs of a mapping with arbitrary keys. Duplicate keys are reported as problems."""
         if not self.is_mapping or not self.node.value:
             raise self.problem(f"{what} must be a mapping such as {example}, got {self.show()}")
         fields = [(Field(key, self.noted), Field(value, self.noted)) for key, value in self.node.value]
@@ -107,7 +112,7 @@ class Field:
         return fields
 
     def items(self, what: str) -> Iterator[Field]:
-        """The elements of this list."""
+        """Iterate over the elements of a list."""
         if not self.is_sequence:
             raise self.problem(f"{what} must be a list, got {self.show()}")
         return (Field(node, self.noted) for node in self.node.value)
@@ -125,7 +130,7 @@ class Field:
     def integer(self, low: int, high: int) -> int:
         if not self.is_integer:
             raise self.problem(f"expected a whole number, got {self.show()}")
-        # int() raises another exception for very long digit strings.
+        # int() would raise ValueError for a very long string of digits.
         value = int(self.node.value) if len(self.node.value) < 20 else high + 1
         if not low <= value <= high:
             raise self.problem(f"must be between {low} and {high}, got {self.show()}")
@@ -138,7 +143,7 @@ class Field:
         return word
 
     def duration_s(self) -> float:
-        """Seconds, from text as in `150ms`, `5s` or `1.5s`; `2x` is two election timeouts."""
+        """Parse a duration such as `150ms`, `5s`, or `1.5s` into seconds. `2x` means two election timeouts."""
         if self.node.id != "scalar":
             raise self.problem(f"expected a duration such as 150ms or 5s, got {self.show()}")
         match = DURATION.fullmatch(self.node.value)
@@ -152,7 +157,8 @@ class Field:
         return seconds
 
     def durations(self, *, ordered: bool = True) -> tuple[float, float]:
-        """Two durations as in `[150ms, 300ms]`. `ordered`: the first must not be longer."""
+        """Parse a pair of durations such as `[150ms, 300ms]`. If `ordered` is set, the first can't exceed the second.
+        """
         values = list(self.items("a pair of durations"))
         if len(values) != 2:
             raise self.problem(f"expected two durations such as [150ms, 300ms], got {self.show()}")
@@ -162,7 +168,7 @@ class Field:
         return low, high
 
     def bytes_per_s(self) -> float:
-        """Bytes a second, from a bandwidth in bits as in `20mbit`."""
+        """Parse a bandwidth in bits per second, such as `20mbit`, into bytes per second."""
         text = str(self.node.value) if self.node.id == "scalar" else ""
         match = re.fullmatch(r"(\d{1,6}(?:\.\d{1,6})?)(kbit|mbit|gbit)", text)
         if match is None or not float(match[1]):
@@ -170,7 +176,7 @@ class Field:
         return float(match[1]) * BITS[match[2]] / 8
 
     def number(self, low: float, high: float) -> float:
-        """A number as in 1.02."""
+        """Parse a decimal number such as 1.02."""
         text = str(self.node.value) if self.node.id == "scalar" else ""
         value = float(text) if re.fullmatch(r"\d{1,9}(\.\d{1,9})?", text) else -1.0
         if not low <= value <= high:
@@ -178,7 +184,7 @@ class Field:
         return value
 
     def share(self) -> float:
-        """A probability from 0 to 1, or text as in `5%`."""
+        """Parse a probability, written as a number from 0 to 1 or as a percentage such as `5%`."""
         text = str(self.node.value) if self.node.id == "scalar" else ""
         match = re.fullmatch(r"(\d+(?:\.\d+)?)(%?)", text)
         value = float(match[1]) / (100 if match[2] else 1) if match else -1.0
@@ -187,21 +193,21 @@ class Field:
         return value
 
     def plain(self) -> Any:
-        """The value as plain data, as in JSON."""
+        """Convert the value to plain, JSON-compatible data."""
         if self.is_mapping:
             return {Field(key, self.noted).word: Field(value, self.noted).plain() for key, value in self.node.value}
         if self.is_sequence:
             return [item.plain() for item in self.items("a list")]
         try:
             value = yaml_scalar(self._kind, str(self.node.value))
-        except ValueError:  # also for more digits than Python converts
+        except ValueError:  # also raised if the number exceeds Python's digit limit
             raise self.problem(f"expected a number, got {self.show()}") from None
         if isinstance(value, float) and not isfinite(value):
             raise self.problem(f"JSON has no such number: {self.show()}")
         return value
 
     def show(self) -> str:
-        """The value for a message: short and on one line."""
+        """Format the value for an error message, truncated and on one line."""
         if self.node.id == "scalar" and self._kind == "str":
             quoted = f'"{self.node.value}"'
         else:
@@ -209,7 +215,7 @@ class Field:
         return quoted if len(quoted) <= MAX_SHOWN else quoted[:MAX_SHOWN] + "..."
 
     def render(self) -> str:
-        """The value as YAML on one line."""
+        """Format the value as single-line YAML."""
         return _render(self.node)
 
 
@@ -223,7 +229,7 @@ def _render(node: Any) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """A mapping with known keys. If a value cannot be read, its problem is noted and the default is used."""
+    """A mapping with a fixed set of keys. If a value is invalid, the problem is recorded and the default is used."""
 
     field: Field
     entries: dict[str, tuple[Field, Field]]
@@ -242,7 +248,7 @@ class Block:
             return default
 
     def need(self, name: str, read: Callable[[Field], T], default: D) -> T | D:
-        """As `get`, but a missing key is a problem too."""
+        """Like `get`, but also report a problem if the key is missing."""
         if name not in self.entries:
             self.field.note(f"{name!r} is missing")
         return self.get(name, read, default)

@@ -1,6 +1,6 @@
-"""Scenario files as plain data, and the YAML text of such data.
+"""Convert scenario files to and from plain data.
 
-Functions that change a document return a new one and leave the old one as it is.
+Functions that modify a document return a new copy and leave the original unchanged.
 """
 
 from __future__ import annotations
@@ -20,22 +20,22 @@ from raftsim.trace.sentences import printable
 Document = dict[str, Any]
 Step = dict[str, Any]
 
-ORDER: Final = tuple(key for key in KEYS if key != "paper")  # a shrunk failure no longer shows the case of the paper
+ORDER: Final = tuple(key for key in KEYS if key != "paper")  # a shrunk failure no longer illustrates the paper
 _PLAIN: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_./%-]*(?: [A-Za-z0-9_./%()-]+)*")
-# YAML would read these as other types than text: also dates, 1_000 and 0x1f
+# YAML wouldn't read these as strings. The pattern also covers dates and numbers such as 1_000 and 0x1f.
 _WORDS: Final = re.compile(r"(?i:true|false|null|yes|no|on|off)|[0-9][0-9_.eE+-]*|0[box][0-9a-fA-F_]*")
-_FIXED: Final = (1e-9, 1e16)  # numbers between these are written without an exponent
+_FIXED: Final = (1e-9, 1e16)  # numbers in this range are written without an exponent
 _UNITS: Final = tuple(sorted(SECONDS.items(), key=lambda unit: unit[1]))
 
 
 def read(text: str) -> Any:
-    """The plain data of YAML text: of a whole scenario, or of one value. Raises Mistake."""
+    """Parse a whole scenario or a single YAML value into plain data. Raises Mistake if it's invalid."""
     root = compose(text)
     return None if root is None else Field(root, Notes()).plain()
 
 
 def write(document: Document, comment: Iterable[str] = ()) -> str:
-    """The YAML text of a scenario, with the lines of `comment` above it."""
+    """Format a scenario as YAML, with the lines of `comment` as a header comment."""
     lines = [f"# {printable(line)}".rstrip() for line in comment]
     for key in ORDER:
         value = document.get(key)
@@ -53,7 +53,7 @@ def verb_of(step: Step) -> str:
 
 
 def flow(value: Any) -> str:
-    """A value as YAML on one line."""
+    """Format a value as single-line YAML."""
     if isinstance(value, dict):
         return "{" + ", ".join(f"{flow(key)}: {flow(item)}" for key, item in value.items()) + "}"
     if isinstance(value, list):
@@ -70,7 +70,7 @@ def flow(value: Any) -> str:
 
 
 def _quoted(text: str) -> str:
-    """Text in double quotes. YAML refuses some control characters, and reads others as line ends."""
+    """Double-quote a string, escaping the control characters that YAML rejects or treats as line breaks."""
     return "".join(_escaped(char) for char in json.dumps(text, ensure_ascii=False))
 
 
@@ -83,7 +83,10 @@ def _escaped(char: str) -> str:
 
 
 def duration(seconds: float) -> str:
-    """A duration as in `150ms`: exact to the microsecond, in the largest unit that needs at most 3 decimals."""
+    """Format a duration such as `150ms`.
+
+    The result is accurate to the microsecond and uses the largest unit that needs at most 3 decimal places.
+    """
     micros = max(1, round(seconds * 1e6))
     for unit, size in reversed(_UNITS):
         amount = micros / round(size * 1e6)
@@ -93,7 +96,7 @@ def duration(seconds: float) -> str:
 
 
 def scalars(value: Any) -> Iterator[Any]:
-    """Every scalar in a value, including keys."""
+    """Yield every scalar in a value, including mapping keys."""
     if isinstance(value, dict):
         for key, item in value.items():
             yield key
@@ -106,9 +109,9 @@ def scalars(value: Any) -> Iterator[Any]:
 
 
 def with_steps(document: Document, steps: Iterable[Step]) -> Document:
-    """The document with these steps only.
+    """Return a copy of the document with only the given steps.
 
-    Steps and conditions that use a name are dropped if no remaining step binds it.
+    Any step or condition that uses a name is dropped if no remaining step binds that name.
     """
     named = {step["as"] for step in document["steps"] if "as" in step}
     bound: set[str] = set()
@@ -128,7 +131,7 @@ def with_steps(document: Document, steps: Iterable[Step]) -> Document:
 
 
 def _set(document: Document, key: str, value: Any) -> Document:
-    """The document with that value, or without the key if the value is empty."""
+    """Return a copy of the document with `key` set to `value`, or without `key` if the value is empty."""
     rest = {name: item for name, item in document.items() if name != key}
     return {**rest, key: value} if value else rest
 

@@ -1,4 +1,4 @@
-"""Parses YAML text into nodes that keep their lines and columns."""
+"""Parse YAML text into nodes that retain their line and column numbers."""
 
 from __future__ import annotations
 
@@ -14,7 +14,10 @@ _PAIR: Final = re.compile("[\ud800-\udbff][\udc00-\udfff]")
 
 
 def compose(text: str) -> Any:
-    """The root node of the one YAML document in `text`, None for empty text. Raises Mistake."""
+    """Return the root node of the single YAML document in `text`, or None if it's empty.
+
+    Raises Mistake if the YAML is malformed.
+    """
     try:
         root = compose_yaml(text, "a scenario", MAX_DEPTH)
     except Unreadable as error:
@@ -25,9 +28,9 @@ def compose(text: str) -> Any:
 
 
 def _mend(node: Any) -> None:
-    """Mend two results of the parser in this node and all below it."""
+    """Work around two parser quirks in this node and its descendants."""
     if node.id == "scalar":
-        # Decode `\ud83d\ude00` to one character, as in JSON. YAML reads it as two.
+        # Decode `\ud83d\ude00` as a single character, as JSON does. YAML reads it as two.
         node.value = _PAIR.sub(lambda pair: pair[0].encode("utf-16", "surrogatepass").decode("utf-16"), node.value)
     elif node.id == "sequence":
         for item in node.value:
@@ -35,6 +38,7 @@ def _mend(node: Any) -> None:
     else:
         for key, value in node.value:
             if value.id == "scalar" and not value.value and value.style is None:
-                value.start_mark = key.end_mark  # the parser places it at the next token, often in another line
+                # The parser positions an empty value at the next token, which is often on another line.
+                value.start_mark = key.end_mark
             _mend(key)
             _mend(value)
