@@ -50,7 +50,7 @@ def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scena
     """
     typed = _steps(text)
     if not typed:
-        raise BadScenario("-do", [Problem(1, 1, "there is no step")])
+        raise BadScenario("-do", [Problem(1, 1, "no steps specified")])
     cluster = parse(head if head.endswith(_WAIT) else head + _WAIT, "").cluster
     translator = Translator(cluster.names, cluster.down, cluster.zone_of)
     lines = []
@@ -114,7 +114,7 @@ def _continues(step: str, line: str) -> bool:
 def _problem(text: str, column: int, step: str, message: str) -> Problem:
     """Build a Problem for the step that starts at `column` of `text`."""
     if _is_several(step):
-        message = "';' separates steps, as in 'stop n2; start n2'"
+        message = "use ';' to separate steps, as in 'stop n2; start n2'"
     before = text[: column - 1]
     return Problem(before.count("\n") + 1, column - 1 - before.rfind("\n"), message)
 
@@ -173,9 +173,9 @@ def _added(words: list[str]) -> dict[str, Any]:
     at = words.index("zone") if "zone" in words else len(words)
     names, zones = words[:at], words[at + 1 :]
     if not names:
-        raise Mistake(Problem(1, 1, "'add' needs the name of a server"))
+        raise Mistake(Problem(1, 1, "'add' requires a server name"))
     if at < len(words) and len(zones) not in (1, len(names)):
-        raise Mistake(Problem(1, 1, "'zone' needs the name of one zone, or of one for each server"))
+        raise Mistake(Problem(1, 1, "'zone' requires either a single zone name or one per server"))
     if len(zones) == 1:
         zones *= len(names)
     join: dict[str, Any] = {"ids": names}

@@ -48,12 +48,12 @@ def text_of(file: str) -> str:
     """Return the contents of a file. Raises BadScenario if it can't be read."""
     try:
         if os.stat(file).st_size > MAX_BYTES:
-            raise BadScenario(file, [Problem(1, 1, f"larger than {MAX_BYTES >> 10} KiB")])
+            raise BadScenario(file, [Problem(1, 1, f"the file is larger than {MAX_BYTES >> 10} KiB")])
         return with_plain_line_ends(decode_text(Path(file).read_bytes()))
     except UnicodeDecodeError as error:
-        raise BadScenario(file, [Problem(1, 1, f"not UTF-8 text: {error.reason} at byte {error.start}")]) from None
+        raise BadScenario(file, [Problem(1, 1, f"invalid UTF-8: {error.reason} at byte {error.start}")]) from None
     except OSError as error:
-        raise BadScenario(file, [Problem(1, 1, f"cannot be read: {error.strerror}")]) from None
+        raise BadScenario(file, [Problem(1, 1, f"can't read the file: {error.strerror}")]) from None
 
 
 def parse(text: str, file: str, seed: int | None = None) -> Scenario:

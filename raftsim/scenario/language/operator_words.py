@@ -15,7 +15,7 @@ STEPS: Final[Mapping[str, tuple[str, ...]]] = {  # shorthand -> expansion; upper
     "wait TIME": ("run TIME",),
 }
 NO_STEPS: Final = {
-    "drain": "'drain' moves work away from clients, and changes nothing between the servers: leave it out",
+    "drain": "'drain' moves work off client nodes and doesn't affect the servers, so you can omit it",
 }
 WORDS: Final = frozenset({*(form.split()[0] for form in STEPS), *NO_STEPS})
 _ENDS: Final = frozenset({"stop", "crash", "wipe", "leave", "disk"})
@@ -85,7 +85,7 @@ class Translator:
         servers.
         """
         if not values:
-            raise ValueError(f"'{verb}' needs the name of a server")
+            raise ValueError(f"'{verb}' requires a server name")
         are_names = self._names.issuperset(values)
         already_down = self._down.issuperset(values) if are_names else bool(self._down)
         if verb == "restart" and (self._unsure or already_down):
@@ -123,4 +123,4 @@ def harmless_hint(word: str, verbs: Collection[str]) -> str:
     near = get_close_matches(word, known, n=1, cutoff=0.6)
     if near and near[0] not in _HARMFUL:
         return f" (did you mean {near[0]!r}?)"
-    return f" (known: {', '.join(known)})"
+    return f" (choose from: {', '.join(known)})"

@@ -46,4 +46,4 @@ def did_you_mean(word: str, known: Collection[str]) -> str:
     near = get_close_matches(word, sorted(known), n=1, cutoff=0.5)
     if near:
         return f" (did you mean {near[0]!r}?)"
-    return f" (known: {', '.join(sorted(known))})" if known else " (there is none)"
+    return f" (choose from: {', '.join(sorted(known))})" if known else " (none defined so far)"

@@ -22,15 +22,19 @@ def program(text: str, file: str) -> Scenario:
     try:
         exec(compile(text, file, "exec"), module)
     except SyntaxError as error:
-        raise BadScenario(file, [Problem(error.lineno or 1, error.offset or 1, f"not Python: {error.msg}")]) from None
-    except (Exception, SystemExit) as error:  # noqa: BLE001 - whatever a program does
+        raise BadScenario(
+            file, [Problem(error.lineno or 1, error.offset or 1, f"invalid Python: {error.msg}")]
+        ) from None
+    except (Exception, SystemExit) as error:  # noqa: BLE001 - user code can raise anything
         raise BadScenario(file, [Problem(line_in(file, error), 1, error_text(error))]) from None
     play = module.get("scenario")
     head = module.get("HEAD", {})
     if not callable(play):
-        raise BadScenario(file, [Problem(1, 1, "a program needs a function 'scenario', which is given the cluster")])
+        raise BadScenario(
+            file, [Problem(1, 1, "a Python scenario must define a function 'scenario' that takes the cluster")]
+        )
     if isgeneratorfunction(play) or iscoroutinefunction(play) or isasyncgenfunction(play):
-        problem = "'scenario' must be a function without 'async' and 'yield', or its steps are not taken"
+        problem = "'scenario' can't use 'async' or 'yield', because its steps would never run"
         raise BadScenario(file, [Problem(play.__code__.co_firstlineno, 1, problem)])
     if not isinstance(head, dict):
         raise BadScenario(file, [Problem(1, 1, "'HEAD' must be a dictionary, such as {'cluster': {'nodes': 5}}")])

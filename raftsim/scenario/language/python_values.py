@@ -49,7 +49,7 @@ def _node(value: Any, place: Place) -> Node:
             return Node("scalar", "str", value, place)
         case None:
             return Node("scalar", "null", "", place)
-    raise TypeError(f"a scenario is made of text, numbers, lists and dictionaries, got {type(value).__name__}")
+    raise TypeError(f"scenario values must be strings, numbers, lists, or dictionaries, got {type(value).__name__}")
 
 
 def _decimal(value: float) -> str:

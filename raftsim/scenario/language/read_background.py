@@ -23,7 +23,7 @@ def background(field: Field, names: Names) -> Background:
     block = field.block("'background'", BACKGROUND_KEYS)
     on_menu = tuple(kind for kind in MENU if kind in block)
     if not on_menu:
-        raise field.problem(f"'background' needs a fault at least: {', '.join(MENU)}")
+        raise field.problem(f"'background' requires at least one fault (choose from: {', '.join(MENU)})")
     picked = block.get("pick", lambda value: tuple(item.choice(on_menu) for item in value.one_or_more()), on_menu)
     menu = [block.get(kind, partial(_chance, kind, names=names), None) for kind in picked]
     return Background(

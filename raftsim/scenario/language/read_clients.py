@@ -49,12 +49,12 @@ CLAUSE_KEYS: Final = {  # keys allowed in conditions
 def clients(field: Field, names: Names) -> tuple[ClientGroup, ...]:
     groups = [_group(item, names) for item in field.items("'clients'")]
     if not 0 < len(groups) <= MAX_GROUPS:
-        raise field.problem(f"expected 1 to {MAX_GROUPS} groups of clients, got {len(groups)}")
+        raise field.problem(f"expected 1 to {MAX_GROUPS} client groups, got {len(groups)}")
     return tuple(groups)
 
 
 def _group(field: Field, names: Names) -> ClientGroup:
-    block = field.block("a group of clients", KEYS)
+    block = field.block("a client group", KEYS)
     keys = block.get("keys", lambda value: value.integer(1, MAX_KEYS), 4)
     retry = block.get("retry", lambda value: value.choice(("same_id", "none")), "none")
     return ClientGroup(
@@ -73,14 +73,14 @@ def _mix(field: Field, keys: int) -> Mix:
     block = field.block("'mix'", MIX)
     shares = {name: block.get(key, lambda value: value.number(0, 1000), 0.0) for key, name in MIX.items()}
     if not any(shares.values()) and not field.noted:
-        raise field.problem("'mix' must have something to do in it, such as {put: 5, get: 5}")
+        raise field.problem("'mix' requires at least one operation, as in {put: 5, get: 5}")
     return Mix(PREFIX, keys, **shares)
 
 
 def _rate(field: Field) -> float:
     match = RATE.fullmatch(str(field.node.value)) if field.node.id == "scalar" else None
     if match is None or not 0 < float(match[1]) <= MAX_RATE:
-        raise field.problem(f"expected a rate such as 20/s, at most {MAX_RATE}/s, got {field.show()}")
+        raise field.problem(f"expected a rate such as 20/s (maximum {MAX_RATE}/s), got {field.show()}")
     return float(match[1])
 
 
@@ -94,7 +94,9 @@ def client_clauses(block: Block, names: Names) -> list[Clause]:
     client = block.get("client", names.client, None)
     if "client" in block:
         if "acked" not in block:
-            block.entries["client"][0].note("'client' needs 'acked': how many answers?")
+            block.entries["client"][0].note(
+                "'client' requires 'acked' to specify the number of acknowledged operations"
+            )
         clauses.append(block.get("acked", lambda value: Acked(client or "", comparison(value), since), None))
     clauses.append(block.get("elections", lambda value: Elections(_at_most(value), since), None))
     clauses.append(block.get("unavailable", lambda value: _unavailable(value, names), None))
@@ -113,7 +115,7 @@ def _unavailable(field: Field, names: Names) -> Clause:
     block = field.block("'unavailable'", _UNAVAILABLE)
     client = block.need("client", names.client, "")
     if "min" not in block and "max" not in block:
-        field.note("'unavailable' needs 'min' or 'max', such as {client: app, max: 1s}")
+        field.note("'unavailable' requires 'min' or 'max', as in {client: app, max: 1s}")
     least = block.get("min", Field.duration_s, 0.0)
     greatest = block.get("max", Field.duration_s, inf)
     return Unavailable(client, least, greatest, block.get("since", names.mark, None))
@@ -123,7 +125,9 @@ def _latency(field: Field, names: Names) -> Clause:
     block = field.block("'latency'", _LATENCY)
     given = [key for key in SHARES if key in block]
     if len(given) != 1:
-        raise field.problem(f"'latency' has one of {', '.join(SHARES)}, got {field.show()}")
+        raise field.problem(
+            f"'latency' requires exactly one percentile (choose from: {', '.join(SHARES)}), got {field.show()}"
+        )
     client = block.need("client", names.client, "")
     since = block.get("since", names.mark, None)
     (name,) = given

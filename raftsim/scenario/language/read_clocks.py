@@ -32,5 +32,5 @@ def _drift(field: Field) -> float:
     match = DRIFT.fullmatch(field.word)
     drift = float(match[1]) * PARTS[match[2]] if match else 1.0
     if abs(drift) > MAX_DRIFT:
-        raise field.problem(f"expected a drift such as 100ppm or -1%, at most {MAX_DRIFT:.0%}, got {field.show()}")
+        raise field.problem(f"expected a drift such as 100ppm or -1% (maximum {MAX_DRIFT:.0%}), got {field.show()}")
     return drift

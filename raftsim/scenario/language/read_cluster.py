@@ -91,7 +91,7 @@ def read_cluster(field: Field, of_twin: Mapping[str, str]) -> Cluster:
             fast_failover=not leases,
         )
     except ValueError:
-        raise field.problem("the heartbeat must be shorter than the shortest election timeout") from None
+        raise field.problem("the heartbeat interval must be shorter than the minimum election timeout") from None
     node_settings = block.get("snapshot", _snapshot, NodeSettings())
     if product.has_autopilot and all(node.voter for node in nodes):  # some non-voters must not be promoted
         # Real products contact followers more often than their heartbeat interval, but a simulated leader only has
@@ -165,21 +165,23 @@ def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:
             up=block.get("up", _is_up, default=True),
         )
         if node.identity.id and raft_protocol == 2:
-            block.entries["raft_id"][1].note("'raft_id' needs 'raft_protocol: 3': in 2 the id is the address")
+            block.entries["raft_id"][1].note(
+                "'raft_id' requires 'raft_protocol: 3', because protocol 2 uses the address as the ID"
+            )
         for key, value in {"id": node.name, "raft_id": node.identity.id, "address": node.identity.address}.items():
             if value and (key, value) in given:
-                block.entries[key][1].note(f"{value!r} is there twice")
+                block.entries[key][1].note(f"{value!r} is used by more than one server")
             given.add((key, value))
         nodes.append(node)
     if not any(node.voter for node in nodes):
-        field.note("one server at least needs a vote")  # Don't raise, so the steps can still be parsed.
+        field.note("at least one server must be a voter")  # Don't raise, so the steps can still be parsed.
     return tuple(nodes)
 
 
 def _leader(field: Field, nodes: Collection[_Node]) -> str:
     name = field.text()
     if not any(node.name == name and node.voter and node.up for node in nodes):
-        raise field.problem(f"the leader must be a server with a vote that is up, got {field.show()}")
+        raise field.problem(f"the leader must be a voter and must be up, got {field.show()}")
     return name
 
 
@@ -196,7 +198,7 @@ def _is_up(field: Field) -> bool:
 def _raft_id(field: Field) -> str:
     id = field.text()
     if not is_uuid(id):
-        raise field.problem(f"in raft protocol 3 an id is a UUID, got {field.show()}")
+        raise field.problem(f"a server ID must be a UUID in Raft protocol 3, got {field.show()}")
     return id
 
 
@@ -212,12 +214,14 @@ def _address(field: Field) -> str:
 def _server(field: Field) -> str:
     name = field.text()
     if not bound_names.NAME.fullmatch(name) or name in selectors.WORDS:
-        raise field.problem(f"a server's name begins with a letter and means nothing else, got {field.show()}")
+        raise field.problem(
+            f"a server name must start with a letter and can't be a selector keyword, got {field.show()}"
+        )
     return name
 
 
 def _zone(field: Field) -> str:
     zone = field.text()
     if not ZONE.fullmatch(zone):
-        raise field.problem(f"a zone's name is made of a-z and 0-9, got {field.show()}")
+        raise field.problem(f"a zone name can only contain a-z and 0-9, got {field.show()}")
     return zone

@@ -23,7 +23,7 @@ def comparison(field: Field) -> Comparison:
     match = COMPARISON_PATTERN.fullmatch(str(field.node.value)) if field.node.id == "scalar" else None
     if match is None:
         known = ", ".join(OPERATORS)
-        raise field.problem(f'expected a whole number or a comparison such as ">= 20" ({known}), got {field.show()}')
+        raise field.problem(f'expected an integer or a comparison such as ">= 20" ({known}), got {field.show()}')
     return Comparison(match[1] or "==", int(match[2]))
 
 
@@ -35,5 +35,5 @@ def number(field: Field, names: Names) -> Comparison | Relative:
     sign, server, name, plus_or_minus, by = match.groups()
     name = ALIASES.get(name, name)
     if name not in NUMBERS:
-        raise field.problem(f"a server has no number {name!r}{did_you_mean(name, NUMBERS)}")
+        raise field.problem(f"unknown server field {name!r}{did_you_mean(name, NUMBERS)}")
     return Relative(sign or "==", names.steady_called(field, server), name, int(f"{plus_or_minus or ''}{by or 0}"))

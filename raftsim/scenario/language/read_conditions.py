@@ -55,12 +55,12 @@ def condition(field: Field, names: Names, *, final: bool = False, unchanged: boo
     block = field.block("a condition", (*KEYS, *FINAL_CHECK_KEYS), ALIASES)
     if not final:
         for key in sorted(set(FINAL_CHECK_KEYS) & set(block.entries)):
-            block.entries[key][0].note(f"{key!r} belongs to 'check' and 'expect'")
+            block.entries[key][0].note(f"{key!r} is only allowed in 'check' and 'expect'")
     server = block.get("node", names.steady, None)
     clauses = [*_leader(block, names), *_role(block, server), *_converged(block), *_held(block, names)]
     clauses += client_clauses(block, names)
     if "acked" in block and "client" not in block and not final:
-        block.entries["acked"][0].note("'acked' needs 'client' here: whose answers?")
+        block.entries["acked"][0].note("'acked' requires 'client' in this step, to specify a client group")
     wishes = []
     for name in NUMBERS:
         clause = block.get(name, _number(name, server, names, unchanged=unchanged), None)
@@ -70,7 +70,7 @@ def condition(field: Field, names: Names, *, final: bool = False, unchanged: boo
             clauses.append(clause)
     final_checks = final_checks_of(block, server, names) if final else []
     if not (clauses or wishes or final_checks or field.noted):
-        raise field.problem("a condition must say something")
+        raise field.problem("a condition must have something to check")
     return Condition(field.render(), field.line, tuple(clauses), tuple(wishes), tuple(final_checks))
 
 
@@ -78,7 +78,7 @@ def _leader(block: Block, names: Names) -> list[Clause]:
     without = block.get("not", lambda field: tuple(names.steady(item) for item in field.items("'not'")), ())
     word = block.get("leader", Field.text, None)
     if without and word != "one":
-        block.entries["not"][0].note("'not' belongs to 'leader: one'")
+        block.entries["not"][0].note("'not' is only allowed with 'leader: one'")
     if word == "one":
         return [model.OneLeader(without)]
     if word == "none":
@@ -93,7 +93,7 @@ def _role(block: Block, server: Selector | None) -> list[Clause]:
         return []
     if server is None:
         if "node" not in block:
-            block.entries["role"][0].note("'role' needs 'node': whose role?")
+            block.entries["role"][0].note("'role' requires 'node' to specify a server")
         return []
     return [model.Role(server, roles)]
 
@@ -101,7 +101,7 @@ def _role(block: Block, server: Selector | None) -> list[Clause]:
 def _converged(block: Block) -> list[Clause]:
     wished = block.get("converged", Field.boolean, None)
     if wished is False:
-        block.entries["converged"][1].note("only 'converged: true' can be asked for")
+        block.entries["converged"][1].note("'converged' only accepts true")
     return [model.Converged()] if wished else []
 
 
@@ -124,7 +124,9 @@ def _number(
         if field.node.value != "unchanged":
             return Number(server, name, number(field, names))
         if not unchanged:
-            raise field.problem("'unchanged' belongs to 'throughout', where a step has a beginning to compare with")
+            raise field.problem(
+                "'unchanged' is only allowed in 'throughout', where it refers to the value at the start of the step"
+            )
         return Unchanged(server, name)
 
     return read

@@ -45,7 +45,7 @@ def _hold(block: Block, field: Field, names: Names) -> fault_actions.Hold:
     wish = field.block("'hold'", _HOLD)
     bind = block.get("as", names.new_hold, None)
     if "as" not in block:
-        block.field.note("'hold' needs 'as': what would 'deliver' speak of?")
+        block.field.note("'hold' requires 'as', so that steps such as 'deliver' can refer to it")
     return fault_actions.Hold(
         kinds=wish.get("kind", lambda value: tuple(item.choice(KINDS) for item in value.one_or_more()), None),
         src=wish.get("from", names.several, None),
@@ -66,7 +66,9 @@ def _release(verb: str) -> Callable[[Block, Field, Names], fault_actions.Release
         count = block.get("count", _count, None)
         newest = block.get("which", lambda value: value.choice(("oldest", "newest")) == "newest", default=False)
         if "which" in block and "count" not in block:
-            block.entries["which"][0].note("'which' needs 'count': without it all are meant")
+            block.entries["which"][0].note(
+                "'which' requires 'count', because the step otherwise applies to all held messages"
+            )
         return fault_actions.Release(verb, names.hold(field), count, newest)
 
     return read
@@ -81,7 +83,9 @@ def _link(_block: Block, field: Field, names: Names) -> fault_actions.Link:
     clog_s = wish.get("clog", Field.duration_s, None)
     given = [bool(changed), cut, clog_s is not None]
     if given.count(True) != 1 and not field.noted:
-        raise field.problem(f"'link' is either 'cut', or 'clog', or what it is like{did_you_mean('', LINK)}")
+        raise field.problem(
+            f"'link' requires exactly one of 'cut', 'clog', or a set of link properties{did_you_mean('', LINK)}"
+        )
     return fault_actions.Link(src, dst, text=field.render(), changes=changed, cut=cut, clog_s=clog_s)
 
 
@@ -90,7 +94,7 @@ def _partition(_block: Block, field: Field, names: Names) -> fault_actions.Parti
         return fault_actions.Partition((), field.choice(SHAPES), field.word)
     groups = tuple(names.several(item) for item in field.items("'partition'"))
     if len(groups) < 2:
-        raise field.problem(f"expected two groups or more, such as [[n1, n2], [n3]], got {field.show()}")
+        raise field.problem(f"expected at least two groups, such as [[n1, n2], [n3]], got {field.show()}")
     return fault_actions.Partition(groups, "", field.render())
 
 
@@ -99,7 +103,7 @@ def _disk(block: Block, field: Field, names: Names) -> fault_actions.Disk:
     server = wish.need("node", names.selector, ALL)
     given = [key for key in wish.entries if key in DISK]
     if len(given) != 1:
-        raise field.problem(f"'disk' has one fault{did_you_mean('', DISK)}, got {field.show()}")
+        raise field.problem(f"'disk' requires exactly one fault{did_you_mean('', DISK)}, got {field.show()}")
     value = wish.get(given[0], DISK[given[0]][0], None)
     return fault_actions.Disk(server, given[0], value, field.render(), names.bind(block))
 
@@ -107,7 +111,7 @@ def _disk(block: Block, field: Field, names: Names) -> fault_actions.Disk:
 def _clock(_block: Block, field: Field, names: Names) -> fault_actions.Clock:
     wish = field.block("'clock'", _CLOCK)
     if "rate" not in wish and "jump" not in wish:
-        raise field.problem(f"'clock' needs 'rate' or 'jump', got {field.show()}")
+        raise field.problem(f"'clock' requires 'rate' or 'jump', got {field.show()}")
     server = wish.need("node", names.selector, ALL)
     rate = wish.get("rate", lambda value: value.number(0.001, MAX_RATE), None)
     return fault_actions.Clock(server, rate, wish.get("jump", Field.duration_s, 0.0), field.render())
@@ -122,7 +126,7 @@ def _slow(block: Block, field: Field, names: Names) -> fault_actions.Slow:
 
 def _true(field: Field) -> bool:
     if not field.boolean():
-        raise field.problem("only 'true' has a meaning here")
+        raise field.problem("this key only accepts true")
     return True
 
 
@@ -196,8 +200,7 @@ class FaultSteps(StepMethods):
 
     @step(for_servers(fault_actions.Pause), are.SELECTOR, "as")
     def pause(self, servers: Any, **beside: Any) -> None:
-        """Pause servers. Their incoming messages queue up, their timers fire late, and they don't report their status.
-        """
+        """Pause servers. Their incoming messages queue up, their timers fire late, and they don't report their status."""
 
     @step(for_servers(fault_actions.Resume), are.SELECTOR)
     def resume(self, servers: Any) -> None:

@@ -48,7 +48,9 @@ def final_checks_of(block: Block, server: Selector | None, names: Names) -> list
         readers["acked"] = _present
     for key in {"status", "body"} & set(block.entries):
         if "operator" not in block:
-            block.entries[key][0].note(f"{key!r} belongs to 'operator': whose answer?")
+            block.entries[key][0].note(
+                f"{key!r} is only allowed with 'operator', because it checks the response to that request"
+            )
     checks = [block.get(key, read, None) for key, read in readers.items()]
     return [final_check for final_check in checks if final_check is not None]
 
@@ -68,7 +70,7 @@ def _wished(final_check: Action) -> Callable[[Field], Action]:
 
     def read(field: Field) -> Action:
         if field.node.value != "ok" and not field.boolean():
-            raise field.problem("only 'true' can be asked for")
+            raise field.problem("this key only accepts true")
         return final_check
 
     return read
@@ -89,5 +91,5 @@ def _survives(field: Field, names: Names) -> Action:
 def _disturbs(field: Field, server: Selector | None) -> Action:
     field.choice(("none",))
     if server is None:
-        raise field.problem("'disturbs' needs 'node': who?")
+        raise field.problem("'disturbs' requires 'node' to specify a server")
     return at_end.Undisturbed(server, field.noted.election_s * 3)

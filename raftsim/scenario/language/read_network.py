@@ -40,7 +40,9 @@ def _matrix(field: Field, zones: Collection[str], model: NetworkModel) -> dict[t
     """Parse the link models for pairs of zones. `eu-us` applies in both directions unless `us-eu` is also specified."""
     known = [f"{here}-{there}" for here in sorted(zones) for there in sorted(zones)]
     if not known:
-        raise field.problem("no server is in a zone: 'cluster.nodes' can be a list such as [{id: n1, zone: eu}]")
+        raise field.problem(
+            "no server is assigned to a zone. Set 'cluster.nodes' to a list such as [{id: n1, zone: eu}]"
+        )
     if not field.is_mapping:
         raise field.problem(f"'zones' must be a mapping such as {{{known[0]}: {{delay: 45ms}}}}, got {field.show()}")
     entries = field.block("'zones'", {Field(key, field.noted).word for key, _ in field.node.value}).entries
@@ -53,7 +55,7 @@ def _matrix(field: Field, zones: Collection[str], model: NetworkModel) -> dict[t
         if planned.issuperset((here, there)) and not is_typo:
             models[here, there] = replace(model, **changes(value.block(f"{pair!r}", LINK)))
         else:
-            key.note(f"'zones' has no {pair!r}{did_you_mean(pair, known)}")
+            key.note(f"unknown zone pair {pair!r}{did_you_mean(pair, known)}")
     return models
 
 
@@ -72,7 +74,9 @@ def delay(field: Field) -> Delay:
         return Uniform(delay_s, delay_s)
     block = field.block("'delay'", DISTRIBUTIONS)
     if len(block.entries) != 1:
-        raise field.problem(f"'delay' has one distribution{did_you_mean('', DISTRIBUTIONS)}, got {field.show()}")
+        raise field.problem(
+            f"'delay' requires exactly one distribution{did_you_mean('', DISTRIBUTIONS)}, got {field.show()}"
+        )
     ((name, (_, value)),) = block.entries.items()
     if name == "exp":
         return Exponential(value.duration_s())

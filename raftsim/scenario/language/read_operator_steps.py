@@ -73,7 +73,7 @@ def _promote(block: Block, field: Field, names: Names) -> operator_actions.Promo
         after_s = wish.get("after_stable", Field.duration_s, 0.0)
         server = next((wish.need(key, names.selector, ALL) for key in SERVER_KEYS if key in wish), None)
         if server is None:
-            raise field.problem("'promote' needs 'node': whom?")
+            raise field.problem("'promote' requires 'node' to specify a server")
     else:
         server = _servers(field, names)
     return operator_actions.Promote(server, after_s, _retry_policy(block, names), names.bind(block))
@@ -86,8 +86,7 @@ def _transfer(block: Block, field: Field, names: Names) -> operator_actions.Tran
 
 
 def _join(block: Block, field: Field, names: Names) -> operator_actions.Join:
-    """Parse a `join` step, given as a count or as a mapping such as `{ids: [b1, b2], zones: [us, ap], voter: false}`.
-    """
+    """Parse a `join` step, given as a count or as a mapping such as `{ids: [b1, b2], zones: [us, ap], voter: false}`."""
     zones: tuple[str, ...] = ()
     member = True
     voter = True
@@ -95,18 +94,18 @@ def _join(block: Block, field: Field, names: Names) -> operator_actions.Join:
     if field.is_mapping:
         wish = field.block("'join'", _JOIN)
         if ("count" in wish) == ("ids" in wish):
-            raise field.problem("'join' needs either 'count' or 'ids'")
+            raise field.problem("'join' requires exactly one of 'count' or 'ids'")
         given = wish.get("ids", lambda value: tuple(map(names.new_server, value.items("'ids'"))), ())
         if len(set(given)) < len(given):
-            raise field.problem("'ids' has a server twice")
+            raise field.problem("'ids' lists the same server more than once")
         servers = given or names.new_servers(wish.get("count", _count, 1))
         zones = wish.get("zones", lambda value: tuple(item.text() for item in value.items("'zones'")), ())
         if zones and len(zones) != len(servers):
-            raise field.problem(f"'zones' must have one for each of the {len(servers)} servers")
+            raise field.problem(f"'zones' must list one zone per server (expected {len(servers)}, got {len(zones)})")
         member = wish.get("member", Field.boolean, default=True)
         voter = wish.get("voter", Field.boolean, default=member)
         if voter and not member:
-            raise field.problem("a server that is no member cannot be a voter")
+            raise field.problem("'voter: true' can't be combined with 'member: false'")
         protocol = wish.get("raft_protocol", lambda value: value.integer(2, 3), None)
         bind = names.bind(wish) or names.bind(block)
     else:
@@ -147,7 +146,9 @@ def request(block: Block, field: Field, names: Names) -> operator_actions.Operat
     wish = field.block("'operator'", REQUEST)
     methods = [key for key in METHODS if key in wish]
     if len(methods) != 1:
-        raise field.problem(f"'operator' has one of {', '.join(METHODS)}, got {field.show()}")
+        raise field.problem(
+            f"'operator' requires exactly one method (choose from: {', '.join(METHODS)}), got {field.show()}"
+        )
     (method,) = methods
     return operator_actions.Operator(
         server=wish.get("node", names.selector, LEADER),
@@ -190,7 +191,7 @@ def _references(field: Field, text: str, names: Names) -> None:
         if not names.is_kept(reference[1]):
             names.known(field, reference[1])
     if "${" in REFERENCE.sub("", text):
-        raise field.problem("expected '${name}' for the id of a server, or '${name.address}'")
+        raise field.problem("expected '${name}' for a server's ID or '${name.address}' for its address")
 
 
 def _servers(field: Field, names: Names) -> Selector:
@@ -222,8 +223,7 @@ class OperatorSteps(StepMethods):
 
     @step(_leave, one_of(are.SELECTOR, *_BY_KEY), "as", *_RETRY)
     def leave(self, servers: Any, **beside: Any) -> None:
-        """Remove servers gracefully. Each server transfers leadership if needed, leaves the configuration, and stops.
-        """
+        """Remove servers gracefully. Each server transfers leadership if needed, leaves the configuration, and stops."""
 
     @step(_change, are.mapped(words(CHANGES)), "wait", *_RETRY)
     def change(self, wish: dict[str, Any], **beside: Any) -> None:

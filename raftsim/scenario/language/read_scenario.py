@@ -94,7 +94,7 @@ def schema() -> Schema:
     step = one_of(*(verb.schema(name) for name, verb in VERBS.items()))
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
-        "title": "A scenario of raftsim",
+        "title": "raftsim scenario",
         **an_object(KEYS, required=("name", "steps")),
         "$defs": {**are.DEFINITIONS, **looks, "request": an_object(REQUEST), "step": step},
     }
@@ -105,7 +105,7 @@ def headed(head: dict[str, Any], file: str, text: str = "", program: Callable[[A
     noted = Notes()
     try:
         if "vary" in head:
-            raise Mistake(Problem(1, 1, "a program draws by itself what varies, from 'c.rng'"))
+            raise Mistake(Problem(1, 1, "Python scenarios don't support 'vary'. Use 'c.rng' to generate random values"))
         scenario = read_scenario(python_values.field_of(head, noted), file, text, program or _nothing)
     except (Mistake, TypeError) as error:
         problem = error.problem if isinstance(error, Mistake) else Problem(1, 1, str(error))
@@ -127,7 +127,7 @@ def folder_of(file: str) -> Path:
 def _machine(field: Field, file: str) -> NamedMachine:
     name = field.text()
     if not is_machine_name(name):
-        raise field.problem(f"expected a machine such as tickets.py:Tickets, got {field.show()}")
+        raise field.problem(f"expected a state machine such as tickets.py:Tickets, got {field.show()}")
     return NamedMachine(found_from(folder_of(file), name))
 
 
@@ -154,5 +154,5 @@ def _values_of(node: Any, key: str) -> list[Any]:
 def _name(field: Field) -> str:
     name = field.text()
     if not NAME.fullmatch(name):
-        raise field.problem(f"a scenario's name is made of a-z, 0-9 and '-', got {field.show()}")
+        raise field.problem(f"a scenario name can only contain a-z, 0-9, and '-', got {field.show()}")
     return name

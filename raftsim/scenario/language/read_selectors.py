@@ -22,13 +22,13 @@ def read_selector(field: Field, servers: frozenset[str], bound: frozenset[str]) 
     if field.is_sequence:
         inner = [read_selector(item, servers, bound) for item in field.items("servers")]
         if not inner:
-            raise field.problem("expected a server at least")
+            raise field.problem("expected at least one server")
         return selectors.union(inner)
     text = field.text()
     word, colon, number = text.partition(":")
     if word == "follower" and colon:
         if not number.isascii() or not number.isdigit() or not 0 < int(number[:9]) <= len(known):
-            raise field.problem(f"expected a number from 1 as in follower:2, got {field.show()}")
+            raise field.problem(f"expected a follower number starting at 1, as in follower:2, got {field.show()}")
         return selectors.numbered_follower(text, int(number))
     if text in selectors.WORDS:
         return selectors.WORDS[text]
@@ -37,10 +37,10 @@ def read_selector(field: Field, servers: frozenset[str], bound: frozenset[str]) 
     if member := member_of(text, bound):
         return member
     if not text:
-        raise field.problem(f"expected a server (known: {', '.join(sorted({*selectors.WORDS, *known}))})")
+        raise field.problem(f"expected a server (choose from: {', '.join(sorted({*selectors.WORDS, *known}))})")
     if "," in text:
-        raise field.problem(f"several servers are a list: [{text:.40}]")
-    raise field.problem(f"no server is called {text!r} here{did_you_mean(text, {*selectors.WORDS, *known})}")
+        raise field.problem(f"use a list to select multiple servers: [{text:.40}]")
+    raise field.problem(f"unknown server {text!r}{did_you_mean(text, {*selectors.WORDS, *known})}")
 
 
 def member_of(name: str, bound: Collection[str]) -> Selector | None:

@@ -51,16 +51,16 @@ def steps(field: Field, names: Names) -> tuple[Step, ...]:
             field.noted.append(mistake.problem)
             _assume_names(item, names)
         if len(read) > MAX_STEPS:
-            raise item.problem(f"at most {MAX_STEPS} steps")
+            raise item.problem(f"a scenario can have at most {MAX_STEPS} steps")
     if not read and not field.noted:
-        raise field.problem("a scenario needs at least one step")
+        raise field.problem("a scenario must have at least one step")
     return tuple(read)
 
 
 def read_step(field: Field, names: Names) -> Step:
     """Parse a single step from a mapping. Raises Mistake if it's invalid."""
     if not field.is_mapping or not field.node.value:
-        raise field.problem(f"a step is a mapping such as 'crash: leader', got {field.show()}")
+        raise field.problem(f"a step must be a mapping such as 'crash: leader', got {field.show()}")
     keys = [Field(key, field.noted) for key, _ in field.node.value]
     verbs = [key for key in keys if key.word in VERBS]
     if not verbs:
@@ -70,7 +70,7 @@ def read_step(field: Field, names: Names) -> Step:
     verb = VERBS[name]
     for other in verbs[1:]:
         if other.word not in verb.keys:
-            raise other.problem(f"a step does one thing; {other.word!r} needs a '-' of its own")
+            raise other.problem(f"a step can only have one action. Move {other.word!r} to its own list item")
     block = field.block(f"{name!r}", (name, *verb.keys))
     action = verb.read(block, block.entries[name][1], names)
     names.taken(name)

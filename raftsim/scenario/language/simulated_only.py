@@ -31,7 +31,7 @@ def only_simulated(scenario: Scenario) -> list[str]:
             keys.append("join: raft_protocol")
         # Each server counts its own held messages, so a limit can't span multiple servers.
         if isinstance(action, Hold) and action.limit is not None and (not action.dst or action.dst[0] is ALL):
-            keys.append("hold: a limit without one server in 'to'")
+            keys.append("hold: 'limit' without a single server in 'to'")
     checks = [step.action.conditions for step in scenario.steps if isinstance(step.action, Check)]
     for condition in chain(scenario.expect, *checks):
         keys += [

@@ -45,20 +45,22 @@ def read_choices(field: Field) -> dict[str, Choice]:
     """
     pairs = field.pairs("'vary'", "{loss: {uniform: [0, 5%]}}")
     if len(pairs) > MAX_NAMES:
-        raise field.problem(f"at most {MAX_NAMES} names can vary, got {len(pairs)}")
+        raise field.problem(f"'vary' can define at most {MAX_NAMES} variables, got {len(pairs)}")
     choices = {}
     for name, value in pairs:
         if not NAME.fullmatch(name.word):
-            raise name.problem(f"a name is made of a-z, 0-9, '-' and '_' and begins with a letter, got {name.show()}")
+            raise name.problem(
+                f"a name must start with a letter and contain only a-z, 0-9, '-', and '_', got {name.show()}"
+            )
         choices[name.word] = _choice(value)
     return choices
 
 
 def _choice(field: Field) -> Choice:
-    block = field.block("a value that varies", CHOICE_KEYS)
+    block = field.block("a 'vary' entry", CHOICE_KEYS)
     kinds = [key for key in ("uniform", "choose", "subset") if key in block]
     if len(kinds) != 1:
-        raise field.problem(f"expected 'uniform', 'choose' or 'subset', got {field.show()}")
+        raise field.problem(f"expected 'uniform', 'choose', or 'subset', got {field.show()}")
     value = block.entries[kinds[0]][1]
     options = list(value.items(f"'{kinds[0]}'"))
     if not 0 < len(options) <= MAX_OPTIONS:
@@ -84,12 +86,12 @@ def _uniform(field: Field, ends: list[Field]) -> Choice:
     amounts = [AMOUNT.fullmatch(end.word) for end in ends]
     low, high = amounts if len(amounts) == 2 else (None, None)
     if low is None or high is None or (low[2] != high[2] and float(low[1]) and float(high[1])):
-        raise field.problem(f"expected two amounts of one unit, such as [1ms, 5ms], got {field.show()}")
+        raise field.problem(f"expected two values with the same unit, such as [1ms, 5ms], got {field.show()}")
     least = float(low[1])
     most = float(high[1])
     unit = high[2] or low[2]
     if least > most:
-        raise field.problem(f"the first must not be more than the second, got {field.show()}")
+        raise field.problem(f"the minimum must not exceed the maximum, got {field.show()}")
     whole = not unit and all(end.is_integer for end in ends)
 
     def draw(rng: Random) -> Any:
@@ -127,8 +129,8 @@ def _filled(node: Any, values: Values, root: Field, *, fixed: bool) -> Any:
         return node
     field = Field(node, root.noted)
     if fixed or use[1] not in values:
-        unknown = f"'vary' has no {use[1]!r}{did_you_mean(use[1], values)}"
-        root.noted.append(field.problem("who the servers are does not vary" if fixed else unknown).problem)
+        unknown = f"{use[1]!r} isn't defined in 'vary'{did_you_mean(use[1], values)}"
+        root.noted.append(field.problem("variables can't be used in 'nodes' or 'vary'" if fixed else unknown).problem)
         return node
     value = copy(values[use[1]])
     value.start_mark = node.start_mark  # Report errors at the position of `$name`.

@@ -83,18 +83,17 @@ class Field:
         return list(self.items("a list")) if self.is_sequence else [self]
 
     def block(self, what: str, known: Collection[str], aliases: Mapping[str, str] | None = None) -> Block:
-        """Parse this field as a mapping whose keys must be in `known`. `aliases` maps alternative names to those keys.
-        """
+        """Parse this field as a mapping whose keys must be in `known`. `aliases` maps alternative names to those keys."""
         if not self.is_mapping:
-            raise self.problem(f"{what} must be a mapping of {', '.join(sorted(known))}, got {self.show()}")
+            raise self.problem(f"{what} must be a mapping (valid keys: {', '.join(sorted(known))}), got {self.show()}")
         entries: dict[str, tuple[Field, Field]] = {}
         for key_node, value_node in self.node.value:
             key = Field(key_node, self.noted)
             name = (aliases or {}).get(key.word, key.word)
             if name not in known:
-                key.note(f"{what} has no {name!r}{did_you_mean(name, known)}")
+                key.note(f"unknown key {name!r} in {what}{did_you_mean(name, known)}")
             elif name in entries:
-                key.note(f"{name!r} is given twice")
+                key.note(f"duplicate key {name!r}")
             else:
                 entries[name] = key, Field(value_node, self.noted)
         return Block(self, entries)
@@ -107,7 +106,7 @@ class Field:
         words: set[str] = set()
         for key, _ in fields:
             if key.word in words:
-                key.note(f"{key.word!r} is given twice")
+                key.note(f"duplicate key {key.word!r}")
             words.add(key.word)
         return fields
 
@@ -119,7 +118,7 @@ class Field:
 
     def text(self) -> str:
         if self.node.id != "scalar" or self._kind != "str":
-            raise self.problem(f"expected text, got {self.show()}")
+            raise self.problem(f"expected a string, got {self.show()}")
         return str(self.node.value)
 
     def boolean(self) -> bool:
@@ -129,7 +128,7 @@ class Field:
 
     def integer(self, low: int, high: int) -> int:
         if not self.is_integer:
-            raise self.problem(f"expected a whole number, got {self.show()}")
+            raise self.problem(f"expected an integer, got {self.show()}")
         # int() would raise ValueError for a very long string of digits.
         value = int(self.node.value) if len(self.node.value) < 20 else high + 1
         if not low <= value <= high:
@@ -139,7 +138,7 @@ class Field:
     def choice(self, options: Collection[str]) -> str:
         word = self.text()
         if word not in options:
-            raise self.problem(f"unknown {word!r}{did_you_mean(word, options)}")
+            raise self.problem(f"unknown value {word!r}{did_you_mean(word, options)}")
         return word
 
     def duration_s(self) -> float:
@@ -153,18 +152,17 @@ class Field:
             raise self.problem(f"{wish}, got {self.show()}")
         seconds = float(match[1]) * (self.noted.election_s if match[2] == TIMEOUTS else SECONDS[match[2]])
         if not 0 < seconds <= MAX_DURATION_S:
-            raise self.problem(f"must be more than 0s and at most {MAX_DURATION_S / 60:g}m, got {self.show()}")
+            raise self.problem(f"must be greater than 0s and at most {MAX_DURATION_S / 60:g}m, got {self.show()}")
         return seconds
 
     def durations(self, *, ordered: bool = True) -> tuple[float, float]:
-        """Parse a pair of durations such as `[150ms, 300ms]`. If `ordered` is set, the first can't exceed the second.
-        """
+        """Parse a pair of durations such as `[150ms, 300ms]`. If `ordered` is set, the first can't exceed the second."""
         values = list(self.items("a pair of durations"))
         if len(values) != 2:
             raise self.problem(f"expected two durations such as [150ms, 300ms], got {self.show()}")
         low, high = (value.duration_s() for value in values)
         if ordered and low > high:
-            raise self.problem(f"the first must not be more than the second, got {self.show()}")
+            raise self.problem(f"the minimum must not exceed the maximum, got {self.show()}")
         return low, high
 
     def bytes_per_s(self) -> float:
@@ -172,7 +170,7 @@ class Field:
         text = str(self.node.value) if self.node.id == "scalar" else ""
         match = re.fullmatch(r"(\d{1,6}(?:\.\d{1,6})?)(kbit|mbit|gbit)", text)
         if match is None or not float(match[1]):
-            raise self.problem(f"expected a bandwidth such as 20mbit ({', '.join(BITS)} a second), got {self.show()}")
+            raise self.problem(f"expected a bandwidth such as 20mbit (units: {', '.join(BITS)}), got {self.show()}")
         return float(match[1]) * BITS[match[2]] / 8
 
     def number(self, low: float, high: float) -> float:
@@ -189,7 +187,7 @@ class Field:
         match = re.fullmatch(r"(\d+(?:\.\d+)?)(%?)", text)
         value = float(match[1]) / (100 if match[2] else 1) if match else -1.0
         if not 0 <= value <= 1:
-            raise self.problem(f"expected a share from 0 to 1, or such as 5%, got {self.show()}")
+            raise self.problem(f"expected a fraction from 0 to 1 or a percentage such as 5%, got {self.show()}")
         return value
 
     def plain(self) -> Any:
@@ -203,7 +201,7 @@ class Field:
         except ValueError:  # also raised if the number exceeds Python's digit limit
             raise self.problem(f"expected a number, got {self.show()}") from None
         if isinstance(value, float) and not isfinite(value):
-            raise self.problem(f"JSON has no such number: {self.show()}")
+            raise self.problem(f"JSON can't represent the number {self.show()}")
         return value
 
     def show(self) -> str:
@@ -250,5 +248,5 @@ class Block:
     def need(self, name: str, read: Callable[[Field], T], default: D) -> T | D:
         """Like `get`, but also report a problem if the key is missing."""
         if name not in self.entries:
-            self.field.note(f"{name!r} is missing")
+            self.field.note(f"missing required key {name!r}")
         return self.get(name, read, default)
