@@ -48,26 +48,28 @@ def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scena
 
     Raises BadScenario with positions relative to `text`.
     """
-    typed = _steps(text)
-    if not typed:
+    inline_steps = _steps(text)
+    if not inline_steps:
         raise BadScenario("-do", [Problem(1, 1, "no steps specified")])
     cluster = parse(head if head.endswith(_WAIT) else head + _WAIT, "").cluster
     translator = Translator(cluster.names, cluster.down, cluster.zone_of)
     lines = []
     steps = []
-    for column, step in typed:
+    for column, step in inline_steps:
         try:
             for translated in _translated(step, translator, planned=planned):
                 lines.append(f"  - {flow(_step(translated))}\n")
                 steps.append((column, step))
-        except Mistake as mistake:
-            raise BadScenario("-do", [_problem(text, column, step, mistake.problem.text)]) from None
+        except Mistake as step_error:
+            raise BadScenario("-do", [_problem(text, column, step, step_error.problem.text)]) from None
     try:
         return parse(head + "".join(lines), PREFIX + shlex.quote(text))
-    except BadScenario as bad:
-        first = head.count("\n") + 1
-        places = {first + count: place for count, place in enumerate(steps)}
-        problems = [_problem(text, *places.get(problem.line, (1, "")), problem.text) for problem in bad.problems]
+    except BadScenario as error:
+        first_line = head.count("\n") + 1
+        step_by_line = {first_line + count: place for count, place in enumerate(steps)}
+        problems = [
+            _problem(text, *step_by_line.get(problem.line, (1, "")), problem.text) for problem in error.problems
+        ]
         raise BadScenario("-do", problems) from None
 
 
@@ -91,8 +93,8 @@ def _steps(text: str) -> list[tuple[int, str]]:
     """Split `text` into steps, and return each step with its starting column."""
     steps: list[tuple[int, str]] = []
     for column, part in _split(text, _SEPARATORS):
-        begin = column - 1 - (len(part) - len(part.lstrip()))
-        if steps and text[begin - 1] == "\n" and _continues(steps[-1][1], part):
+        start = column - 1 - (len(part) - len(part.lstrip()))
+        if steps and text[start - 1] == "\n" and _continues(steps[-1][1], part):
             steps[-1] = steps[-1][0], f"{steps[-1][1]}\n{part}"
         else:
             steps.append((column, part))
@@ -168,20 +170,20 @@ def _words(text: str) -> list[str]:
 
 def _added(words: list[str]) -> dict[str, Any]:
     """Build a `join` step from arguments such as `n6 n7 zone eu voter`. Raises Mistake if they're invalid."""
-    votes = len(words) > 1 and words[-1] == "voter"
-    words = words[:-1] if votes else words
-    at = words.index("zone") if "zone" in words else len(words)
-    names, zones = words[:at], words[at + 1 :]
+    is_voter = len(words) > 1 and words[-1] == "voter"
+    words = words[:-1] if is_voter else words
+    zone_index = words.index("zone") if "zone" in words else len(words)
+    names, zones = words[:zone_index], words[zone_index + 1 :]
     if not names:
         raise Mistake(Problem(1, 1, "'add' requires a server name"))
-    if at < len(words) and len(zones) not in (1, len(names)):
+    if zone_index < len(words) and len(zones) not in (1, len(names)):
         raise Mistake(Problem(1, 1, "'zone' requires either a single zone name or one per server"))
     if len(zones) == 1:
         zones *= len(names)
     join: dict[str, Any] = {"ids": names}
     if zones:
         join["zones"] = zones
-    join["voter"] = votes
+    join["voter"] = is_voter
     return {"join": join}
 
 

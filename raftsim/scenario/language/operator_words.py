@@ -65,16 +65,16 @@ class Translator:
             expected = form.split()[1:]
             if len(expected) != len(values):
                 continue
-            typed = dict(zip(expected, values, strict=True))
-            if all(word.isupper() or word == value for word, value in typed.items()):
-                return self._filled(STEPS[form], typed)
+            arguments = dict(zip(expected, values, strict=True))
+            if all(word.isupper() or word == value for word, value in arguments.items()):
+                return self._filled(STEPS[form], arguments)
         raise ValueError(f"expected '{forms[0]}'")
 
-    def _filled(self, steps: Sequence[str], typed: Mapping[str, str]) -> list[str]:
-        filled = [" ".join(typed.get(word, word) for word in step.split()) for step in steps]
+    def _filled(self, steps: Sequence[str], arguments: Mapping[str, str]) -> list[str]:
+        filled = [" ".join(arguments.get(word, word) for word in step.split()) for step in steps]
         # Remove a dead member first, because some products won't add a new member until it's gone.
-        if filled[-1].startswith("leave ") and typed["OLD"] in self._down:
-            return [f"remove {typed['OLD']}", *filled[:-1]]
+        if filled[-1].startswith("leave ") and arguments["OLD"] in self._down:
+            return [f"remove {arguments['OLD']}", *filled[:-1]]
         return filled
 
     def _restarts(self, verb: str, values: Sequence[str]) -> list[str] | None:
@@ -120,7 +120,7 @@ def harmless_hint(word: str, verbs: Collection[str]) -> str:
     The hint suggests the closest match. If that verb would discard data or remove members, it lists all verbs instead.
     """
     known = sorted({"add", *WORDS, *verbs})
-    near = get_close_matches(word, known, n=1, cutoff=0.6)
-    if near and near[0] not in _HARMFUL:
-        return f" (did you mean {near[0]!r}?)"
+    matches = get_close_matches(word, known, n=1, cutoff=0.6)
+    if matches and matches[0] not in _HARMFUL:
+        return f" (did you mean {matches[0]!r}?)"
     return f" (choose from: {', '.join(known)})"

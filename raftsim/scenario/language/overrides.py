@@ -43,22 +43,22 @@ def override(text: str, settings: Sequence[str]) -> str:
 def _set(text: str, keys: Sequence[str], value: Any) -> str:
     root = node = compose(text)
     for depth, key in enumerate(keys):
-        below = _child(node, key)
-        if below is None:
+        child = _child(node, key)
+        if child is None:
             for missing in reversed(keys[depth + 1 :]):
                 value = {missing: value}
             if node is root:
                 return f"{text.rstrip()}\n{flow(key)}: {flow(value)}\n"
-            whole = " " * node.start_mark.column + text[node.start_mark.index : node.end_mark.index]
-            old = read(whole)
+            node_text = " " * node.start_mark.column + text[node.start_mark.index : node.end_mark.index]
+            old = read(node_text)
             value = {**old, key: value} if isinstance(old, dict) else {key: value}
             break
-        node = below
+        node = child
     start, end = node.start_mark.index, node.end_mark.index
     old_text = text[start:end]
-    rest = old_text[len(old_text.rstrip()) :]
-    lost = old_text.count("\n") - rest.count("\n")
-    return text[:start] + flow(value) + "\n" * lost + rest + text[end:]
+    trailing_space = old_text[len(old_text.rstrip()) :]
+    removed_lines = old_text.count("\n") - trailing_space.count("\n")
+    return text[:start] + flow(value) + "\n" * removed_lines + trailing_space + text[end:]
 
 
 def _child(node: Any, key: str) -> Any:

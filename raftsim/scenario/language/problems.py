@@ -43,7 +43,7 @@ class BadScenario(ValueError):
 
 def did_you_mean(word: str, known: Collection[str]) -> str:
     """Return a hint such as ` (did you mean 'crash'?)`, or a list of all valid words if none is similar."""
-    near = get_close_matches(word, sorted(known), n=1, cutoff=0.5)
-    if near:
-        return f" (did you mean {near[0]!r}?)"
+    matches = get_close_matches(word, sorted(known), n=1, cutoff=0.5)
+    if matches:
+        return f" (did you mean {matches[0]!r}?)"
     return f" (choose from: {', '.join(sorted(known))})" if known else " (none defined so far)"

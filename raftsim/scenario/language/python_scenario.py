@@ -27,19 +27,19 @@ def program(text: str, file: str) -> Scenario:
         ) from None
     except (Exception, SystemExit) as error:  # noqa: BLE001 - user code can raise anything
         raise BadScenario(file, [Problem(line_in(file, error), 1, error_text(error))]) from None
-    play = module.get("scenario")
+    function = module.get("scenario")
     head = module.get("HEAD", {})
-    if not callable(play):
+    if not callable(function):
         raise BadScenario(
             file, [Problem(1, 1, "a Python scenario must define a function 'scenario' that takes the cluster")]
         )
-    if isgeneratorfunction(play) or iscoroutinefunction(play) or isasyncgenfunction(play):
+    if isgeneratorfunction(function) or iscoroutinefunction(function) or isasyncgenfunction(function):
         problem = "'scenario' can't use 'async' or 'yield', because its steps would never run"
-        raise BadScenario(file, [Problem(play.__code__.co_firstlineno, 1, problem)])
+        raise BadScenario(file, [Problem(function.__code__.co_firstlineno, 1, problem)])
     if not isinstance(head, dict):
         raise BadScenario(file, [Problem(1, 1, "'HEAD' must be a dictionary, such as {'cluster': {'nodes': 5}}")])
-    about = " ".join((module.get("__doc__") or "").split())
-    return headed({"name": Path(file).stem.replace("_", "-"), "about": about, **head}, file, text, play)
+    description = " ".join((module.get("__doc__") or "").split())
+    return headed({"name": Path(file).stem.replace("_", "-"), "about": description, **head}, file, text, function)
 
 
 def error_text(error: BaseException) -> str:

@@ -21,10 +21,10 @@ USUALLY: Final = Exponential(1.0)
 
 def background(field: Field, names: Names) -> Background:
     block = field.block("'background'", BACKGROUND_KEYS)
-    on_menu = tuple(kind for kind in MENU if kind in block)
-    if not on_menu:
+    configured = tuple(kind for kind in MENU if kind in block)
+    if not configured:
         raise field.problem(f"'background' requires at least one fault (choose from: {', '.join(MENU)})")
-    picked = block.get("pick", lambda value: tuple(item.choice(on_menu) for item in value.one_or_more()), on_menu)
+    picked = block.get("pick", lambda value: tuple(item.choice(configured) for item in value.one_or_more()), configured)
     menu = [block.get(kind, partial(_chance, kind, names=names), None) for kind in picked]
     return Background(
         every=block.need("every", delay, USUALLY),
@@ -51,11 +51,14 @@ def _chance(kind: str, field: Field, names: Names) -> Chance:
 
 
 def _chance_schema(kind: str) -> Schema:
-    own = {}
+    argument_schema = {}
     if argument := MENU[kind]:
         key, _, schema = argument
-        own[key] = schema
-    return an_object({"node": are.SELECTOR, "for": are.DELAY, "unit": words(("election",)), **own}, ("for", *own))
+        argument_schema[key] = schema
+    return an_object(
+        {"node": are.SELECTOR, "for": are.DELAY, "unit": words(("election",)), **argument_schema},
+        ("for", *argument_schema),
+    )
 
 
 def _shapes(field: Field) -> tuple[str, ...]:

@@ -71,10 +71,10 @@ def _group(field: Field, names: Names) -> ClientGroup:
 def _mix(field: Field, keys: int) -> Mix:
     """Parse the relative frequency of each operation, such as `{put: 5, get: 5}`."""
     block = field.block("'mix'", MIX)
-    shares = {name: block.get(key, lambda value: value.number(0, 1000), 0.0) for key, name in MIX.items()}
-    if not any(shares.values()) and not field.noted:
+    weights = {name: block.get(key, lambda value: value.number(0, 1000), 0.0) for key, name in MIX.items()}
+    if not any(weights.values()) and not field.noted:
         raise field.problem("'mix' requires at least one operation, as in {put: 5, get: 5}")
-    return Mix(PREFIX, keys, **shares)
+    return Mix(PREFIX, keys, **weights)
 
 
 def _rate(field: Field) -> float:
@@ -116,21 +116,21 @@ def _unavailable(field: Field, names: Names) -> Clause:
     client = block.need("client", names.client, "")
     if "min" not in block and "max" not in block:
         field.note("'unavailable' requires 'min' or 'max', as in {client: app, max: 1s}")
-    least = block.get("min", Field.duration_s, 0.0)
-    greatest = block.get("max", Field.duration_s, inf)
-    return Unavailable(client, least, greatest, block.get("since", names.mark, None))
+    min_s = block.get("min", Field.duration_s, 0.0)
+    max_s = block.get("max", Field.duration_s, inf)
+    return Unavailable(client, min_s, max_s, block.get("since", names.mark, None))
 
 
 def _latency(field: Field, names: Names) -> Clause:
     block = field.block("'latency'", _LATENCY)
-    given = [key for key in SHARES if key in block]
-    if len(given) != 1:
+    percentiles = [key for key in SHARES if key in block]
+    if len(percentiles) != 1:
         raise field.problem(
             f"'latency' requires exactly one percentile (choose from: {', '.join(SHARES)}), got {field.show()}"
         )
     client = block.need("client", names.client, "")
     since = block.get("since", names.mark, None)
-    (name,) = given
+    (name,) = percentiles
     min_s, max_s = block.need(name, _limits, (0.0, 1.0))
     return Latency(client=client, name=name, share=SHARES[name], min_s=min_s, max_s=max_s, since=since)
 

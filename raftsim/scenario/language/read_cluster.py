@@ -96,9 +96,11 @@ def read_cluster(field: Field, of_twin: Mapping[str, str]) -> Cluster:
     if product.has_autopilot and all(node.voter for node in nodes):  # some non-voters must not be promoted
         # Real products contact followers more often than their heartbeat interval, but a simulated leader only has
         # heartbeats.
-        first = replace(node_settings.first_autopilot, last_contact_threshold_ns=round(election[0] * 1e9))
+        autopilot_config = replace(node_settings.first_autopilot, last_contact_threshold_ns=round(election[0] * 1e9))
         dead_after_s = product.removes_dead_s or NEVER_S
-        node_settings = replace(node_settings, autopilot=True, dead_after_s=dead_after_s, first_autopilot=first)
+        node_settings = replace(
+            node_settings, autopilot=True, dead_after_s=dead_after_s, first_autopilot=autopilot_config
+        )
     return Cluster(
         names=tuple(node.name for node in nodes),
         zone_of={node.name: node.zone for node in nodes if node.zone is not None},
@@ -123,11 +125,11 @@ def with_early_snapshots(cluster: Cluster) -> Cluster:
 
     The servers then save and restore snapshots throughout the run.
     """
-    given = cluster.settings_given
-    if SNAPSHOT[0] in given:
+    explicit = cluster.settings_given
+    if SNAPSHOT[0] in explicit:
         return cluster
-    early = replace(cluster.node_settings, snapshot_threshold_entries=EARLY_ENTRIES, trailing_entries=0)
-    return replace(cluster, node_settings=early, settings_given=(*given, *SNAPSHOT))
+    node_settings = replace(cluster.node_settings, snapshot_threshold_entries=EARLY_ENTRIES, trailing_entries=0)
+    return replace(cluster, node_settings=node_settings, settings_given=(*explicit, *SNAPSHOT))
 
 
 def peer_protocol(field: Field) -> int:
@@ -140,9 +142,9 @@ def _snapshot(field: Field) -> NodeSettings:
     `threshold` is the number of entries between snapshots, and `trailing` is the number kept after compaction.
     """
     block = field.block("'snapshot'", _SNAPSHOT_KEYS)
-    usual = NodeSettings()
-    threshold = block.get("threshold", lambda value: value.integer(1, MAX_NUMBER), usual.snapshot_threshold_entries)
-    trailing = block.get("trailing", lambda value: value.integer(0, MAX_NUMBER), usual.trailing_entries)
+    defaults = NodeSettings()
+    threshold = block.get("threshold", lambda value: value.integer(1, MAX_NUMBER), defaults.snapshot_threshold_entries)
+    trailing = block.get("trailing", lambda value: value.integer(0, MAX_NUMBER), defaults.trailing_entries)
     return NodeSettings(snapshot_threshold_entries=threshold, trailing_entries=trailing)
 
 
@@ -154,7 +156,7 @@ def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:
     if not 1 <= len(items) <= MAX_NODES:
         raise field.problem(f"expected 1 to {MAX_NODES} servers, got {len(items)}")
     nodes: list[_Node] = []
-    given: set[tuple[str, str]] = set()
+    seen: set[tuple[str, str]] = set()
     for item in items:
         block = item.block("a server", NODE_KEYS)
         node = _Node(
@@ -169,9 +171,9 @@ def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:
                 "'raft_id' requires 'raft_protocol: 3', because protocol 2 uses the address as the ID"
             )
         for key, value in {"id": node.name, "raft_id": node.identity.id, "address": node.identity.address}.items():
-            if value and (key, value) in given:
+            if value and (key, value) in seen:
                 block.entries[key][1].note(f"{value!r} is used by more than one server")
-            given.add((key, value))
+            seen.add((key, value))
         nodes.append(node)
     if not any(node.voter for node in nodes):
         field.note("at least one server must be a voter")  # Don't raise, so the steps can still be parsed.

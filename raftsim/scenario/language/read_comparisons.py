@@ -22,8 +22,8 @@ def comparison(field: Field) -> Comparison:
     """Parse an integer or a comparison such as `>= 20`."""
     match = COMPARISON_PATTERN.fullmatch(str(field.node.value)) if field.node.id == "scalar" else None
     if match is None:
-        known = ", ".join(OPERATORS)
-        raise field.problem(f'expected an integer or a comparison such as ">= 20" ({known}), got {field.show()}')
+        operators = ", ".join(OPERATORS)
+        raise field.problem(f'expected an integer or a comparison such as ">= 20" ({operators}), got {field.show()}')
     return Comparison(match[1] or "==", int(match[2]))
 
 
@@ -32,8 +32,8 @@ def number(field: Field, names: Names) -> Comparison | Relative:
     match = RELATIVE.fullmatch(str(field.node.value)) if field.node.id == "scalar" else None
     if match is None:
         return comparison(field)
-    sign, server, name, plus_or_minus, by = match.groups()
+    sign, server, name, plus_or_minus, offset = match.groups()
     name = ALIASES.get(name, name)
     if name not in NUMBERS:
         raise field.problem(f"unknown server field {name!r}{did_you_mean(name, NUMBERS)}")
-    return Relative(sign or "==", names.steady_called(field, server), name, int(f"{plus_or_minus or ''}{by or 0}"))
+    return Relative(sign or "==", names.steady_called(field, server), name, int(f"{plus_or_minus or ''}{offset or 0}"))

@@ -39,15 +39,15 @@ def conditions(field: Field, names: Names, *, final: bool = False, unchanged: bo
     """
     if not field.is_sequence:
         return (condition(field, names, final=final, unchanged=unchanged),)
-    read = []
+    parsed = []
     for item in field.items("conditions"):
         try:
-            read.append(condition(item, names, final=final, unchanged=unchanged))
-        except Mistake as mistake:
-            field.noted.append(mistake.problem)
-    if not 0 < len(read) <= MAX_CONDITIONS and not field.noted:
-        raise field.problem(f"expected 1 to {MAX_CONDITIONS} conditions, got {len(read)}")
-    return tuple(read)
+            parsed.append(condition(item, names, final=final, unchanged=unchanged))
+        except Mistake as error:
+            field.noted.append(error.problem)
+    if not 0 < len(parsed) <= MAX_CONDITIONS and not field.noted:
+        raise field.problem(f"expected 1 to {MAX_CONDITIONS} conditions, got {len(parsed)}")
+    return tuple(parsed)
 
 
 def condition(field: Field, names: Names, *, final: bool = False, unchanged: bool = False) -> Condition:
@@ -61,26 +61,26 @@ def condition(field: Field, names: Names, *, final: bool = False, unchanged: boo
     clauses += client_clauses(block, names)
     if "acked" in block and "client" not in block and not final:
         block.entries["acked"][0].note("'acked' requires 'client' in this step, to specify a client group")
-    wishes = []
+    unchanged_clauses = []
     for name in NUMBERS:
         clause = block.get(name, _number(name, server, names, unchanged=unchanged), None)
         if isinstance(clause, Unchanged):
-            wishes.append(clause)
+            unchanged_clauses.append(clause)
         elif clause is not None:
             clauses.append(clause)
     final_checks = final_checks_of(block, server, names) if final else []
-    if not (clauses or wishes or final_checks or field.noted):
+    if not (clauses or unchanged_clauses or final_checks or field.noted):
         raise field.problem("a condition must have something to check")
-    return Condition(field.render(), field.line, tuple(clauses), tuple(wishes), tuple(final_checks))
+    return Condition(field.render(), field.line, tuple(clauses), tuple(unchanged_clauses), tuple(final_checks))
 
 
 def _leader(block: Block, names: Names) -> list[Clause]:
-    without = block.get("not", lambda field: tuple(names.steady(item) for item in field.items("'not'")), ())
+    excluded = block.get("not", lambda field: tuple(names.steady(item) for item in field.items("'not'")), ())
     word = block.get("leader", Field.text, None)
-    if without and word != "one":
+    if excluded and word != "one":
         block.entries["not"][0].note("'not' is only allowed with 'leader: one'")
     if word == "one":
-        return [model.OneLeader(without)]
+        return [model.OneLeader(excluded)]
     if word == "none":
         return [model.NoLeader()]
     selector = None if word is None else block.get("leader", names.steady, None)
@@ -99,10 +99,10 @@ def _role(block: Block, server: Selector | None) -> list[Clause]:
 
 
 def _converged(block: Block) -> list[Clause]:
-    wished = block.get("converged", Field.boolean, None)
-    if wished is False:
+    converged = block.get("converged", Field.boolean, None)
+    if converged is False:
         block.entries["converged"][1].note("'converged' only accepts true")
-    return [model.Converged()] if wished else []
+    return [model.Converged()] if converged else []
 
 
 def _held(block: Block, names: Names) -> list[Clause]:

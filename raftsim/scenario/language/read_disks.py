@@ -15,8 +15,8 @@ DISK_KEYS: Final = {"sync": are.DURATIONS, "save": are.DURATIONS, "form": words(
 
 def disks(field: Field) -> Disks:
     block = field.block("'disks'", DISK_KEYS)
-    usual = DiskModel()
-    sync = block.get("sync", Field.durations, (usual.sync_min_s, usual.sync_max_s))
-    save = block.get("save", Field.durations, (usual.save_min_s, usual.save_max_s))
+    defaults = DiskModel()
+    sync = block.get("sync", Field.durations, (defaults.sync_min_s, defaults.sync_max_s))
+    save = block.get("save", Field.durations, (defaults.save_min_s, defaults.save_max_s))
     form: Form = BYTES if block.get("form", lambda value: value.choice(FORMS), RECORDS) == BYTES else RECORDS
     return Disks(DiskModel(*sync, *save, form), tuple(block.entries))

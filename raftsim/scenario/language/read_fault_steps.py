@@ -81,8 +81,8 @@ def _link(_block: Block, field: Field, names: Names) -> fault_actions.Link:
     changed = changes(wish)
     cut = wish.get("cut", _true, default=False)
     clog_s = wish.get("clog", Field.duration_s, None)
-    given = [bool(changed), cut, clog_s is not None]
-    if given.count(True) != 1 and not field.noted:
+    alternatives = [bool(changed), cut, clog_s is not None]
+    if alternatives.count(True) != 1 and not field.noted:
         raise field.problem(
             f"'link' requires exactly one of 'cut', 'clog', or a set of link properties{did_you_mean('', LINK)}"
         )
@@ -101,11 +101,11 @@ def _partition(_block: Block, field: Field, names: Names) -> fault_actions.Parti
 def _disk(block: Block, field: Field, names: Names) -> fault_actions.Disk:
     wish = field.block("'disk'", _DISK)
     server = wish.need("node", names.selector, ALL)
-    given = [key for key in wish.entries if key in DISK]
-    if len(given) != 1:
+    faults = [key for key in wish.entries if key in DISK]
+    if len(faults) != 1:
         raise field.problem(f"'disk' requires exactly one fault{did_you_mean('', DISK)}, got {field.show()}")
-    value = wish.get(given[0], DISK[given[0]][0], None)
-    return fault_actions.Disk(server, given[0], value, field.render(), names.bind(block))
+    value = wish.get(faults[0], DISK[faults[0]][0], None)
+    return fault_actions.Disk(server, faults[0], value, field.render(), names.bind(block))
 
 
 def _clock(_block: Block, field: Field, names: Names) -> fault_actions.Clock:

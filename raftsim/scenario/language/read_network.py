@@ -38,7 +38,7 @@ def changes(block: Block) -> dict[str, Any]:
 
 def _matrix(field: Field, zones: Collection[str], model: NetworkModel) -> dict[tuple[str, str], NetworkModel]:
     """Parse the link models for pairs of zones. `eu-us` applies in both directions unless `us-eu` is also specified."""
-    known = [f"{here}-{there}" for here in sorted(zones) for there in sorted(zones)]
+    known = [f"{src}-{dst}" for src in sorted(zones) for dst in sorted(zones)]
     if not known:
         raise field.problem(
             "no server is assigned to a zone. Set 'cluster.nodes' to a list such as [{id: n1, zone: eu}]"
@@ -47,13 +47,15 @@ def _matrix(field: Field, zones: Collection[str], model: NetworkModel) -> dict[t
         raise field.problem(f"'zones' must be a mapping such as {{{known[0]}: {{delay: 45ms}}}}, got {field.show()}")
     entries = field.block("'zones'", {Field(key, field.noted).word for key, _ in field.node.value}).entries
     planned = _planned(entries, set(zones))
-    unnamed = [f"{a}-{b}" for a in zones for b in zones if a != b and not {f"{a}-{b}", f"{b}-{a}"} & entries.keys()]
+    unconfigured = [
+        f"{a}-{b}" for a in zones for b in zones if a != b and not {f"{a}-{b}", f"{b}-{a}"} & entries.keys()
+    ]
     models = {}
     for pair, (key, value) in entries.items():
-        here, _, there = pair.partition("-")
-        is_typo = not {here, there} <= set(zones) and get_close_matches(pair, unnamed, 1, _TYPO)
-        if planned.issuperset((here, there)) and not is_typo:
-            models[here, there] = replace(model, **changes(value.block(f"{pair!r}", LINK)))
+        src, _, dst = pair.partition("-")
+        is_typo = not {src, dst} <= set(zones) and get_close_matches(pair, unconfigured, 1, _TYPO)
+        if planned.issuperset((src, dst)) and not is_typo:
+            models[src, dst] = replace(model, **changes(value.block(f"{pair!r}", LINK)))
         else:
             key.note(f"unknown zone pair {pair!r}{did_you_mean(pair, known)}")
     return models

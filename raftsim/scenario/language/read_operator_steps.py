@@ -95,10 +95,10 @@ def _join(block: Block, field: Field, names: Names) -> operator_actions.Join:
         wish = field.block("'join'", _JOIN)
         if ("count" in wish) == ("ids" in wish):
             raise field.problem("'join' requires exactly one of 'count' or 'ids'")
-        given = wish.get("ids", lambda value: tuple(map(names.new_server, value.items("'ids'"))), ())
-        if len(set(given)) < len(given):
+        ids = wish.get("ids", lambda value: tuple(map(names.new_server, value.items("'ids'"))), ())
+        if len(set(ids)) < len(ids):
             raise field.problem("'ids' lists the same server more than once")
-        servers = given or names.new_servers(wish.get("count", _count, 1))
+        servers = ids or names.new_servers(wish.get("count", _count, 1))
         zones = wish.get("zones", lambda value: tuple(item.text() for item in value.items("'zones'")), ())
         if zones and len(zones) != len(servers):
             raise field.problem(f"'zones' must list one zone per server (expected {len(servers)}, got {len(zones)})")

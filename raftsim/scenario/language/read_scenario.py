@@ -63,7 +63,7 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
     cluster = block.get("settings", lambda field: read_settings.settings(field, cluster), cluster)
     root.noted.election_s = cluster.settings.election_timeout_min_s
     zones = {*cluster.zone_of.values(), *block.get("steps", _zones_of_joining, ())}
-    known = Names(cluster.names, zones, cluster)
+    names = Names(cluster.names, zones, cluster)
     need_unless_program = block.need if program is None else block.get
     return Scenario(
         file=file,
@@ -76,27 +76,27 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
         cluster=cluster,
         network=block.get("network", lambda field: read_network.network(field, zones), Network()),
         disks=block.get("disks", read_disks.disks, Disks()),
-        clients=block.get("clients", lambda field: read_clients.clients(field, known), ()),
-        clocks=block.get("clock", lambda field: read_clocks.clocks(field, known), ()),
-        background=block.get("background", lambda field: read_background.background(field, known), None),
-        steps=need_unless_program("steps", lambda field: steps(field, known), ()),
+        clients=block.get("clients", lambda field: read_clients.clients(field, names), ()),
+        clocks=block.get("clock", lambda field: read_clocks.clocks(field, names), ()),
+        background=block.get("background", lambda field: read_background.background(field, names), None),
+        steps=need_unless_program("steps", lambda field: steps(field, names), ()),
         program=program,
         # Parse these last, after all names have been bound.
-        always=block.get("always", lambda field: conditions(field, known), ()),
-        expect=block.get("expect", lambda field: conditions(field, known, final=True), ()),
+        always=block.get("always", lambda field: conditions(field, names), ()),
+        expect=block.get("expect", lambda field: conditions(field, names, final=True), ()),
         machine=machine,
     )
 
 
 def schema() -> Schema:
     """Return the JSON Schema for scenario files as plain data."""
-    looks = {"condition": condition_schema(final=True), "look": condition_schema(final=False)}
+    condition_schemas = {"condition": condition_schema(final=True), "look": condition_schema(final=False)}
     step = one_of(*(verb.schema(name) for name, verb in VERBS.items()))
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "raftsim scenario",
         **an_object(KEYS, required=("name", "steps")),
-        "$defs": {**are.DEFINITIONS, **looks, "request": an_object(REQUEST), "step": step},
+        "$defs": {**are.DEFINITIONS, **condition_schemas, "request": an_object(REQUEST), "step": step},
     }
 
 

@@ -30,10 +30,10 @@ def settings(field: Field, cluster: Cluster) -> Cluster:
     """Return the cluster with these settings applied. Raises Mistake if they're invalid or conflict with each other."""
     block = field.block("'settings'", SETTINGS)
     changes: dict[type, dict[str, Any]] = {Settings: {}, NodeSettings: {}}
-    for key, (of, name, read) in SETTINGS.items():
+    for key, (settings_class, name, read) in SETTINGS.items():
         value = block.get(key, read, None)
         if value is not None:
-            changes[of][name] = value
+            changes[settings_class][name] = value
     try:
         return replace(
             cluster,
@@ -56,9 +56,9 @@ def _reader(name: str, default: object) -> Callable[[Field], Any]:
 
 
 SETTINGS: Final = {
-    setting.name.removesuffix("_s"): (of, setting.name, _reader(setting.name, setting.default))
-    for of in (Settings, NodeSettings)
-    for setting in fields(of)
+    setting.name.removesuffix("_s"): (settings_class, setting.name, _reader(setting.name, setting.default))
+    for settings_class in (Settings, NodeSettings)
+    for setting in fields(settings_class)
     if setting.name not in ELSEWHERE
 }
 _SCHEMAS: Final[dict[Any, Schema]] = {

@@ -42,19 +42,19 @@ VERBS: Final = verbs_of(ClusterSteps)
 
 
 def steps(field: Field, names: Names) -> tuple[Step, ...]:
-    read: list[Step] = []
+    parsed: list[Step] = []
     for item in field.items("'steps'"):
         try:
-            taken = read_step(item, names)
-            read += taken.action.unrolled if isinstance(taken.action, Repeat) else (taken,)
-        except Mistake as mistake:
-            field.noted.append(mistake.problem)
+            next_step = read_step(item, names)
+            parsed += next_step.action.unrolled if isinstance(next_step.action, Repeat) else (next_step,)
+        except Mistake as error:
+            field.noted.append(error.problem)
             _assume_names(item, names)
-        if len(read) > MAX_STEPS:
+        if len(parsed) > MAX_STEPS:
             raise item.problem(f"a scenario can have at most {MAX_STEPS} steps")
-    if not read and not field.noted:
+    if not parsed and not field.noted:
         raise field.problem("a scenario must have at least one step")
-    return tuple(read)
+    return tuple(parsed)
 
 
 def read_step(field: Field, names: Names) -> Step:

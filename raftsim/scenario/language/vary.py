@@ -70,35 +70,35 @@ def _choice(field: Field) -> Choice:
     nodes = [option.node for option in options]
     if kinds[0] == "choose":
         return Choice(tuple(nodes), lambda rng: rng.choice(nodes))
-    least = block.get("at_least", lambda each: each.integer(0, len(nodes)), 1)
-    return Choice((value.node,), lambda rng: _subset(value.node, rng, least))
+    min_count = block.get("at_least", lambda item: item.integer(0, len(nodes)), 1)
+    return Choice((value.node,), lambda rng: _subset(value.node, rng, min_count))
 
 
-def _subset(node: Any, rng: Random, least: int) -> Any:
+def _subset(node: Any, rng: Random, min_count: int) -> Any:
     """Return a random subset of at least `min_count` items, in their original order."""
-    count = rng.randint(least, len(node.value))
+    count = rng.randint(min_count, len(node.value))
     chosen = set(rng.sample(range(len(node.value)), count))
-    return _with(node, [item for place, item in enumerate(node.value) if place in chosen])
+    return _with(node, [item for index, item in enumerate(node.value) if index in chosen])
 
 
-def _uniform(field: Field, ends: list[Field]) -> Choice:
+def _uniform(field: Field, bounds: list[Field]) -> Choice:
     """Parse a uniform range whose bounds have the same unit. Integer bounds produce integers."""
-    amounts = [AMOUNT.fullmatch(end.word) for end in ends]
+    amounts = [AMOUNT.fullmatch(bound.word) for bound in bounds]
     low, high = amounts if len(amounts) == 2 else (None, None)
     if low is None or high is None or (low[2] != high[2] and float(low[1]) and float(high[1])):
         raise field.problem(f"expected two values with the same unit, such as [1ms, 5ms], got {field.show()}")
-    least = float(low[1])
-    most = float(high[1])
+    minimum = float(low[1])
+    maximum = float(high[1])
     unit = high[2] or low[2]
-    if least > most:
+    if minimum > maximum:
         raise field.problem(f"the minimum must not exceed the maximum, got {field.show()}")
-    whole = not unit and all(end.is_integer for end in ends)
+    is_integer = not unit and all(bound.is_integer for bound in bounds)
 
     def draw(rng: Random) -> Any:
-        amount = str(rng.randint(int(least), int(most))) if whole else f"{rng.uniform(least, most):.6f}"
-        return _with(ends[1].node, amount + unit)
+        amount = str(rng.randint(int(minimum), int(maximum))) if is_integer else f"{rng.uniform(minimum, maximum):.6f}"
+        return _with(bounds[1].node, amount + unit)
 
-    return Choice((ends[0].node, ends[1].node), draw)
+    return Choice((bounds[0].node, bounds[1].node), draw)
 
 
 def extremes(choices: Mapping[str, Choice]) -> Iterator[Values]:
@@ -124,15 +124,15 @@ def _filled(node: Any, values: Values, root: Field, *, fixed: bool) -> Any:
         return _with(node, pairs)
     if node.id == "sequence":
         return _with(node, [_filled(item, values, root, fixed=fixed) for item in node.value])
-    use = USE.fullmatch(str(node.value))
-    if use is None:
+    reference = USE.fullmatch(str(node.value))
+    if reference is None:
         return node
     field = Field(node, root.noted)
-    if fixed or use[1] not in values:
-        unknown = f"{use[1]!r} isn't defined in 'vary'{did_you_mean(use[1], values)}"
+    if fixed or reference[1] not in values:
+        unknown = f"{reference[1]!r} isn't defined in 'vary'{did_you_mean(reference[1], values)}"
         root.noted.append(field.problem("variables can't be used in 'nodes' or 'vary'" if fixed else unknown).problem)
         return node
-    value = copy(values[use[1]])
+    value = copy(values[reference[1]])
     value.start_mark = node.start_mark  # Report errors at the position of `$name`.
     return value
 

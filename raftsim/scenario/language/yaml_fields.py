@@ -103,11 +103,11 @@ class Field:
         if not self.is_mapping or not self.node.value:
             raise self.problem(f"{what} must be a mapping such as {example}, got {self.show()}")
         fields = [(Field(key, self.noted), Field(value, self.noted)) for key, value in self.node.value]
-        words: set[str] = set()
+        seen: set[str] = set()
         for key, _ in fields:
-            if key.word in words:
+            if key.word in seen:
                 key.note(f"duplicate key {key.word!r}")
-            words.add(key.word)
+            seen.add(key.word)
         return fields
 
     def items(self, what: str) -> Iterator[Field]:
@@ -148,8 +148,10 @@ class Field:
         match = DURATION.fullmatch(self.node.value)
         if match is None:
             lacks_unit = re.fullmatch(r"\d+(\.\d+)?", self.node.value)
-            wish = "a duration needs a unit, such as 150ms or 5s" if lacks_unit else "expected a duration such as 150ms"
-            raise self.problem(f"{wish}, got {self.show()}")
+            message = (
+                "a duration needs a unit, such as 150ms or 5s" if lacks_unit else "expected a duration such as 150ms"
+            )
+            raise self.problem(f"{message}, got {self.show()}")
         seconds = float(match[1]) * (self.noted.election_s if match[2] == TIMEOUTS else SECONDS[match[2]])
         if not 0 < seconds <= MAX_DURATION_S:
             raise self.problem(f"must be greater than 0s and at most {MAX_DURATION_S / 60:g}m, got {self.show()}")
@@ -241,8 +243,8 @@ class Block:
             return default
         try:
             return read(entry[1])
-        except Mistake as mistake:
-            self.field.noted.append(mistake.problem)
+        except Mistake as error:
+            self.field.noted.append(error.problem)
             return default
 
     def need(self, name: str, read: Callable[[Field], T], default: D) -> T | D:

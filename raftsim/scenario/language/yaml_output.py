@@ -113,20 +113,24 @@ def with_steps(document: Document, steps: Iterable[Step]) -> Document:
 
     Any step or condition that uses a name is dropped if no remaining step binds that name.
     """
-    named = {step["as"] for step in document["steps"] if "as" in step}
+    all_names = {step["as"] for step in document["steps"] if "as" in step}
     bound: set[str] = set()
-    kept = []
+    remaining = []
     for step in steps:
         without_binding = {key: value for key, value in step.items() if key != "as"}
-        used = {word for word in scalars(without_binding) if word in named}
+        used = {word for word in scalars(without_binding) if word in all_names}
         if used <= bound:
-            kept.append(step)
+            remaining.append(step)
             if "as" in step:
                 bound.add(step["as"])
-    lost = named - bound
-    shorter = {**document, "steps": kept}
+    unbound = all_names - bound
+    shorter = {**document, "steps": remaining}
     expect = document.get("expect", [])
-    conditions = [wish for wish in (expect if isinstance(expect, list) else [expect]) if not lost & set(scalars(wish))]
+    conditions = [
+        condition
+        for condition in (expect if isinstance(expect, list) else [expect])
+        if not unbound & set(scalars(condition))
+    ]
     return _set(shorter, "expect", conditions)
 
 
