@@ -1,4 +1,4 @@
-"""Finds scenarios by name: the files in ./scenarios and the bundled ones."""
+"""Look up scenarios by name, in ./scenarios and among the bundled scenarios."""
 
 from __future__ import annotations
 
@@ -19,20 +19,23 @@ _PAPER: Final = re.compile("^paper: (.*)", re.MULTILINE)
 
 
 def names() -> dict[str, Path]:
-    """The file of every scenario by its name, sorted. A file in ./scenarios hides a bundled one of the same name."""
+    """Map each scenario name to its file, in sorted order.
+
+    A file in ./scenarios takes precedence over a bundled scenario with the same name.
+    """
     paths: dict[str, Path] = {}
     for folder in (shipped(FOLDER), Path(FOLDER)):
         try:
             paths |= {path.stem: path for path in folder.glob(f"*{_END}")}
-        except OSError:  # an unreadable folder has no scenarios
+        except OSError:  # Treat an unreadable directory as empty.
             continue
     return dict(sorted(paths.items()))
 
 
 def groups() -> dict[str, dict[str, Path]]:
-    """The bundled scenarios that have a folder of their own, by its name, in the order of the paper.
+    """Return the bundled scenarios in subdirectories, grouped by directory and sorted by section of the paper.
 
-    Their names contain that of the folder, as in `lectures/election`.
+    Each name includes its directory, as in `lectures/election`.
     """
     folders = sorted(shipped(FOLDER).glob("*/"))
     return {
@@ -42,20 +45,20 @@ def groups() -> dict[str, dict[str, Path]]:
 
 
 def _section(path: Path) -> str:
-    """The section of the paper that a bundled scenario is about."""
+    """Return the section of the paper that a bundled scenario covers."""
     found = _PAPER.search(path.read_text(encoding="utf-8"))
     return found[1] if found else ""
 
 
 def is_own(path: Path) -> bool:
-    """Whether this file of `names` is in ./scenarios."""
+    """Return whether a path from `names` is in ./scenarios rather than bundled."""
     return not path.is_absolute()
 
 
 def find(name: str) -> tuple[Path, str]:
-    """The file for an argument of the command line, and the name under which it is found again.
+    """Resolve a command-line argument to a file, and return it with a name that resolves to the same file.
 
-    A path need not exist. Raises BadScenario for an unknown name.
+    If the argument is a path, it doesn't have to exist. Raises BadScenario for an unknown name.
     """
     if "/" in name or name.endswith(_PROGRAM) or Path(name).is_file():
         group = {} if Path(name).exists() else groups().get(name.partition("/")[0], {})
@@ -69,15 +72,15 @@ def find(name: str) -> tuple[Path, str]:
 
 
 def shell_word(name: str) -> str:
-    """The name of a scenario as it is typed in a shell.
+    """Quote a scenario name for the shell.
 
-    A name that begins with `-` is the option `-do` with steps, which are quoted already.
+    A name that starts with `-` is a `-do` option, whose steps are already quoted.
     """
     return name if name.startswith("-") else shlex.quote(name)
 
 
 def _guess(stem: str, known: Collection[str]) -> str:
-    """A similar name, or a file of that name outside the folder, as a hint in a message."""
+    """Return a hint that suggests a matching file in the working directory or a similar scenario name."""
     file = f"{stem}{_END}"
     near = [file] if Path(file).is_file() else get_close_matches(stem, known, n=1)
     return f" (did you mean {near[0]}?)" if near else "; 'raftsim list' shows those that have a name"

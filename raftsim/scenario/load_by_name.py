@@ -1,6 +1,6 @@
-"""Loads the scenarios that a command refers to by path, by name, or as inline steps.
+"""Load the scenarios that a command specifies by path, by name, or as inline steps.
 
-Imports are local because commands import this module before they choose the compiled build.
+Imports are deferred because commands import this module before they select the compiled build.
 """
 
 from __future__ import annotations
@@ -19,9 +19,10 @@ if TYPE_CHECKING:
 def load_all(
     files: Sequence[str], *, live: bool, settings: Sequence[str] = (), machine: str = "", on: str = ""
 ) -> list[Scenario]:
-    """The scenarios of `files`, which are paths, names or inline steps. Raises Failure with all problems found.
+    """Load scenarios from paths, names, or inline steps. Raises Failure with every problem found.
 
-    `settings` such as `cluster.nodes=5` replace values of the files. `machine`, `on`: the values of these options.
+    `settings` such as `cluster.nodes=5` override values in the files. `machine` and `on` are the values of the
+    `-machine` and `-on` options.
     """
     from raftsim.scenario.language.problems import BadScenario
     from raftsim.scenario.language.simulated_only import only_simulated
@@ -51,7 +52,10 @@ def load_all(
 
 
 def load_one(file: str, settings: Sequence[str] = (), machine: str = "") -> Scenario:
-    """The scenario of one argument. Raises BadScenario, and Failure for an invalid setting."""
+    """Load the scenario for a single argument.
+
+    Raises BadScenario if the scenario is invalid, or Failure if a setting is.
+    """
     from raftsim.scenario.language.inline_steps import PREFIX, scenario_of
     from raftsim.scenario.language.load import load, parse, with_machine
     from raftsim.scenario.language.problems import BadScenario
@@ -80,7 +84,7 @@ def load_one(file: str, settings: Sequence[str] = (), machine: str = "") -> Scen
 
 
 def bad_input(problems: Iterable[str], end: str) -> Failure:
-    """A failure that lists the problems, counts them, and ends with the consequence `end`."""
+    """Build a Failure that lists the problems, followed by a line with their count and `consequence`."""
     lines = list(problems)
     noun = "errors" if len(lines) > 1 else "error"
     return Failure("\n".join([*lines, f"{len(lines)} {noun}, {end}"]), code=BAD_INPUT)

@@ -1,4 +1,4 @@
-"""Records a simulated run in a trace file, and replays a trace to compare the events."""
+"""Record a simulated run to a trace file, and replay a trace to compare the events."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from raftsim.trace.comparison import Comparison, Difference
 from raftsim.trace.file import BadTrace, Header, TraceReader, TraceWriter
 from raftsim.trace.sentences import printable
 
-EXEC: Final = "-exec="  # before the command line of a program that `raftsim test` judged
+EXEC: Final = "-exec="  # prefix for the command line of a program tested by `raftsim test`
 
 
 def play_traced(
@@ -30,10 +30,10 @@ def play_traced(
     look: Look | None = None,
     until_s: float = inf,
 ) -> Report:
-    """Play the scenario and write every event to the file `path`. Raises OSError if that fails.
+    """Run the scenario and write every event to the file at `path`. Raises OSError if writing fails.
 
-    `play`: a function that plays it with the planted bug `mutant`. The trace does not record `until_s`, so `replay`
-    continues to the end.
+    `play` is the function that runs the scenario, with `mutant` injected if one is given. The trace doesn't record
+    `until_s`, so `replay` always runs to the end.
     """
     with TraceWriter(path, header_of(scenario, seed, mutant)) as trace:
         report = play(scenario, seed, tell, [trace], look, until_s, digested=False)
@@ -43,16 +43,16 @@ def play_traced(
 
 
 def replay(path: str, play: Play = play_simulated, machine: str = "") -> tuple[Header, Report, Difference | None]:
-    """Run the scenario of a trace again with the same seed, and return the first event that differs.
+    """Rerun a trace's scenario with the same seed, and return the header, the report, and the first difference.
 
-    `machine`: the name of the own state machine that the trace may import; its code is executed.
-    Raises BadTrace, and BadScenario if this version cannot read the scenario.
+    `machine` is the custom state machine that the trace is allowed to import, which executes its code. Raises BadTrace
+    if the trace can't be replayed, or BadScenario if this version can't parse its scenario.
     """
     with TraceReader(path) as trace:
         header = trace.header
         comparison = Comparison(trace)
         if header.file.endswith(PROGRAM) or header.file.startswith(EXEC):
-            # a trace may come from an untrusted source, and a program would be executed
+            # The trace may come from an untrusted source, and replaying it would execute code.
             raise BadTrace(f"{path}:1: error: this run was that of a program; run {header.file} again instead")
         scenario = parse(header.scenario, header.file)
         if isinstance(scenario.machine, NamedMachine) and absolute(machine) != absolute(scenario.machine.name):
@@ -66,7 +66,7 @@ def replay(path: str, play: Play = play_simulated, machine: str = "") -> tuple[H
 
 
 def header_of(scenario: Scenario, seed: int, mutant: str = "") -> Header:
-    """The header for the trace of this run."""
+    """Build the trace header for a run."""
     members = Members(seed, scenario.cluster.raft_protocol, identities=scenario.cluster.identities)
     servers = {name: members.add(name).id for name in scenario.cluster.names}
     settings = drawn(scenario, seed).cluster.settings

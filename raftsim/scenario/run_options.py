@@ -1,4 +1,4 @@
-"""The options that all runs of one command share, such as the seed, and the command that replays a run."""
+"""Options that apply to every run in a command, such as the seed, and the command line that replays a run."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 MAX_SEED: Final = (1 << 63) - 1
-LECTURE_SEED: Final = 5  # a class can tell the timers of the bundled lectures apart
+LECTURE_SEED: Final = 5  # With this seed, students can tell the timers in the bundled lectures apart.
 
 
 def is_lecture(scenario: Scenario) -> bool:
@@ -24,10 +24,10 @@ def is_lecture(scenario: Scenario) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class RunOptions:
-    """The options that all runs of one command share.
+    """The options that apply to every run in a command.
 
-    `seed`: None draws a new one for each run, but the page of a lecture is always the same.
-    `flags` are the options that a replay line repeats.
+    If `seed` is None, each run gets a new random seed, except that a lecture's report always uses the same one. `flags`
+    holds the options to include in the replay command.
     """
 
     seed: int | None = None
@@ -38,7 +38,7 @@ class RunOptions:
     trace: str | None = None
     report: str | None = None
     flags: str = ""
-    digested: bool = True  # False: the digest is not shown, so only a trace computes it
+    digested: bool = True  # False if the digest isn't shown, in which case it's only computed for traces
 
     def draw_seed(self, scenario: Scenario) -> int:
         if self.seed is not None:
@@ -46,7 +46,7 @@ class RunOptions:
         return LECTURE_SEED if self.report and is_lecture(scenario) else randbelow(1 << 32)
 
     def replay(self, report: Report) -> str:
-        """The command line that repeats a run."""
+        """Return the command line that reproduces a run."""
         from raftsim.scenario.library import shell_word
 
         return f"raftsim run {shell_word(report.file)} -seed={report.seed}{self.flags}"

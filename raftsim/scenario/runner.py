@@ -1,4 +1,4 @@
-"""Runs a whole scenario on simulated or real servers, and reports how it ended."""
+"""Run a complete scenario on simulated or live servers, and report the result."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from raftsim.sim.server_config import Observer
 if TYPE_CHECKING:
     from raftsim.scenario.live.live_target import LiveTarget
 
-_SIGNALLED: Final = 128  # a higher exit code stands for a signal, which must end the whole process
+_SIGNALLED: Final = 128  # A higher exit code indicates a signal, which must terminate the whole process.
 Tell = Callable[[Line], None]
 
 
@@ -35,16 +35,16 @@ def run(
     look: Look | None = None,
     until_s: float = inf,
 ) -> Report:
-    """Run to the end, to the first failure, or for `until_s` seconds.
+    """Run the scenario until it finishes, fails, or reaches `until_s` seconds.
 
-    `tell` receives the account line by line; `look` receives every observation of the cluster.
+    `tell` is called with each line of progress output, and `look` is called with each observation of the cluster.
     """
     context = RunContext(target, Report(scenario.name, scenario.file, seed), tell, look, until_s)
     return run_until_complete(play(scenario, context))
 
 
 async def play(scenario: Scenario, context: RunContext, before_step: Callable[[], None] = lambda: None) -> Report:
-    """Run in a new context, which can be used further after the end. Returns the report of the context."""
+    """Run the scenario in a fresh context, and return the context's report. The context remains usable afterward."""
     report = context.report
     target = context.target
     started = perf_counter()
@@ -55,7 +55,8 @@ async def play(scenario: Scenario, context: RunContext, before_step: Callable[[]
             try:
                 await run_phases.take(context, step)
             except Ended as end:
-                # A correct Raft leaves the path to the violation, so a later selector may find no server.
+                # A correct implementation diverges from the path to the violation, so a later selector may not match
+                # any server.
                 if not scenario.violates or end.verdict != INVALID:
                     raise
                 context.say(f"left out: {end}")
@@ -68,7 +69,7 @@ async def play(scenario: Scenario, context: RunContext, before_step: Callable[[]
         report.state = end.state
         report.judge = end.judge
         if end.verdict == VIOLATED and end.judge in {EXPECTATION, LIVENESS} and (unfelt := _unfelt(context)):
-            # The expected consequence is missing because the fault had no effect.
+            # The expectation failed only because the fault had no effect.
             report.verdict = VACUOUS
             report.problem = f"{'; '.join(unfelt)}; then {end.problem}"
             report.judge = ""
@@ -84,7 +85,7 @@ async def play(scenario: Scenario, context: RunContext, before_step: Callable[[]
     report.histories = {
         name: results.history() for name, results in context.server_groups.history.client_results.items()
     }
-    if target.samples is not None and report.judgement is None:  # the checkers of histories know variables only
+    if target.samples is not None and report.judgement is None:  # The history checkers only support variables.
         report.judgement = Judgement(UNKNOWN, sum(map(len, report.histories.values())))
     for batch in context.batches:
         batch.give_up()
@@ -96,15 +97,15 @@ async def play(scenario: Scenario, context: RunContext, before_step: Callable[[]
 
 
 def _unfelt(context: RunContext) -> list[str]:
-    """The messages for the faults of links that are in force and had no effect yet."""
+    """Return a message for each active link fault that hasn't had an effect yet."""
     try:
         return [f"{fault.text}: {fault.unfelt}" for fault in context.fault_table.of("links") if not fault.felt()]
-    except TargetError:  # real servers may have ended
+    except TargetError:  # Live servers may have exited.
         return []
 
 
 def _play(context: RunContext, scenario: Scenario, program: Callable[[Cluster], None]) -> None:
-    """Run a Python scenario, whose steps block. An exception in it is reported like a failed step."""
+    """Run a Python scenario, whose steps are blocking calls. Any exception it raises is reported as a failed step."""
     try:
         program(Cluster(context, scenario))
     except (Ended, InvariantBroken, TargetError):
@@ -119,7 +120,7 @@ def _play(context: RunContext, scenario: Scenario, program: Callable[[Cluster], 
 
 
 class Play(Protocol):
-    """The signature of `play_simulated`, also for a copy of the package with a planted bug."""
+    """The signature of `play_simulated`, which also applies to a copy of the package with a mutant injected."""
 
     def __call__(
         self,
@@ -144,10 +145,10 @@ def play_simulated(
     *,
     digested: bool = True,
 ) -> Report:
-    """Play the scenario in virtual time, with `seed`.
+    """Run the scenario in virtual time with the given seed.
 
-    The `observers` receive every event. Without `digested` the report has no digest, which saves a third of the time.
-    See `runner.run` for the other arguments.
+    `observers` receive every event. If `digested` is false, the report has no digest, which cuts the run time by a
+    third. See `run` for the other arguments.
     """
     from raftsim.scenario.simulated.sim_target import SimTarget
 
@@ -168,16 +169,17 @@ def play_live(
     until_s: float = inf,
     at_end: Callable[[LiveTarget], None] | None = None,
 ) -> Report:
-    """Play the scenario on real server processes. They have ended when this returns or raises, also after a signal.
+    """Run the scenario on real server processes.
 
-    The seed draws the random selectors and the operations of clients. `at_end` is called while the servers still run.
+    The processes are always stopped before this function returns or raises, even after a signal. The seed determines
+    random selectors and client operations. `at_end` is called while the servers are still running.
     """
     from raftsim.agent.deferred_signals import DeferredSignals
     from raftsim.scenario.live.live_target import live_target
     from raftsim.scenario.live.on_product import on_product, refusal
 
     scenario = on_product(drawn(scenario, seed), scenario.on)
-    if reason := refusal(scenario):  # this seed may have drawn other values than those that were checked
+    if reason := refusal(scenario):  # This seed may have chosen values that weren't checked earlier.
         return Report(scenario.name, scenario.file, seed, INVALID, reason)
     report = Report(scenario.name, scenario.file, seed)
     try:

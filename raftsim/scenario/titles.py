@@ -1,4 +1,4 @@
-"""Scenario titles, and the stored summaries that let `raftsim list` skip parsing the bundled scenarios."""
+"""Scenario titles, and the cached summaries that let `raftsim list` skip parsing the bundled scenarios."""
 
 from __future__ import annotations
 
@@ -10,17 +10,18 @@ from raftsim.scenario.load_by_name import load_one
 
 if TYPE_CHECKING:
     from raftsim.scenario.model.scenario_model import Scenario
-# Has the results of `described` for the bundled scenarios, by `checksum`. To read them all takes more than a second.
+# Caches the results of `described` for the bundled scenarios, keyed by `checksum`. Parsing them all would take more
+# than a second.
 TITLES: Final = "titles.json"
 
 
 def title(scenario: Scenario) -> str:
-    """The first sentence of the description, without its full stop."""
+    """Return the first sentence of the description, without the final period."""
     return scenario.about.partition(". ")[0].removesuffix(".")
 
 
 def checksum(path: Path) -> str:
-    """Identifies the content of a file; "" if it cannot be read."""
+    """Return a short hash of a file's contents, or "" if it can't be read."""
     try:
         with path.open("rb") as file:
             return file_digest(file, "sha256").hexdigest()[:16]
@@ -29,7 +30,7 @@ def checksum(path: Path) -> str:
 
 
 def described(name: str) -> dict[str, Any]:
-    """Read a scenario. Returns its title, its section of the paper, and whether it runs on real servers."""
+    """Load a scenario, and return its title, its section of the paper, and whether it can run on live servers."""
     from raftsim.scenario.language.problems import BadScenario
     from raftsim.scenario.language.simulated_only import only_simulated
 

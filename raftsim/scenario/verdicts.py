@@ -1,4 +1,4 @@
-"""How a run's result is reported: the label and exit code of each verdict, and the statistics line."""
+"""Report a run's result: the label and exit code for each verdict, and the statistics line."""
 
 from __future__ import annotations
 
@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     from raftsim.scenario.steps.run_report import Report
 
-_VERDICTS: Final = {  # with its word and its exit code, the worst first: that of several runs decides the exit code
+# Verdict -> (label, exit code), worst first. With multiple runs, the worst verdict determines the exit code.
+_VERDICTS: Final = {
     "violated": ("FAIL", 1),
     "unreachable": ("ERROR", 4),
     "invalid": ("INVALID", 3),
@@ -23,12 +24,12 @@ EXIT_CODES: Final = {verdict: code for verdict, (_, code) in _VERDICTS.items()}
 
 
 def exit_code(reports: Sequence[Report]) -> int:
-    """The exit code of the worst verdict."""
+    """Return the exit code for the worst verdict."""
     return EXIT_CODES[min((report.verdict for report in reports), key=WORST_FIRST.index)]
 
 
 def statistics(report: Report) -> str:
-    """Expectations, elections, writes, events and time of a run, in one line."""
+    """Summarize a run's expectations, elections, writes, events, and duration on one line."""
     from raftsim.scenario.steps.put_and_get import tell
 
     parts = [_plural(report.expectations, "expectation"), _plural(report.elections, "election")]

@@ -1,1 +1,1 @@
-"""A scenario as values: its steps, conditions and clients, and the interface of the cluster that it runs on."""
+"""The scenario data model: steps, conditions, clients, and the interface to the cluster under test."""

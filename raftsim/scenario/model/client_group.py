@@ -1,4 +1,4 @@
-"""A group of clients as a scenario describes it, and how its clients choose a server."""
+"""Client groups as defined in a scenario, and how their clients choose a server."""
 
 from __future__ import annotations
 
@@ -10,17 +10,19 @@ from typing import Final, Protocol
 from raftsim.sim.clients import Choose, Load
 from raftsim.sim.workload import Mix
 
-MAX_CLIENTS: Final = 64  # in one group
-PREFIX: Final = "clients/"  # of the variables that clients read and write
+MAX_CLIENTS: Final = 64  # per group
+PREFIX: Final = "clients/"  # path prefix for the variables that clients read and write
 
 
 @dataclass(frozen=True, slots=True)
 class ClientGroup:
-    """`rate`: calls a second of the whole group. Groups with the same `keys` share them.
+    """The configuration of a group of clients.
 
-    `sticky`: the clients keep asking the server that led when they first found a leader. Other clients ask any server,
-    and another one after a failure. `same_id`: a command with an unknown outcome is sent again under the same id and
-    applied once.
+    `rate` is the number of calls per second across the whole group. Groups with the same `keys` setting operate on the
+    same variables.
+
+    With `sticky`, the clients keep using the first leader they find. Otherwise, they use any server and switch after a
+    failure. With `same_id`, a command with an unknown outcome is retried under the same ID, so it's applied only once.
     """
 
     name: str
@@ -28,16 +30,16 @@ class ClientGroup:
     mix: Mix = field(default_factory=lambda: Mix(PREFIX))
     rate: float = 20.0
     sticky: bool = False
-    zone: str | None = None  # the clients ask servers of this zone, as long as one of them is up
+    zone: str | None = None  # clients use this zone's servers as long as any of them is up
     same_id: bool = False
 
     def load(self) -> Load:
-        """The load that the clients of this group produce."""
+        """Return the load that this group generates."""
         return Load(self.count, self.mix, sessions=self.same_id, think_s=self.count / self.rate)
 
     def choice(self, servers: ServerDirectory) -> Choose | None:
-        """The function that chooses a server for each request; None lets the clients choose at random."""
-        first: list[str] = []  # the first leader that sticky clients found
+        """Return a function that picks the server for each request, or None if clients should pick randomly."""
+        first: list[str] = []  # the first leader found by sticky clients
 
         def first_leader(rng: Random) -> str:
             leader = servers.leader()
@@ -55,13 +57,13 @@ class ClientGroup:
 
 
 class ServerDirectory(Protocol):
-    """The servers, for clients that ask the leader or a server of their zone."""
+    """Server lookups for clients that target the leader or their own zone."""
 
     @property
     def names(self) -> Sequence[str]: ...
 
     def leader(self) -> str | None:
-        """The leader, None if that server is down."""
+        """Return the leader, or None if it's down."""
 
     def is_up(self, name: str) -> bool: ...
 

@@ -1,4 +1,4 @@
-"""The results of a group of clients: their operations, their latencies, and the longest outage they saw."""
+"""Results for a client group: operations, latencies, and the longest outage observed."""
 
 from __future__ import annotations
 
@@ -12,33 +12,39 @@ from raftsim.scenario.model.target import ClientRun
 
 
 class ClientGroupResults:
-    """One group of clients. `begin` starts its clients under names with the given prefix; `now` returns the time."""
+    """Runs a client group and collects its results.
+
+    `begin` starts the clients, given a prefix for their names. `now` returns the current time.
+    """
 
     def __init__(self, name: str, begin: Callable[[str], ClientRun], now: Callable[[], float]) -> None:
         self.name = name
         self._begin = begin
         self._now = now
         self._runs: list[ClientRun] = []
-        self._times: list[tuple[float, float]] = []  # the beginning and the end of each shift, inf while it lasts
+        self._times: list[tuple[float, float]] = []  # (start, end) of each run; end is inf while it's active
         self._rests = False
-        self._counted: dict[float, tuple[int, int]] = {}  # since -> (operations looked at, how many were acknowledged)
+        self._counted: dict[float, tuple[int, int]] = {}  # since -> (operations examined, number acknowledged)
         self.start()
 
     def start(self) -> None:
-        """Start new clients. They have new names, since an operation of a stopped client may still be running."""
+        """Start a new set of clients.
+
+        They get new names, because a stopped client may still have an operation in flight.
+        """
         if not self._times or self._times[-1][1] < inf:
             self._runs.append(self._begin(f"{self.name}{len(self._runs) or ''}-"))
             self._times.append((self._now(), inf))
 
     def stop(self) -> None:
-        """Let the clients begin no new operation."""
+        """Stop the clients from starting new operations."""
         began, until = self._times[-1]
         if until == inf:
             self._runs[-1].stop()
             self._times[-1] = began, self._now()
 
     def rest(self) -> None:
-        """Stop until `go_on`, unless the clients had stopped before."""
+        """Suspend the clients until `go_on` is called. Clients that were already stopped stay stopped."""
         self._rests = self._times[-1][1] == inf
         self.stop()
 
@@ -49,29 +55,29 @@ class ClientGroupResults:
 
     @property
     def idle(self) -> bool:
-        """Whether no operation is running."""
+        """Whether all operations have finished."""
         return all(run.idle for run in self._runs)
 
     def history(self) -> list[Operation]:
-        """Every operation that happened or may have happened, sorted by the time of its call."""
+        """Return every operation that took effect or may have, sorted by call time."""
         return sorted(
             (operation for run in self._runs for operation in run.history()), key=lambda operation: operation.called
         )
 
     def acked(self, since: float) -> int:
-        """The number of acknowledged operations that were called after `since`."""
+        """Return the number of acknowledged operations that started after `since`."""
         seen, count = self._counted.get(since, (0, 0))
         ended = sum(len(run.operations) for run in self._runs)
-        if seen != ended:  # `acked` is called after every event, and few events end an operation
+        if seen != ended:  # Cache the count: this is called after every event, but few events complete an operation.
             operations = (operation for run in self._runs for operation in run.operations)
             count = sum(operation.returned is not None and operation.called >= since for operation in operations)
             self._counted[since] = ended, count
         return count
 
     def longest_gap(self, since: float) -> float:
-        """The longest time without a response while the clients were working.
+        """Return the longest time the clients went without a response while they were active.
 
-        The time before the very first response does not count: the cluster did not serve yet.
+        The wait for the very first response is excluded, because the cluster wasn't serving requests yet.
         """
         gaps = [0.0]
         for number, (run, (began, until)) in enumerate(zip(self._runs, self._times, strict=True)):
@@ -86,9 +92,9 @@ class ClientGroupResults:
         return max(gaps)
 
     def latencies(self, since: float) -> list[float]:
-        """The durations of the operations that were called after `since`, sorted.
+        """Return the sorted latencies of the operations that started after `since`.
 
-        One without an answer lasts until the group gets its next answer, or stops.
+        An operation that got no response is timed until the group receives its next response or stops.
         """
         ended = [
             (operation.called, operation.returned)

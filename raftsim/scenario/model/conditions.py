@@ -1,7 +1,7 @@
-"""The conditions of `until`, `check`, `throughout`, `always` and `expect`.
+"""Conditions for `until`, `check`, `throughout`, `always`, and `expect`.
 
-Each key of a condition is a clause, and all clauses must hold. A clause tests the state of the servers, the results of
-clients, or the number of elections. A number without `node` refers to the leader.
+Each key in a condition is a clause, and all clauses must hold. A clause tests server state, client results, or the
+number of elections. A numeric clause without `node` applies to the leader.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ from raftsim.server.status_types import ServerStatus
 
 @dataclass(frozen=True, slots=True)
 class Condition:
-    """All `clauses` must hold.
+    """A set of clauses that must all hold.
 
-    `check` and `expect` also carry out `final_checks`, which send requests or check histories of clients.
+    `check` and `expect` also run `final_checks`, which send requests or check client histories.
     """
 
     text: str
@@ -35,18 +35,18 @@ class Condition:
         return all(clause.holds(view) for clause in self.clauses)
 
     def measured(self, view: View) -> str:
-        """The measured values of the clauses that do not hold, for the end of a message; "" if nothing was measured."""
+        """Format the measured values of the failing clauses as a message suffix, or return "" if there are none."""
         values = [
             clause.measured(view) for clause in self.clauses if isinstance(clause, Measured) and not clause.holds(view)
         ]
         return f": {', '.join(values)}" if values else ""
 
     def leader(self, view: View) -> str:
-        """The leader that a condition with `leader: one` found."""
+        """Return the leader that matched this condition's `leader: one` clause."""
         return next(clause.leaders(view)[0] for clause in self.clauses if isinstance(clause, OneLeader))
 
     def pinned(self, view: View) -> Condition | None:
-        """The condition with the numbers of `view` in place of `unchanged`, None if there are none."""
+        """Return a copy in which each `unchanged` is replaced by its value in `view`, or None if a value is missing."""
         clauses: list[Clause] = list(self.clauses)
         for wish in self.unchanged:
             pinned = wish.pinned(view)
@@ -62,7 +62,7 @@ class Clause(Protocol):
 
 @runtime_checkable
 class Measured(Clause, Protocol):
-    """A clause on a value that `View.describe` does not show."""
+    """A clause that tests a value that `View.describe` doesn't show."""
 
     def measured(self, view: View) -> str: ...
 
@@ -79,15 +79,15 @@ NUMBERS: dict[str, Callable[[ServerStatus], int | None]] = {
     "committed": lambda status: int(status["commit_index"]),
     "applied": lambda status: int(status["applied_index"]),
     "last_index": lambda status: int(status["last_log_index"]),
-    "voters": _voters,  # None while the configuration is not committed
+    "voters": _voters,  # None until the configuration is committed
 }
 
 
 @dataclass(frozen=True, slots=True)
 class OneLeader:
-    """Exactly one server claims to lead, and it has committed an entry in its term.
+    """Exactly one server claims to be the leader, and it has committed an entry in its term.
 
-    `without`: servers that do not count.
+    Servers that match `without` are ignored.
     """
 
     without: tuple[Selector, ...]
@@ -111,7 +111,7 @@ class NoLeader:
 
 @dataclass(frozen=True, slots=True)
 class LeaderIs:
-    """The only leader is this server."""
+    """The selected server is the only leader."""
 
     server: Selector
 
@@ -122,7 +122,10 @@ class LeaderIs:
 
 @dataclass(frozen=True, slots=True)
 class Role:
-    """The servers have one of these roles. A pre-candidate counts as a follower too: it has not begun a term."""
+    """Every selected server has one of these roles.
+
+    A pre-candidate also matches `follower`, because it hasn't started a new term.
+    """
 
     server: Selector
     roles: tuple[str, ...]
@@ -140,7 +143,7 @@ class Role:
 
 @dataclass(frozen=True, slots=True)
 class Relative:
-    """A comparison with a number of another server, as in `>= leader.committed - 10`."""
+    """A comparison against another server's value, such as `>= leader.committed - 10`."""
 
     sign: str
     server: Selector
@@ -148,7 +151,7 @@ class Relative:
     plus: int
 
     def at(self, view: View) -> Comparison | None:
-        """The comparison with the present number; None if the selector finds no number, or several."""
+        """Resolve the comparison against `view`. Return None unless the selector yields exactly one distinct value."""
         values = {_of(view, name, self.field) for name in self.server.find(view)}
         value = values.pop() if len(values) == 1 else None
         return None if value is None else Comparison(self.sign, value + self.plus)
@@ -156,7 +159,7 @@ class Relative:
 
 @dataclass(frozen=True, slots=True)
 class Number:
-    """A number in the status of every selected server, or of the leader without a selector."""
+    """Compares a numeric status field on every selected server, or on the leader if there is no selector."""
 
     server: Selector | None
     field: str
@@ -172,18 +175,18 @@ class Number:
 
 @dataclass(frozen=True, slots=True)
 class Unchanged:
-    """A number that must stay as it was at the beginning of the step. `pinned` makes the clauses that check it."""
+    """A numeric field that must keep the value it had at the start of the step."""
 
     server: Selector | None
     field: str
 
     def pinned(self, view: View) -> list[Number] | None:
-        """None if there is no number at the beginning."""
+        """Return clauses that pin the field to its value in `view`, or None if that value isn't available."""
         clauses = []
         for name, value in _values(view, self.server, self.field).items():
             if value is None:
                 return None
-            # Without a selector the number is that of the present leader, also after an election.
+            # Without a selector, the clause applies to whichever server is the leader, even after an election.
             where = None if self.server is None else _exactly(name)
             clauses.append(Number(where, self.field, Comparison("==", value)))
         return clauses or None
@@ -191,7 +194,11 @@ class Unchanged:
 
 @dataclass(frozen=True, slots=True)
 class Converged:
-    """There is one leader; every member of its configuration is up and has committed and applied the same whole log."""
+    """The cluster has converged.
+
+    There is exactly one leader, and every member of its configuration is up, has the same log, and has committed and
+    applied all of it.
+    """
 
     def holds(self, view: View) -> bool:
         leaders = view.leaders()
@@ -201,7 +208,7 @@ class Converged:
 
 @dataclass(frozen=True, slots=True)
 class Held:
-    """The number of messages that wait in a hold."""
+    """Compares the number of messages waiting in a hold."""
 
     hold: str
     comparison: Comparison
@@ -236,7 +243,10 @@ def _of(view: View, name: str, field: str) -> int | None:
 
 @dataclass(frozen=True, slots=True)
 class Answered:
-    """A final check: the operator API gives the expected response. The others are in ../steps/final_checks.py."""
+    """A final check that the operator API returns the expected response.
+
+    The other final checks are in ../steps/final_checks.py.
+    """
 
     request: Action
 
@@ -246,7 +256,7 @@ class Answered:
 
 @dataclass(frozen=True, slots=True)
 class Acked:
-    """The number of acknowledged operations that a group of clients began after the step `since`."""
+    """Compares the number of acknowledged operations that a client group started after the `since` step."""
 
     client: str
     comparison: Comparison
@@ -265,7 +275,7 @@ class Acked:
 
 @dataclass(frozen=True, slots=True)
 class Unavailable:
-    """The longest time without any response of the cluster to a client of the group is between the two limits."""
+    """The longest time that a client group went without any response is within the given limits."""
 
     client: str
     min_s: float
@@ -285,9 +295,10 @@ class Unavailable:
 
 @dataclass(frozen=True, slots=True)
 class Latency:
-    """The duration of an operation of the group at the percentile `share`, called `name`, is between the two limits.
+    """A client group's latency at a given percentile is within the given limits.
 
-    An operation without an answer counts until the next answer to the group.
+    `share` is the percentile as a fraction, and `name` is its label, such as `p99`. An operation that got no response
+    is timed until the group's next response.
     """
 
     client: str

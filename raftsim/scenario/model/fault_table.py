@@ -1,8 +1,8 @@
-"""The table of all faults that are in force. Each fault ends only itself.
+"""Track active faults, so that clearing one fault doesn't clear any others.
 
-Faults overlap: a partition and an isolation may cut the same link, a step and the background may freeze the same
-server. So the end of a fault removes its row, and then the links or the server get the state that the other rows
-describe.
+Faults can overlap. For example, a partition and an isolation may cut the same link, and a step and a background fault
+may pause the same server. Clearing a fault therefore removes its row, then recomputes the state of the affected links
+or server from the remaining rows.
 """
 
 from __future__ import annotations
@@ -18,23 +18,26 @@ from raftsim.scenario.model.target import EffectCount, Pairs, Target
 from raftsim.server.faults.link_model import CUT, SENT, effects_of
 
 Kind = Literal[
-    "links",  # cut, changed or clogged
+    "links",  # cut, changed, or clogged
     "disk",
     "clock",
     "pause",
-    "down",  # the server was crashed or stopped
-    "background",  # all background faults together
-    "other",  # it lasts to the end of the run, or ends by itself
+    "down",  # the server was killed or stopped
+    "background",  # all background faults combined
+    "other",  # lasts until the end of the run, or clears automatically
 ]
 
 
 @dataclass(slots=True, eq=False)
 class Fault:
-    """A row of the table.
+    """An active fault, which is one row in the table.
 
-    `server`: "" for a fault of links between several servers. `changes` of the models of `links`, where None cuts
-    them, or of the server. `level`: the rate of a clock, or the slowness of a disk. At the end of the fault, `report`
-    gets `text`, the number of effects that `felt` counts, and `unfelt`, the message for a fault without effect.
+    `server` is "" for a link fault that involves multiple servers. `changes` holds the modified settings for `links` or
+    for the server. For a link fault, None means that the links are cut. `level` is a clock's rate or a disk's slowdown
+    factor.
+
+    When the fault is cleared, `report` is called with `text`, the effect count from `felt`, and `unfelt`, which is the
+    message to show if the fault had no effect.
     """
 
     kind: Kind
@@ -48,7 +51,7 @@ class Fault:
     level: float = 1.0
 
     def tell(self) -> None:
-        """Report the effects, once."""
+        """Report the fault's effects. Only the first call does anything."""
         report = self.report
         self.report = None
         if report is not None:
@@ -57,32 +60,35 @@ class Fault:
 
 @dataclass(frozen=True, slots=True)
 class FaultTable:
-    """The faults of the cluster `target`, in the order in which they began."""
+    """The active faults on `target`, in the order they were injected."""
 
     target: Target
     rows: list[Fault] = field(default_factory=list)
 
     def of(self, kind: Kind, server: str = "") -> list[Fault]:
-        """The faults of this kind, of one server or of all."""
+        """Return the faults of this kind on one server, or on all servers if `server` is empty."""
         return [fault for fault in self.rows if fault.kind == kind and server in ("", fault.server)]
 
     def begin(self, fault: Fault) -> Fault:
-        """Add a fault. `links` change now; for any other fault the caller has changed the server.
+        """Add a fault to the table.
 
-        Only the changes that are new count as its effects. A fault whose changes it replaces has no more effects.
+        Link faults are applied immediately. For any other fault, the caller must already have modified the server.
+
+        Only settings that actually change count toward the fault's effects. An earlier fault stops accumulating effects
+        once all of its changes are overridden.
         """
         before = self._in_force(fault)
         self.rows.append(fault)
         after = self._in_force(fault)
         for earlier in before:
             if earlier not in after:
-                earlier.felt = partial(int, earlier.felt())  # freeze its count
+                earlier.felt = partial(int, earlier.felt())  # Freeze its effect count.
         if fault.changes is not None and fault.links != set() and fault not in after:
             fault.felt = lambda: 0
             fault.unfelt = "it changes nothing"
         elif fault.links is not None and fault.changes is not None:
             new = after.get(fault, [])
-            # Reordering and the end of a loss have no count of their own: every message feels them.
+            # Reordering and the removal of message loss have no dedicated counter, because they affect every message.
             effects = effects_of({name: fault.changes[name] for _, name in new}) or {SENT}
             fault.felt = self.effects_on({link for link, _ in new}, effects)
         elif fault.links is not None:
@@ -92,9 +98,10 @@ class FaultTable:
         return fault
 
     def _in_force(self, like: Fault) -> dict[Fault, list[tuple[Any, str]]]:
-        """The faults that have given a setting its present value, each with the links or the server, and the names.
+        """Return the faults that are responsible for the current value of a setting.
 
-        Only faults with the kind and the `report` of this one count: others can end at any time.
+        Each fault maps to a list of (link or server, setting name) pairs. Only faults with the same kind and `report`
+        as `like` are considered, because other faults can be cleared at any time.
         """
         rows = [row for row in self.of(like.kind) if row.report == like.report]
         cut = {link for row in rows if row.changes is None for link in row.links or ()}
@@ -112,9 +119,10 @@ class FaultTable:
         return in_force
 
     def adds_nothing(self, fault: Fault) -> bool:
-        """Whether earlier faults with the same `report` cut all these links. Steps repair all links together.
+        """Return whether earlier faults with the same `report` have already cut all of this fault's links.
 
-        A server can be isolated after all others: it then stays cut off from servers that join.
+        Such a cut is redundant, because steps always heal all links at once. Isolating a server after all the others is
+        an exception, because it also separates that server from any that join later.
         """
         earlier = [row for row in self.of("links") if row.changes is None and row.report == fault.report]
         if fault.server:
@@ -123,7 +131,7 @@ class FaultTable:
         return fault.changes is None and bool(fault.links) and cut.issuperset(fault.links or ())
 
     def joined(self, name: str) -> None:
-        """Cut the links between a new server and the isolated ones."""
+        """Cut the links between a newly joined server and any isolated servers."""
         isolated = [fault for fault in self.of("links") if fault.server and fault.links]
         for fault in isolated:
             fault.links = {*(fault.links or ()), (fault.server, name), (name, fault.server)}
@@ -131,16 +139,16 @@ class FaultTable:
             self._restore("links", "")
 
     def end(self, faults: Iterable[Fault]) -> None:
-        """End these faults, and nothing that another fault causes too."""
+        """Clear these faults, preserving any effects that other faults also cause."""
         ended = self.forget(faults)
         places = [(fault.kind, "" if fault.kind == "links" else fault.server) for fault in ended]
         for kind, server in dict.fromkeys(places):
             self._restore(kind, server)
 
     def forget(self, faults: Iterable[Fault]) -> list[Fault]:
-        """Report and remove those of these faults that have not ended yet, and return them.
+        """Report, remove, and return whichever of these faults are still active.
 
-        The caller repairs the cluster.
+        The caller is responsible for repairing the cluster.
         """
         ended = [fault for fault in faults if fault in self.rows]
         for fault in ended:
@@ -149,13 +157,19 @@ class FaultTable:
         return ended
 
     def observe(self, kind: Kind, servers: Collection[str]) -> None:
-        """Note that these servers have such a fault now, and no others: other commands change the cluster too."""
+        """Record that exactly these servers currently have this kind of fault.
+
+        This is needed because other commands can also modify the cluster.
+        """
         known = {fault.server for fault in self.of(kind)}
         self.rows[:] = [row for row in self.rows if row.kind != kind or row.server in ("", *servers)]
         self.rows.extend(Fault(kind, server) for server in sorted(set(servers) - known))
 
     def effects_on(self, links: Pairs, effects: Collection[str]) -> EffectCount:
-        """Counts these effects on the links from now on. It returns 0 unless each of them has occurred."""
+        """Return a counter for the given effects on these links, starting from this call.
+
+        The counter returns 0 until every effect has occurred at least once.
+        """
         faults = self.target.faults
         signs = sorted(effects)
         before = faults.link_effects(links, signs)
@@ -170,7 +184,7 @@ class FaultTable:
         return prod((fault.level for fault in self.of("clock", server)), start=1.0)
 
     def _restore(self, kind: Kind, server: str) -> None:
-        """Give a server, or all links, the state that the rows describe."""
+        """Bring a server, or all links, into the state that the table describes."""
         left = self.of(kind, server)
         faults = self.target.faults
         if kind == "links":

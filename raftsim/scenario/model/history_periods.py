@@ -1,4 +1,4 @@
-"""Splits a client history at snapshot restores and other steps, so that each period can be checked separately."""
+"""Split a client history at snapshot restores and other steps, so that each period can be checked separately."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from raftsim.check import Operation
 
 
 class Restore(NamedTuple):
-    """The times at which the requests to save a snapshot and to restore it began and ended."""
+    """The start and end times of the requests that saved and restored a snapshot."""
 
     save_began: float
     save_ended: float
@@ -19,15 +19,15 @@ class Restore(NamedTuple):
 
 
 def periods(history: list[Operation], restores: Iterable[Restore]) -> Iterator[list[Operation]]:
-    """The history before each restore, and the one after the last.
+    """Yield the history leading up to each restore, followed by the history after the last one.
 
-    After a restore, everything that was answered before the save must be there, and nothing that began after it.
+    The restored state must include every operation that completed before the save, and none that started after it.
     """
-    past = [(0.0, history)]  # the beginning of each period, and its history with all later operations
+    past = [(0.0, history)]  # (start time of each period, its history including all later operations)
     for restore in restores:
         yield _known(past[-1][1], restore.began, restore.ended)
         saved = next(known for since, known in reversed(past) if since <= restore.save_began)
-        # Operations that ran during the restore may follow it.
+        # Operations that overlapped the restore may take effect after it.
         running = [
             operation for operation in _known(history, restore.began, restore.ended) if operation.returned is None
         ]
@@ -40,9 +40,9 @@ def periods(history: list[Operation], restores: Iterable[Restore]) -> Iterator[l
 
 
 def _after_restore(history: list[Operation], restore: Restore, restored: set[tuple[str, Any]]) -> list[Operation]:
-    """Return the operations that were called after a restore. `restored` holds the saved keys with their values.
+    """Return the operations that started after a restore. `restored` holds the saved key-value pairs.
 
-    A restore gives all saved variables a new index, so a check-and-set with the old index fails.
+    A restore gives every saved variable a new index, so a check-and-set that uses the old index fails.
     """
     later = []
     for operation in history:
@@ -57,7 +57,10 @@ def _after_restore(history: list[Operation], restore: Restore, restored: set[tup
 
 
 def _known(history: list[Operation], began: float, ended: float) -> list[Operation]:
-    """The operations that a request with these times can have met. Only those that had ended before it are certain."""
+    """Return the operations that a request with these start and end times could have observed.
+
+    Only operations that completed before the request are certain. The rest are marked as open.
+    """
     return [
         operation if operation.returned is not None and operation.returned <= began else as_open(operation)
         for operation in history
@@ -66,9 +69,10 @@ def _known(history: list[Operation], began: float, ended: float) -> list[Operati
 
 
 def judged_since(since: float, history: list[Operation], known_index: float = -1) -> list[Operation]:
-    """The history without the answers to operations that were called before `since`. Their writes remain.
+    """Return the history to check, ignoring the results of operations that started before `since`.
 
-    Those after `known_index` may be lost: they are open, if their values were seen later.
+    Earlier writes are kept. Writes after `known_index` may have been lost, so they are included only if their values
+    were observed later, and are marked as open.
     """
     judged = [operation for operation in history if operation.called >= since]
     seen = {(operation.key, operation.output) for operation in judged}
@@ -80,7 +84,7 @@ def judged_since(since: float, history: list[Operation], known_index: float = -1
 
 
 def _write_of(operation: Operation) -> Iterator[Operation]:
-    """The value that an operation wrote. The value before it does not matter."""
+    """Yield the operation as an unconditional write if it may have written anything, ignoring the previous value."""
     if operation.function in ("put", "delete"):
         yield operation
     elif operation.function == "cas" and (operation.returned is None or operation.output):

@@ -1,4 +1,4 @@
-"""Requests to the operator API and their replies, including the requests that change a cluster's membership."""
+"""Operator API requests and responses, including membership changes."""
 
 from __future__ import annotations
 
@@ -12,19 +12,20 @@ from urllib.parse import quote
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.server.requests import OK, REFUSED, UNKNOWN
 
-# references to servers, and to values of earlier responses, in requests
+# Matches a reference in a request to a server or to a value saved from an earlier response.
 REFERENCE: Final = re.compile(r"\$\{([a-z][a-z0-9_-]*(?:\.\d{1,2})?)(?:\.(address|name))?\}")
 OUTCOME: Final = "X-Raft-Outcome"
-# scenario files and the API use the same words
+# Scenario files and the API use the same keywords.
 CHANGES: Final = {"voter": VOTER, "non-voter": LEARNER, "remove": REMOVE}
 _WORDS: Final = {op: word for word, op in CHANGES.items()}
 
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """A request to the operator API. `target`: the path with its query. `body`: JSON, or a snapshot archive.
+    """A request to the operator API.
 
-    `reset_index`: the content of the reset file for a lost management token during the request, 0 for no file.
+    `target` is the path and query string, and `body` is JSON or a snapshot archive. `reset_index` is the value in the
+    management token reset file while the request runs, or 0 for no file.
     """
 
     method: str
@@ -36,9 +37,10 @@ class Call:
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """The response of the operator API. Status 0: there was no response, and `content` has the reason.
+    """A response from the operator API.
 
-    `outcome`: OK, REFUSED (nothing happened) or UNKNOWN, according to the response.
+    A status of 0 means that there was no response, in which case `content` holds the reason. `outcome` is derived from
+    the response and is OK, REFUSED (the request had no effect), or UNKNOWN.
     """
 
     status: int
@@ -47,7 +49,7 @@ class Reply:
 
     @property
     def body(self) -> str:
-        """The content as text."""
+        """The content, decoded as a string."""
         return self.content.decode(errors="replace")
 
 
@@ -60,13 +62,16 @@ def transfer_leadership(id: str) -> Call:
 
 
 def change_members(changes: Iterable[tuple[str, str, str]]) -> Call:
-    """`changes`: for each server an op of raft/config.py, the id and the address."""
+    """Build a membership change request from (op, server ID, address) tuples. The ops come from raft/config.py."""
     listed = [{"op": _WORDS[op], "id": id, "address": address} for op, id, address in changes]
     return Call("PUT", "/v1/raftsim/members", json.dumps({"changes": listed}).encode())
 
 
 def outcome_of(status: int, header: str | None) -> Literal["ok", "refused", "unknown"]:
-    """The outcome of a request. `header`: the header OUTCOME. A server error without that header leaves it unknown."""
+    """Determine a request's outcome from its status code and the value of the OUTCOME header.
+
+    A server error without that header has an unknown outcome.
+    """
     if status < 300:
         return OK
     return REFUSED if header == REFUSED or status < 500 else UNKNOWN

@@ -1,4 +1,4 @@
-"""The shapes of network partitions. Each shape maps an ordered list of servers to the one-way links to cut."""
+"""Network partition shapes. Each shape maps an ordered list of servers to the one-way links to cut."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ LinkSet = set[tuple[str, str]]
 
 
 def apart(names: Collection[str], groups: Iterable[Collection[str]]) -> LinkSet:
-    """All links between servers that have no group in common."""
+    """Return all links between servers that don't share a group."""
     together = {pair for group in groups for pair in permutations(group, 2)}
     return set(permutations(names, 2)) - together
 
 
 def around(name: str, names: Collection[str]) -> LinkSet:
-    """All links of one server."""
+    """Return all links to and from a server."""
     return {link for link in permutations(names, 2) if name in link}
 
 
@@ -26,13 +26,13 @@ def _halves(names: Sequence[str]) -> LinkSet:
 
 
 def _bridge(names: Sequence[str]) -> LinkSet:
-    """Two halves that share the first server."""
+    """Split the servers into two halves that both include the first server."""
     half = (len(names) + 1) // 2
     return apart(names, [names[:half], [names[0], *names[half:]]])
 
 
 def _ring(names: Sequence[str]) -> LinkSet:
-    """Each server receives messages only from the smallest majority around itself on a ring."""
+    """Arrange the servers in a ring, where each one only hears from the smallest majority centered on itself."""
     size = len(names)
     majority = size // 2 + 1
     around = range(-((majority - 1) // 2), majority // 2 + 1)
@@ -41,7 +41,7 @@ def _ring(names: Sequence[str]) -> LinkSet:
 
 
 def _one_way(names: Sequence[str]) -> LinkSet:
-    """The first server receives all messages, and none of its own arrive."""
+    """Cut the first server's outgoing links, so that it can receive messages but not send them."""
     return {(names[0], other) for other in names[1:]}
 
 

@@ -1,4 +1,4 @@
-"""A scenario as a value: the cluster, the steps, and the conditions that must hold."""
+"""The data model for a scenario: its cluster, its steps, and the conditions that must hold."""
 
 from __future__ import annotations
 
@@ -26,12 +26,12 @@ from raftsim.sim.server_identities import Identity
 @dataclass(frozen=True, slots=True)
 class Scenario:
     file: str
-    text: str  # the content of the file
-    varies: Mapping[str, str]  # the names under `vary`, with the values that this seed drew
+    text: str  # contents of the file
+    varies: Mapping[str, str]  # each `vary` name and the value chosen for this seed
     name: str
     about: str
     paper: str
-    violates: str  # the invariant that a mutant violates in this scenario; "" for an ordinary scenario
+    violates: str  # the invariant that a mutant violates in this scenario, or "" for an ordinary scenario
     cluster: Cluster
     network: Network
     disks: Disks
@@ -39,21 +39,21 @@ class Scenario:
     clocks: tuple[ClockDrift, ...]
     background: Background | None
     steps: tuple[Step, ...]
-    program: Callable[[Any], None] | None  # the function of a Python scenario, called with a `Cluster` after the steps
+    program: Callable[[Any], None] | None  # for Python scenarios; called with a `Cluster` after the steps
     always: tuple[Condition, ...]  # must hold from the first step to the last
     expect: tuple[Condition, ...]
     machine: Callable[[], Machine] = standard_machine
-    on: str = ""  # the program of a product whose real servers play it: see on_product.py
+    on: str = ""  # the binary of a real product to run the scenario on (see live/on_product.py)
 
     @property
     def has_own_machine(self) -> bool:
-        """Whether the servers have another state machine than Nomad's variables."""
+        """Whether the servers run a custom state machine instead of Nomad's variables."""
         return self.machine is not standard_machine
 
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One step, with its line and its verb in the file."""
+    """A step, with its verb and its line number in the file."""
 
     line: int
     verb: str
@@ -62,10 +62,11 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Cluster:
-    """`settings_given`: the keys of `settings` that the file sets.
+    """The cluster that a scenario defines.
 
-    The servers start as voters. Before the first step `non_voters` lose their votes, `leader` gets the leadership, and
-    the servers in `down` are killed.
+    All servers start as voters. Before the first step, the servers in `non_voters` are demoted, leadership is
+    transferred to `leader`, and the servers in `down` are killed. `settings_given` lists the settings that the file
+    specifies explicitly.
     """
 
     names: tuple[str, ...] = ("n1", "n2", "n3")
@@ -75,14 +76,14 @@ class Cluster:
     node_settings: NodeSettings = field(default_factory=NodeSettings)
     settings_given: tuple[str, ...] = ()
     acl: bool = False  # whether the operator API requires tokens
-    peer_protocol: int = PEER_PROTOCOL  # the version that all servers speak at first
-    pings: bool = False  # whether servers ping each other in virtual time, too
-    identities: Mapping[str, Identity] = field(default_factory=dict)  # of servers for which the file has one
+    peer_protocol: int = PEER_PROTOCOL  # initial protocol version for all servers
+    pings: bool = False  # whether servers also ping each other in virtual time
+    identities: Mapping[str, Identity] = field(default_factory=dict)  # only those specified in the file
     non_voters: tuple[str, ...] = ()
     down: tuple[str, ...] = ()
-    leader: str = ""  # "": any
-    product: Product = PRODUCTS[RAFTSIM]  # the servers take the steps of operators as its servers do
-    retry_join: bool = True  # whether a server that moves learns the present addresses of the others
+    leader: str = ""  # "" means any server
+    product: Product = PRODUCTS[RAFTSIM]  # servers handle operator steps the way this product does
+    retry_join: bool = True  # whether a server that moves is given the other servers' current addresses
 
     @property
     def nodes(self) -> int:
@@ -90,13 +91,16 @@ class Cluster:
 
     @staticmethod
     def numbered(count: int) -> tuple[str, ...]:
-        """The names of servers that the file does not name."""
+        """Return the default names for `count` servers."""
         return tuple(f"n{number}" for number in range(1, count + 1))
 
 
 @dataclass(frozen=True, slots=True)
 class Network:
-    """The model of all links, and models for links between (or within) zones. `given`: the keys that the file sets."""
+    """The default link model, plus overrides for links between or within zones.
+
+    `given` lists the keys that the file specifies.
+    """
 
     model: NetworkModel = field(default_factory=NetworkModel)
     given: tuple[str, ...] = ()
@@ -105,7 +109,7 @@ class Network:
 
 @dataclass(frozen=True, slots=True)
 class Disks:
-    """The model of all disks. `given`: the keys that the file sets."""
+    """The disk model for all servers. `given` lists the keys that the file specifies."""
 
     model: DiskModel = field(default_factory=DiskModel)
     given: tuple[str, ...] = ()
@@ -113,11 +117,13 @@ class Disks:
 
 @dataclass(frozen=True, slots=True)
 class Background:
-    """Faults that begin at random times.
+    """Faults that are injected at random times.
 
-    `all_of_them`: every run uses the whole menu; otherwise each seed draws a part. `keep_quorum`: a majority is always
-    up and connected. `keep_copies`: no disk is wiped while another server is down or behind. A server that was hit has
-    no other fault for `min_up_s`; no fault ends before `min_down_s`.
+    With `all_of_them`, every run uses all the faults in `menu`. Otherwise, each seed picks a subset. With
+    `keep_quorum`, a majority of servers always stays up and connected. With `keep_copies`, no disk is wiped while
+    another server is down or lagging.
+
+    After a fault, a server is spared from further faults for `min_up_s`. Every fault lasts at least `min_down_s`.
     """
 
     every: Delay
@@ -131,9 +137,9 @@ class Background:
 
 @dataclass(frozen=True, slots=True)
 class Chance:
-    """One kind of fault that the background may cause.
+    """One kind of background fault.
 
-    `kind`: a key of `read_background.MENU`. `value`: the argument that this kind takes, None for none.
+    `kind` is a key in `read_background.MENU`, and `value` is its argument, or None if it doesn't take one.
     """
 
     kind: str
@@ -144,7 +150,7 @@ class Chance:
 
 @dataclass(frozen=True, slots=True)
 class ClockDrift:
-    """A clock that drifts until it is wrong by `max_error_s`, and then drifts back at the same rate."""
+    """A clock that drifts until it's off by `max_error_s`, then drifts back at the same rate."""
 
     server: str
     drift: float

@@ -1,4 +1,7 @@
-"""Selectors, which find servers by name, role or zone. They are resolved when a step is taken, since leaders change."""
+"""Selectors, which match servers by name, role, or zone.
+
+A selector is resolved when its step runs, because leadership can change during a scenario.
+"""
 
 from __future__ import annotations
 
@@ -10,9 +13,10 @@ from raftsim.scenario.model.observed_state import View
 
 @dataclass(frozen=True, slots=True)
 class Selector:
-    """`find` returns the selected servers, none if there are none now. `text`: the selector as in the file.
+    """A rule for selecting servers.
 
-    `drawn`: the choice is random, so that each call may find another server.
+    `text` is the selector as written in the file. `find` returns the servers that currently match, if any. `is_random`
+    means that each call may return different servers.
     """
 
     text: str
@@ -21,17 +25,17 @@ class Selector:
 
 
 def named(name: str) -> Selector:
-    """The server with this name, or the servers that a step bound to it."""
+    """Select the server with this name, or the servers that a step bound to it."""
     return Selector(name, lambda view: view.server_groups.bound.get(name, (name,)))
 
 
 def member(group: str, number: int) -> Selector:
-    """One of the servers that a step bound to the name `group`, counted from 0 in the order of the step."""
+    """Select one of the servers bound to the name `group`, by its 0-based position in the binding step."""
     return Selector(f"{group}.{number}", lambda view: view.server_groups.bound.get(group, ())[number : number + 1])
 
 
 def numbered_follower(text: str, number: int) -> Selector:
-    """The follower with this number, counted from 1 in the order of names, as in `follower:2`."""
+    """Select a follower by its 1-based position in name order, as in `follower:2`."""
     return Selector(text, lambda view: tuple(view.followers()[number - 1 : number]))
 
 
@@ -42,7 +46,7 @@ def in_zone(zone: str) -> Selector:
 
 
 def others(inner: Selector) -> Selector:
-    """All servers except those of `inner`; none if `inner` finds none."""
+    """Select all servers that `inner` doesn't match. If `inner` matches nothing, select nothing."""
 
     def find(view: View) -> tuple[str, ...]:
         but = inner.find(view)
@@ -52,7 +56,7 @@ def others(inner: Selector) -> Selector:
 
 
 def union(inner: Sequence[Selector]) -> Selector:
-    """All servers that one of these selectors finds, in order, each once."""
+    """Select every server that matches any of these selectors, in order and without duplicates."""
 
     def find(view: View) -> tuple[str, ...]:
         return tuple(dict.fromkeys(name for selector in inner for name in selector.find(view)))
@@ -71,12 +75,12 @@ def _one_of(names: Sequence[str], view: View) -> tuple[str, ...]:
 
 
 def _majority(view: View) -> tuple[str, ...]:
-    """The smallest majority of the leader's members, chosen at random."""
+    """Randomly choose the smallest majority of the servers in the leader's configuration."""
     return _share(view, lambda voters: voters // 2 + 1)
 
 
 def _minority(view: View) -> tuple[str, ...]:
-    """The largest minority of the leader's members, chosen at random."""
+    """Randomly choose the largest minority of the servers in the leader's configuration."""
     return _share(view, lambda voters: (voters - 1) // 2)
 
 

@@ -1,4 +1,4 @@
-"""`Target`, the interface of the cluster that a scenario runs on. `SimTarget` and `LiveTarget` implement it."""
+"""The `Target` interface to the cluster that a scenario runs on, implemented by `SimTarget` and `LiveTarget`."""
 
 from __future__ import annotations
 
@@ -15,56 +15,57 @@ from raftsim.server.requests import Outcome
 from raftsim.server.status_types import ServerStatus
 from raftsim.sim.sample_requests import Samples
 
-EffectCount = Callable[[], int]  # how often a fault had an effect since; True where effects are not counted
-Pairs = Collection[tuple[str, str]]  # links in one direction, by the names of servers: (src, dst)
+EffectCount = Callable[[], int]  # how many times a fault has taken effect, or True if effects aren't counted
+Pairs = Collection[tuple[str, str]]  # one-way links, as (src, dst) server names
 
 
 class Target(Protocol):
-    """The cluster that a scenario runs on. Servers are called by name; `ids` has their Raft ids."""
+    """The cluster that a scenario runs on. Servers are identified by name, and `ids` maps names to Raft IDs."""
 
-    slack: float  # multiplies the limit of every wait
+    slack: float  # multiplier for all wait timeouts
 
     @property
     def names(self) -> tuple[str, ...]:
-        """All servers, members or not."""
+        """The names of all servers, including non-members."""
 
     @property
     def ids(self) -> Mapping[str, str]: ...
 
     def zone_of(self, name: str) -> str | None:
-        """The zone that the scenario gave to this server."""
+        """Return the zone that the scenario assigned to this server."""
 
     def address(self, name: str) -> str:
-        """The address at which other servers reach this one."""
+        """Return the address that other servers use to reach this server."""
 
     @property
     def invariants(self) -> Collection[str]:
-        """The names of the invariants that are checked during the whole run."""
+        """The names of the invariants that are checked throughout the run."""
 
     @property
     def faults(self) -> Faults: ...
 
     def now(self) -> float:
-        """Seconds of scenario time since the start."""
+        """Return the scenario time, in seconds since the start."""
 
     def statuses(self) -> Mapping[str, ServerStatus | None]:
-        """The status of every server, None for one that does not answer.
+        """Return each server's status, or None for a server that isn't responding.
 
-        A status may show later changes, so read it at once. It may stay the same object while the server keeps its
-        role, term and committed configuration, and so may the whole result while all servers do.
+        A status may reflect later changes, so read it immediately. The same status object may be returned for as long
+        as the server's role, term, and committed configuration don't change. The whole mapping may likewise be reused
+        while that is true of every server.
         """
 
     def wait(self, predicate: Callable[[], bool], limit_s: float) -> bool:
-        """Let time pass until the predicate holds: True, or False after `limit_s` seconds."""
+        """Advance time until the predicate holds. Return True if it does, or False after `limit_s` seconds."""
 
     async def wait_async(self, predicate: Callable[[], bool], limit_s: float) -> bool:
-        """As `wait`, but the target may suspend its caller, who does other work meanwhile."""
+        """Like `wait`, but the target may suspend the caller so that it can do other work in the meantime."""
 
     def is_up(self, name: str) -> bool:
-        """Whether the server process runs; it need not answer."""
+        """Return whether the server's process is running, even if it isn't responding."""
 
     def halted(self, name: str) -> str:
-        """The reason why a server stopped by itself or did not start; "" if neither happened."""
+        """Return the reason a server exited on its own or failed to start, or "" if it did neither."""
 
     def crash(self, name: str) -> None: ...
 
@@ -72,57 +73,63 @@ class Target(Protocol):
 
     @property
     def samples(self) -> Samples | None:
-        """The requests to an own state machine, None for Nomad's variables."""
+        """Sample requests for a custom state machine, or None for Nomad's variables."""
 
     def lost(self) -> list[str] | None:
-        """The commands that were acknowledged and that the leader has not applied; None if that is unknown."""
+        """Return the acknowledged commands that the leader hasn't applied, or None if that can't be determined."""
 
     def caption(self, kind: str, text: str) -> None:
-        """Record a text of a lecture in the trace, if there is one."""
+        """Record a lecture caption in the trace, if the run is being traced."""
 
     def submit(self, name: str, ask: Ask) -> Ticket:
-        """Send a request to a server as a client does."""
+        """Send a client request to a server."""
 
     def call(self, name: str, call: Call) -> CallTicket:
-        """Send a request to the operator API of server `name`."""
+        """Send a request to a server's operator API."""
 
     @property
     def clients(self) -> Callable[[ClientGroup, str], ClientRun] | None:
-        """Starts the clients of a group; their names begin with the given text. None if the target has no clients."""
+        """A function that starts a client group with a given name prefix, or None if clients aren't supported."""
 
     def digest(self) -> str | None:
-        """A hash of all events, None if the run cannot be repeated exactly."""
+        """Return a hash of all events, or None if the run isn't exactly reproducible."""
 
     def events(self) -> int | None:
-        """The number of events so far, None if it is unknown."""
+        """Return the number of events so far, or None if it's unknown."""
 
 
 class Faults(Protocol):
-    """The faults of a cluster, except for crashes. Servers are called by name.
+    """Injects every kind of fault except crashes. Servers are identified by name.
 
-    The runner watches every returned `EffectCount`: a run with a fault without effect is vacuous.
+    The runner monitors each returned `EffectCount`. If any fault has no effect, the run is vacuous.
     """
 
     def hold(self, kinds: Any, src: Any, dst: Any, term: Any, index: Any, limit: int | None) -> Held:
-        """Hold back messages of these kinds, between these servers, whose term and index pass a Comparison.
+        """Hold back messages that match the given kinds, senders, recipients, and term and index comparisons.
 
-        None matches every message.
+        A filter of None matches every message.
         """
 
     def set_links(self, cuts: Pairs, changes: Mapping[tuple[str, str], Mapping[str, Any]]) -> None:
-        """Cut these links, and change the models of those: fields of `NetworkModel`. All other links work as usual."""
+        """Cut the links in `cuts`, and override `NetworkModel` fields for the links in `changes`.
+
+        All other links behave normally.
+        """
 
     def usual_link(self, src: str, dst: str) -> NetworkModel:
-        """The model of a link without faults."""
+        """Return a link's model as it would be without any faults."""
 
     def clog(self, pairs: Pairs, for_s: float) -> None:
-        """Hold back all messages for this time, then deliver them."""
+        """Hold back all messages on these links for `for_s` seconds, then deliver them."""
 
     def link_effects(self, pairs: Pairs, effects: Sequence[str]) -> list[int]:
-        """How often each of these effects has occurred on the links so far."""
+        """Return how many times each of these effects has occurred on the links so far."""
 
     def disk(self, name: str, fault: str, value: Any) -> EffectCount:
-        """`fault` is a key of the step `disk`. Raises ValueError if the disk has no such byte."""
+        """Inject a disk fault, where `fault` is a key of the `disk` step.
+
+        Raises ValueError if the fault targets a byte that doesn't exist on the disk.
+        """
 
     def clock(self, name: str, rate: float, jump_s: float) -> EffectCount: ...
 
@@ -131,38 +138,41 @@ class Faults(Protocol):
     def resume(self, name: str) -> None: ...
 
     def stop(self, name: str) -> None:
-        """Stop a running server as SIGTERM does."""
+        """Stop a running server gracefully, as SIGTERM does."""
 
     def wipe(self, name: str) -> EffectCount:
-        """Replace the disk of a server by an empty one without faults. The server is killed before, and stays down."""
+        """Replace a server's disk with an empty, healthy one. The server is killed first and stays down."""
 
     def add(self, name: str, zone: str | None, raft_protocol: int | None) -> None:
-        """Start a new server with an empty disk that is in no configuration.
+        """Start a new server with an empty disk, without adding it to any configuration.
 
-        The target's `names` and `ids` have it from now on. `raft_protocol`: None for that of the cluster.
+        The server is added to the target's `names` and `ids`. If `raft_protocol` is None, it uses the cluster's
+        protocol.
         """
 
     def speak(self, name: str, peer_protocol: int) -> None:
-        """Let a server that is down speak this version of the peer protocol from its next start on."""
+        """Set the peer protocol version that a stopped server will use the next time it starts."""
 
     def readdress(self, name: str, address: str, *, told: bool) -> None:
-        """Start a server that is down at another address, "" for a new one, with its disk. Needs raft protocol 3.
+        """Start a stopped server at a different address, keeping its data. Requires Raft protocol 3.
 
-        `told`: it learns the present addresses of the others, which may have moved too.
+        Pass "" to allocate a new address. If `told` is set, the server is given the current addresses of the other
+        servers, which may also have moved.
         """
 
     def slow_apply(self, name: str, apply_s: float) -> EffectCount:
-        """Make a server spend `apply_s` on every entry that it applies."""
+        """Make a server take `apply_s` seconds to apply each entry."""
 
     def write_peers_json(self, name: str, members: Mapping[str, bool]) -> EffectCount:
-        """Write a peers.json for a server that is down. The effect is a start that uses the file.
+        """Write a peers.json file for a stopped server. It takes effect when the server starts and reads the file.
 
-        `members` maps each name to whether that server is a voter. Raises ValueError if the file can't be written now.
+        `members` maps each name to whether that server is a voter. Raises ValueError if the file can't currently be
+        written.
         """
 
 
 class InvariantBroken(Exception):
-    """A checker found a violation of an invariant; the message describes it."""
+    """Raised when a checker finds an invariant violation. The message describes the violation."""
 
     def __init__(self, violation: Violation) -> None:
         super().__init__(str(violation))
@@ -170,52 +180,58 @@ class InvariantBroken(Exception):
 
 
 class TargetError(Exception):
-    """The cluster cannot be started or reached, or does not support a step; the message is one sentence."""
+    """Raised when the cluster can't be started or reached, or doesn't support a step.
+
+    The message is a single sentence.
+    """
 
 
 class Ticket(Protocol):
     @property
     def outcome(self) -> Outcome | None:
-        """None until the request has ended."""
+        """The outcome, or None while the request is pending."""
 
 
 class CallTicket(Protocol):
     @property
     def reply(self) -> Reply | None:
-        """None until the response has arrived or the connection has broken."""
+        """The reply, or None until a response arrives or the connection fails."""
 
 
 class ClientRun(Protocol):
-    """Clients that have started to work."""
+    """A set of clients that have been started."""
 
     @property
     def operations(self) -> list[Operation]:
-        """The operations that have ended, without refused ones."""
+        """The finished operations, excluding any that were refused."""
 
     @property
     def idle(self) -> bool:
-        """Whether no operation is running."""
+        """Whether all operations have finished."""
 
     def stop(self) -> None:
-        """Begin no new operation. Running ones continue."""
+        """Stop starting new operations. Operations in flight continue."""
 
     def unanswered(self) -> list[tuple[float, float]]:
-        """When the calls began and ended that have no answer: refused or given up, or running, which end at inf."""
+        """Return the start and end times of calls that were refused, were abandoned, or are still in flight.
+
+        A call in flight has an end time of inf.
+        """
 
     def history(self) -> list[Operation]:
-        """All `operations`, and the running ones as open."""
+        """Return `operations` plus the operations in flight, which are marked as open."""
 
 
 class Held(Protocol):
-    """A hold: messages that match are kept back until they are released."""
+    """A hold, which intercepts matching messages and keeps them until they are released."""
 
     @property
     def held(self) -> Sized:
-        """The messages that wait now."""
+        """The messages currently being held."""
 
     @property
     def caught(self) -> int:
-        """How many messages the hold has caught so far."""
+        """The total number of messages intercepted so far."""
 
     @property
     def over(self) -> bool:
@@ -227,7 +243,7 @@ class Held(Protocol):
 
 
 class Action(Protocol):
-    """A step or a final check, as a value."""
+    """A step or a final check that can be executed."""
 
     async def take(self, context: Any) -> None:
-        """Carry it out. `context`: the `RunContext`. Raises `Ended` if that fails."""
+        """Execute the action in `context`, which is a `RunContext`. Raises `Ended` if it fails."""

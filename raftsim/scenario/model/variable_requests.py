@@ -1,4 +1,4 @@
-"""The reads and writes of variables that a scenario sends, and their commands for the state machine."""
+"""The variable reads and writes that scenarios send, and their translation into state machine requests."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from raftsim.server.requests import Command, Query
 from raftsim.sim.sample_requests import Samples
 
 NAMESPACE: Final = "default"
-ITEM: Final = "value"  # the only item of every variable that a scenario writes
+ITEM: Final = "value"  # the only item in each variable that a scenario writes
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,18 +21,19 @@ class WriteVariable:
 
 @dataclass(frozen=True, slots=True)
 class ReadVariable:
-    """Linearizable. ok value: {"variable": {"Items": {"value": str}, ...} or None}."""
+    """A linearizable read. On success, the value is {"variable": {"Items": {"value": str}, ...} or None}."""
 
     path: str
 
 
-Ask = WriteVariable | ReadVariable | Command | Query  # the last two go to the state machine as they are
+Ask = WriteVariable | ReadVariable | Command | Query  # the last two are passed to the state machine unchanged
 
 
 def request_of(ask: Ask, time_ns: int, samples: Samples | None = None) -> Command | Query:
-    """`time_ns`: the time of a write, which the variable shows as its modification time.
+    """Translate a scenario's request into a state machine command or query.
 
-    `samples`: those of an own machine, which gets one of them in place of this request.
+    For a write, `time_ns` becomes the variable's modification time. A custom state machine receives one of its
+    `samples` instead of the variable request.
     """
     if isinstance(ask, Command | Query):
         return ask
