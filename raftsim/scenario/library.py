@@ -67,7 +67,7 @@ def find(name: str) -> tuple[Path, str]:
     stem = name.removesuffix(_END)
     path = known.get(stem)
     if path is None:
-        raise BadScenario(name, [Problem(1, 1, f"there is no such scenario{_guess(stem, known)}")])
+        raise BadScenario(name, [Problem(1, 1, f"scenario not found{_guess(stem, known)}")])
     return path, str(path) if is_own(path) else stem
 
 
@@ -83,4 +83,4 @@ def _guess(stem: str, known: Collection[str]) -> str:
     """Return a hint that suggests a matching file in the working directory or a similar scenario name."""
     file = f"{stem}{_END}"
     near = [file] if Path(file).is_file() else get_close_matches(stem, known, n=1)
-    return f" (did you mean {near[0]}?)" if near else "; 'raftsim list' shows those that have a name"
+    return f" (did you mean {near[0]}?)" if near else ". Run 'raftsim list' to see the available scenarios"

@@ -43,9 +43,7 @@ def load_all(
                 problems.append(f"{scenario.file}: error: {reason}")
         scenarios.append(scenario)
         if live and (keys := only_simulated(scenario)):
-            problems.append(
-                f"{scenario.file}: error: {', '.join(keys)} cannot be done with -live, only in virtual time"
-            )
+            problems.append(f"{scenario.file}: error: -live doesn't support {', '.join(keys)} (virtual time only)")
     if problems:
         raise bad_input(problems, "nothing was run")
     return scenarios
@@ -70,7 +68,10 @@ def load_one(file: str, settings: Sequence[str] = (), machine: str = "") -> Scen
         return scenario
     option = "-set" if settings else "-machine"
     if scenario.program is not None:
-        raise Failure(f"{option}: {scenario.file} is a program; its HEAD says what {option} would", code=BAD_INPUT)
+        raise Failure(
+            f"{option}: can't be used with the Python scenario {scenario.file}. Edit its HEAD dictionary instead",
+            code=BAD_INPUT,
+        )
     from raftsim.agent.import_state_machine import relative_to
     from raftsim.scenario.language.overrides import override
     from raftsim.scenario.language.read_scenario import folder_of

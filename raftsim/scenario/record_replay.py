@@ -53,13 +53,17 @@ def replay(path: str, play: Play = play_simulated, machine: str = "") -> tuple[H
         comparison = Comparison(trace)
         if header.file.endswith(PROGRAM) or header.file.startswith(EXEC):
             # The trace may come from an untrusted source, and replaying it would execute code.
-            raise BadTrace(f"{path}:1: error: this run was that of a program; run {header.file} again instead")
+            raise BadTrace(
+                f"{path}:1: error: can't replay a trace recorded from a program. Run {header.file} again instead"
+            )
         scenario = parse(header.scenario, header.file)
         if isinstance(scenario.machine, NamedMachine) and absolute(machine) != absolute(scenario.machine.name):
             own = printable(scenario.machine.name)
-            raise BadTrace(f"{path}:1: error: this run had an own state machine; -machine={own} allows its code to run")
+            raise BadTrace(
+                f"{path}:1: error: this run used a custom state machine. Pass -machine={own} to allow its code to run"
+            )
         if header_of(scenario, header.seed, header.mutant).servers != header.servers:
-            raise BadTrace(f"{path}:1: error: these are not the servers of its scenario")
+            raise BadTrace(f"{path}:1: error: the servers in the trace don't match its scenario")
         report = play(scenario, header.seed, lambda _: None, [comparison])
         comparison.finish()
     return header, report, comparison.difference

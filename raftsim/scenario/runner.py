@@ -59,7 +59,7 @@ async def play(scenario: Scenario, context: RunContext, before_step: Callable[[]
                 # any server.
                 if not scenario.violates or end.verdict != INVALID:
                     raise
-                context.say(f"left out: {end}")
+                context.say(f"skipped: {end}")
         if scenario.program is not None:
             _play(context, scenario, scenario.program)
         await run_phases.finish(context, scenario)
@@ -115,7 +115,7 @@ def _play(context: RunContext, scenario: Scenario, program: Callable[[Cluster], 
             raise
         context.report.line = line_in(scenario.file, error)
         if isinstance(error, AssertionError):
-            raise context.violated(f"an assertion does not hold: {error}".rstrip(": ")) from None
+            raise context.violated(f"assertion failed: {error}".rstrip(": ")) from None
         raise Ended(INVALID, error_text(error)) from None
 
 

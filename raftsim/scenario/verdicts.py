@@ -37,7 +37,7 @@ def statistics(report: Report) -> str:
     if report.writes or not operations:
         parts.append(tell(report.writes))
     if operations:
-        parts.append(f"{operations:,} operations of clients")
+        parts.append(f"{operations:,} client operation{'' if operations == 1 else 's'}")
     if report.events is not None:
         parts.append(f"{report.events:,} events")
     if report.virtual_s is None:

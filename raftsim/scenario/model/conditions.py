@@ -266,7 +266,7 @@ class Acked:
         return self.comparison.holds(self._count(view))
 
     def measured(self, view: View) -> str:
-        return f"{self.client} had {self._count(view)} answers"
+        return f"the acknowledged count for {self.client} is {self._count(view)}"
 
     def _count(self, view: View) -> int:
         history = view.server_groups.history
@@ -286,7 +286,7 @@ class Unavailable:
         return self.min_s <= self._gap_s(view) <= self.max_s
 
     def measured(self, view: View) -> str:
-        return f"{self.client} waited for {self._gap_s(view):.3g} s"
+        return f"{self.client} waited {self._gap_s(view):.3g} s for a response"
 
     def _gap_s(self, view: View) -> float:
         history = view.server_groups.history
@@ -314,7 +314,11 @@ class Latency:
 
     def measured(self, view: View) -> str:
         duration_s = self._duration_s(view)
-        return "no operation has begun" if duration_s is None else f"{self.name} is {round(duration_s * 1000, 1):,g} ms"
+        return (
+            "no operations have started"
+            if duration_s is None
+            else f"{self.name} is {round(duration_s * 1000, 1):,g} ms"
+        )
 
     def _duration_s(self, view: View) -> float | None:
         history = view.server_groups.history
@@ -331,7 +335,7 @@ class Elections:
         return self.comparison.holds(self._count(view))
 
     def measured(self, view: View) -> str:
-        return f"there were {self._count(view)} elections"
+        return f"the election count is {self._count(view)}"
 
     def _count(self, view: View) -> int:
         history = view.server_groups.history

@@ -85,7 +85,7 @@ class FaultTable:
                 earlier.felt = partial(int, earlier.felt())  # Freeze its effect count.
         if fault.changes is not None and fault.links != set() and fault not in after:
             fault.felt = lambda: 0
-            fault.unfelt = "it changes nothing"
+            fault.unfelt = "it didn't change anything"
         elif fault.links is not None and fault.changes is not None:
             new = after.get(fault, [])
             # Reordering and the removal of message loss have no dedicated counter, because they affect every message.
