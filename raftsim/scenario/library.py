@@ -24,9 +24,9 @@ def names() -> dict[str, Path]:
     A file in ./scenarios takes precedence over a bundled scenario with the same name.
     """
     paths: dict[str, Path] = {}
-    for folder in (shipped(FOLDER), Path(FOLDER)):
+    for directory in (shipped(FOLDER), Path(FOLDER)):
         try:
-            paths |= {path.stem: path for path in folder.glob(f"*{_END}")}
+            paths |= {path.stem: path for path in directory.glob(f"*{_END}")}
         except OSError:  # Treat an unreadable directory as empty.
             continue
     return dict(sorted(paths.items()))
@@ -37,17 +37,19 @@ def groups() -> dict[str, dict[str, Path]]:
 
     Each name includes its directory, as in `lectures/election`.
     """
-    folders = sorted(shipped(FOLDER).glob("*/"))
+    directories = sorted(shipped(FOLDER).glob("*/"))
     return {
-        folder.name: {f"{folder.name}/{path.stem}": path for path in sorted(folder.glob(f"*{_END}"), key=_section)}
-        for folder in folders
+        directory.name: {
+            f"{directory.name}/{path.stem}": path for path in sorted(directory.glob(f"*{_END}"), key=_section)
+        }
+        for directory in directories
     }
 
 
 def _section(path: Path) -> str:
     """Return the section of the paper that a bundled scenario covers."""
-    found = _PAPER.search(path.read_text(encoding="utf-8"))
-    return found[1] if found else ""
+    match = _PAPER.search(path.read_text(encoding="utf-8"))
+    return match[1] if match else ""
 
 
 def is_own(path: Path) -> bool:
@@ -82,5 +84,5 @@ def shell_word(name: str) -> str:
 def _guess(stem: str, known: Collection[str]) -> str:
     """Return a hint that suggests a matching file in the working directory or a similar scenario name."""
     file = f"{stem}{_END}"
-    near = [file] if Path(file).is_file() else get_close_matches(stem, known, n=1)
-    return f" (did you mean {near[0]}?)" if near else ". Run 'raftsim list' to see the available scenarios"
+    matches = [file] if Path(file).is_file() else get_close_matches(stem, known, n=1)
+    return f" (did you mean {matches[0]}?)" if matches else ". Run 'raftsim list' to see the available scenarios"

@@ -32,8 +32,8 @@ def load_all(
     for file in files:
         try:
             scenario = load_one(file, settings, machine)
-        except BadScenario as bad:
-            problems += bad.lines()
+        except BadScenario as error:
+            problems += error.lines()
             continue
         if on:
             from raftsim.scenario.live.on_product import on_product, refusal
@@ -80,12 +80,12 @@ def load_one(file: str, settings: Sequence[str] = (), machine: str = "") -> Scen
         settings = (*settings, f"machine={json.dumps(relative_to(folder_of(scenario.file), machine))}")
     try:
         return with_machine(parse(override(scenario.text, settings), scenario.file))
-    except BadScenario as bad:
-        raise BadScenario(f"{scenario.file} with {option}", bad.problems) from None
+    except BadScenario as error:
+        raise BadScenario(f"{scenario.file} with {option}", error.problems) from None
 
 
-def bad_input(problems: Iterable[str], end: str) -> Failure:
+def bad_input(problems: Iterable[str], consequence: str) -> Failure:
     """Build a Failure that lists the problems, followed by a line with their count and `consequence`."""
     lines = list(problems)
     noun = "errors" if len(lines) > 1 else "error"
-    return Failure("\n".join([*lines, f"{len(lines)} {noun}, {end}"]), code=BAD_INPUT)
+    return Failure("\n".join([*lines, f"{len(lines)} {noun}, {consequence}"]), code=BAD_INPUT)

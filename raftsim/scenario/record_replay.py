@@ -58,9 +58,10 @@ def replay(path: str, play: Play = play_simulated, machine: str = "") -> tuple[H
             )
         scenario = parse(header.scenario, header.file)
         if isinstance(scenario.machine, NamedMachine) and absolute(machine) != absolute(scenario.machine.name):
-            own = printable(scenario.machine.name)
+            machine_name = printable(scenario.machine.name)
             raise BadTrace(
-                f"{path}:1: error: this run used a custom state machine. Pass -machine={own} to allow its code to run"
+                f"{path}:1: error: this run used a custom state machine. Pass -machine={machine_name} to allow its "
+                "code to run"
             )
         if header_of(scenario, header.seed, header.mutant).servers != header.servers:
             raise BadTrace(f"{path}:1: error: the servers in the trace don't match its scenario")

@@ -68,10 +68,10 @@ async def play(scenario: Scenario, context: RunContext, before_step: Callable[[]
         report.problem = end.problem
         report.state = end.state
         report.judge = end.judge
-        if end.verdict == VIOLATED and end.judge in {EXPECTATION, LIVENESS} and (unfelt := _unfelt(context)):
+        if end.verdict == VIOLATED and end.judge in {EXPECTATION, LIVENESS} and (ineffective := _unfelt(context)):
             # The expectation failed only because the fault had no effect.
             report.verdict = VACUOUS
-            report.problem = f"{'; '.join(unfelt)}; then {end.problem}"
+            report.problem = f"{'; '.join(ineffective)}; then {end.problem}"
             report.judge = ""
     except InvariantBroken as broken:
         report.verdict = VIOLATED

@@ -36,6 +36,6 @@ def described(name: str) -> dict[str, Any]:
 
     try:
         scenario = load_one(name)
-    except BadScenario as bad:
-        return {"title": f"(invalid: {bad.lines()[0]})", "paper": "", "live": False}
+    except BadScenario as error:
+        return {"title": f"(invalid: {error.lines()[0]})", "paper": "", "live": False}
     return {"title": title(scenario), "paper": scenario.paper, "live": not only_simulated(scenario)}

@@ -19,7 +19,7 @@ _VERDICTS: Final = {
     "pass": ("PASS", 0),
 }
 WORST_FIRST: Final = tuple(_VERDICTS)
-WORDS: Final = {verdict: word for verdict, (word, _) in _VERDICTS.items()}
+WORDS: Final = {verdict: label for verdict, (label, _) in _VERDICTS.items()}
 EXIT_CODES: Final = {verdict: code for verdict, (_, code) in _VERDICTS.items()}
 
 

@@ -48,8 +48,10 @@ class ClientGroup:
             return first[0] if first else rng.choice(servers.names)
 
         def nearest(rng: Random) -> str:
-            near = [name for name in servers.names if servers.is_up(name) and servers.zone_of(name) == self.zone]
-            return rng.choice(near or servers.names)
+            local_servers = [
+                name for name in servers.names if servers.is_up(name) and servers.zone_of(name) == self.zone
+            ]
+            return rng.choice(local_servers or servers.names)
 
         if self.sticky:
             return first_leader

@@ -38,10 +38,10 @@ class ClientGroupResults:
 
     def stop(self) -> None:
         """Stop the clients from starting new operations."""
-        began, until = self._times[-1]
-        if until == inf:
+        started, stopped = self._times[-1]
+        if stopped == inf:
             self._runs[-1].stop()
-            self._times[-1] = began, self._now()
+            self._times[-1] = started, self._now()
 
     def rest(self) -> None:
         """Suspend the clients until `go_on` is called. Clients that were already stopped stay stopped."""
@@ -67,11 +67,11 @@ class ClientGroupResults:
     def acked(self, since: float) -> int:
         """Return the number of acknowledged operations that started after `since`."""
         seen, count = self._counted.get(since, (0, 0))
-        ended = sum(len(run.operations) for run in self._runs)
-        if seen != ended:  # Cache the count: this is called after every event, but few events complete an operation.
+        finished = sum(len(run.operations) for run in self._runs)
+        if seen != finished:  # Cache the count: this is called after every event, but few events complete an operation.
             operations = (operation for run in self._runs for operation in run.operations)
             count = sum(operation.returned is not None and operation.called >= since for operation in operations)
-            self._counted[since] = ended, count
+            self._counted[since] = finished, count
         return count
 
     def longest_gap(self, since: float) -> float:
@@ -80,15 +80,15 @@ class ClientGroupResults:
         The wait for the very first response is excluded, because the cluster wasn't serving requests yet.
         """
         gaps = [0.0]
-        for number, (run, (began, until)) in enumerate(zip(self._runs, self._times, strict=True)):
-            begin = max(began, since)
-            end = min(until, self._now())
-            ended = (operation.returned for operation in run.operations if operation.returned is not None)
-            answers = sorted(time for time in ended if begin <= time <= end)
-            was_serving = number > 0 or since > began
-            if begin < end and (answers or was_serving):
-                first = [begin] if was_serving else []
-                gaps += [after - before for before, after in pairwise([*first, *answers, end])]
+        for number, (run, (started, stopped)) in enumerate(zip(self._runs, self._times, strict=True)):
+            start = max(started, since)
+            end = min(stopped, self._now())
+            return_times = (operation.returned for operation in run.operations if operation.returned is not None)
+            response_times = sorted(time for time in return_times if start <= time <= end)
+            was_serving = number > 0 or since > started
+            if start < end and (response_times or was_serving):
+                first = [start] if was_serving else []
+                gaps += [after - before for before, after in pairwise([*first, *response_times, end])]
         return max(gaps)
 
     def latencies(self, since: float) -> list[float]:
@@ -96,19 +96,19 @@ class ClientGroupResults:
 
         An operation that got no response is timed until the group receives its next response or stops.
         """
-        ended = [
+        completed = [
             (operation.called, operation.returned)
             for run in self._runs
             for operation in run.operations
             if operation.returned is not None
         ]
-        durations = [returned - called for called, returned in ended if called >= since]
-        answers = sorted(returned for _, returned in ended)
+        durations = [returned - called for called, returned in completed if called >= since]
+        response_times = sorted(returned for _, returned in completed)
         now = self._now()
         for run, (_, stopped) in zip(self._runs, self._times, strict=True):
-            for called, given_up in run.unanswered():
+            for called, abandoned in run.unanswered():
                 if called >= since:
-                    following = bisect_left(answers, given_up)
-                    last = min(now, max(stopped, given_up))
-                    durations.append(min([*answers[following : following + 1], last]) - called)
+                    next_index = bisect_left(response_times, abandoned)
+                    cutoff = min(now, max(stopped, abandoned))
+                    durations.append(min([*response_times[next_index : next_index + 1], cutoff]) - called)
         return sorted(durations)

@@ -48,8 +48,8 @@ class Condition:
     def pinned(self, view: View) -> Condition | None:
         """Return a copy in which each `unchanged` is replaced by its value in `view`, or None if a value is missing."""
         clauses: list[Clause] = list(self.clauses)
-        for wish in self.unchanged:
-            pinned = wish.pinned(view)
+        for unchanged in self.unchanged:
+            pinned = unchanged.pinned(view)
             if pinned is None:
                 return None
             clauses += pinned
@@ -166,11 +166,11 @@ class Number:
     comparison: Comparison | Relative
 
     def holds(self, view: View) -> bool:
-        wish = self.comparison.at(view) if isinstance(self.comparison, Relative) else self.comparison
+        comparison = self.comparison.at(view) if isinstance(self.comparison, Relative) else self.comparison
         values = _values(view, self.server, self.field)
-        if wish is None or not values:
+        if comparison is None or not values:
             return False
-        return all(value is not None and wish.holds(value) for value in values.values())
+        return all(value is not None and comparison.holds(value) for value in values.values())
 
 
 @dataclass(frozen=True, slots=True)
@@ -187,8 +187,8 @@ class Unchanged:
             if value is None:
                 return None
             # Without a selector, the clause applies to whichever server is the leader, even after an election.
-            where = None if self.server is None else _exactly(name)
-            clauses.append(Number(where, self.field, Comparison("==", value)))
+            selector = None if self.server is None else _exactly(name)
+            clauses.append(Number(selector, self.field, Comparison("==", value)))
         return clauses or None
 
 
@@ -322,8 +322,8 @@ class Latency:
 
     def _duration_s(self, view: View) -> float | None:
         history = view.server_groups.history
-        taken = history.client_results[self.client].latencies(history.since(self.since))
-        return taken[min(len(taken) - 1, int(self.share * len(taken)))] if taken else None
+        latencies = history.client_results[self.client].latencies(history.since(self.since))
+        return latencies[min(len(latencies) - 1, int(self.share * len(latencies)))] if latencies else None
 
 
 @dataclass(frozen=True, slots=True)

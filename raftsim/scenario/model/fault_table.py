@@ -87,10 +87,10 @@ class FaultTable:
             fault.felt = lambda: 0
             fault.unfelt = "it didn't change anything"
         elif fault.links is not None and fault.changes is not None:
-            new = after.get(fault, [])
+            new_settings = after.get(fault, [])
             # Reordering and the removal of message loss have no dedicated counter, because they affect every message.
-            effects = effects_of({name: fault.changes[name] for _, name in new}) or {SENT}
-            fault.felt = self.effects_on({link for link, _ in new}, effects)
+            effects = effects_of({name: fault.changes[name] for _, name in new_settings}) or {SENT}
+            fault.felt = self.effects_on({link for link, _ in new_settings}, effects)
         elif fault.links is not None:
             fault.felt = self.effects_on(fault.links, {CUT})
         if fault.links is not None:
@@ -107,12 +107,12 @@ class FaultTable:
         cut = {link for row in rows if row.changes is None for link in row.links or ()}
         setters: dict[tuple[Any, str], tuple[Fault, Any]] = {}
         for row in rows:
-            places: Iterable[Any] = [row.server] if row.links is None else set(row.links) - cut
-            for place, (name, value) in product(places, (row.changes or {}).items()):
-                usual = None if row.links is None else getattr(self.target.faults.usual_link(*place), name)
-                _, current = setters.get((place, name), (None, usual))
+            subjects: Iterable[Any] = [row.server] if row.links is None else set(row.links) - cut
+            for subject, (name, value) in product(subjects, (row.changes or {}).items()):
+                baseline = None if row.links is None else getattr(self.target.faults.usual_link(*subject), name)
+                _, current = setters.get((subject, name), (None, baseline))
                 if current != value:
-                    setters[place, name] = row, value
+                    setters[subject, name] = row, value
         in_force: dict[Fault, list[tuple[Any, str]]] = {}
         for key, (setter, _) in setters.items():
             in_force.setdefault(setter, []).append(key)
@@ -171,26 +171,29 @@ class FaultTable:
         The counter returns 0 until every effect has occurred at least once.
         """
         faults = self.target.faults
-        signs = sorted(effects)
-        before = faults.link_effects(links, signs)
+        effect_names = sorted(effects)
+        before = faults.link_effects(links, effect_names)
 
-        def felt() -> int:
-            news = [now - then for now, then in zip(faults.link_effects(links, signs), before, strict=True)]
-            return sum(news) if all(news) else 0
+        def count() -> int:
+            deltas = [
+                current - initial
+                for current, initial in zip(faults.link_effects(links, effect_names), before, strict=True)
+            ]
+            return sum(deltas) if all(deltas) else 0
 
-        return felt
+        return count
 
     def clock_rate(self, server: str) -> float:
         return prod((fault.level for fault in self.of("clock", server)), start=1.0)
 
     def _restore(self, kind: Kind, server: str) -> None:
         """Bring a server, or all links, into the state that the table describes."""
-        left = self.of(kind, server)
+        remaining = self.of(kind, server)
         faults = self.target.faults
         if kind == "links":
             cuts: set[tuple[str, str]] = set()
             changes: dict[tuple[str, str], dict[str, Any]] = {}
-            for fault in left:
+            for fault in remaining:
                 for link in fault.links or ():
                     if fault.changes is None:
                         cuts.add(link)
@@ -199,11 +202,11 @@ class FaultTable:
             faults.set_links(cuts, changes)
         elif kind == "clock":
             faults.clock(server, self.clock_rate(server), 0.0)
-        elif kind == "disk" and left:
-            faults.disk(server, "slow", next((fault.level for fault in reversed(left) if fault.level > 1), 1))
+        elif kind == "disk" and remaining:
+            faults.disk(server, "slow", next((fault.level for fault in reversed(remaining) if fault.level > 1), 1))
         elif kind == "disk":
             faults.disk(server, "mend", value=True)
-        elif kind == "pause" and not left:
+        elif kind == "pause" and not remaining:
             faults.resume(server)
-        elif kind == "down" and not left and not self.target.is_up(server):
+        elif kind == "down" and not remaining and not self.target.is_up(server):
             self.target.restart(server)

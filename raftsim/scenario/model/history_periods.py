@@ -26,16 +26,16 @@ def periods(history: list[Operation], restores: Iterable[Restore]) -> Iterator[l
     past = [(0.0, history)]  # (start time of each period, its history including all later operations)
     for restore in restores:
         yield _known(past[-1][1], restore.began, restore.ended)
-        saved = next(known for since, known in reversed(past) if since <= restore.save_began)
+        saved = next(period_history for since, period_history in reversed(past) if since <= restore.save_began)
         # Operations that overlapped the restore may take effect after it.
         running = [
             operation for operation in _known(history, restore.began, restore.ended) if operation.returned is None
         ]
-        kept = [*running, *_known(saved, restore.save_began, restore.save_ended)]
-        values = {(write.key, write.argument) for operation in kept for write in _write_of(operation)}
+        preserved = [*running, *_known(saved, restore.save_began, restore.save_ended)]
+        values = {(write.key, write.argument) for operation in preserved for write in _write_of(operation)}
         later = _after_restore(history, restore, values)
-        once = {(operation.process, operation.called): operation for operation in kept}
-        past.append((restore.ended, sorted([*once.values(), *later], key=lambda operation: operation.called)))
+        unique = {(operation.process, operation.called): operation for operation in preserved}
+        past.append((restore.ended, sorted([*unique.values(), *later], key=lambda operation: operation.called)))
     yield past[-1][1]
 
 
@@ -74,13 +74,13 @@ def judged_since(since: float, history: list[Operation], known_index: float = -1
     Earlier writes are kept. Writes after `known_index` may have been lost, so they are included only if their values
     were observed later, and are marked as open.
     """
-    judged = [operation for operation in history if operation.called >= since]
-    seen = {(operation.key, operation.output) for operation in judged}
-    seen |= {(operation.key, operation.argument[0]) for operation in judged if operation.function == "cas"}
+    recent = [operation for operation in history if operation.called >= since]
+    seen = {(operation.key, operation.output) for operation in recent}
+    seen |= {(operation.key, operation.argument[0]) for operation in recent if operation.function == "cas"}
     writes = [write for operation in history if operation.called < since for write in _write_of(operation)]
-    kept = [write for write in writes if write.returned is not None and write.index <= known_index]
-    lost = [as_open(write) for write in writes if write not in kept and (write.key, write.argument) in seen]
-    return kept + lost + judged
+    durable = [write for write in writes if write.returned is not None and write.index <= known_index]
+    uncertain = [as_open(write) for write in writes if write not in durable and (write.key, write.argument) in seen]
+    return durable + uncertain + recent
 
 
 def _write_of(operation: Operation) -> Iterator[Operation]:

@@ -63,8 +63,8 @@ def transfer_leadership(id: str) -> Call:
 
 def change_members(changes: Iterable[tuple[str, str, str]]) -> Call:
     """Build a membership change request from (op, server ID, address) tuples. The ops come from raft/config.py."""
-    listed = [{"op": _WORDS[op], "id": id, "address": address} for op, id, address in changes]
-    return Call("PUT", "/v1/raftsim/members", json.dumps({"changes": listed}).encode())
+    entries = [{"op": _WORDS[op], "id": id, "address": address} for op, id, address in changes]
+    return Call("PUT", "/v1/raftsim/members", json.dumps({"changes": entries}).encode())
 
 
 def outcome_of(status: int, header: str | None) -> Literal["ok", "refused", "unknown"]:

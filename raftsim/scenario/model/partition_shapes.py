@@ -35,9 +35,9 @@ def _ring(names: Sequence[str]) -> LinkSet:
     """Arrange the servers in a ring, where each one only hears from the smallest majority centered on itself."""
     size = len(names)
     majority = size // 2 + 1
-    around = range(-((majority - 1) // 2), majority // 2 + 1)
-    near = {names[place]: {names[(place + step) % size] for step in around} for place in range(size)}
-    return {(src, dst) for src, dst in permutations(names, 2) if src not in near[dst]}
+    offsets = range(-((majority - 1) // 2), majority // 2 + 1)
+    neighbors = {names[position]: {names[(position + offset) % size] for offset in offsets} for position in range(size)}
+    return {(src, dst) for src, dst in permutations(names, 2) if src not in neighbors[dst]}
 
 
 def _one_way(names: Sequence[str]) -> LinkSet:

@@ -49,8 +49,8 @@ def others(inner: Selector) -> Selector:
     """Select all servers that `inner` doesn't match. If `inner` matches nothing, select nothing."""
 
     def find(view: View) -> tuple[str, ...]:
-        but = inner.find(view)
-        return tuple(name for name in _all(view) if name not in but) if but else ()
+        excluded = inner.find(view)
+        return tuple(name for name in _all(view) if name not in excluded) if excluded else ()
 
     return Selector(f"others: {inner.text}", find, inner.drawn)
 
