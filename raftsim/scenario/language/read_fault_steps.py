@@ -200,7 +200,7 @@ class FaultSteps(StepMethods):
 
     @step(for_servers(fault_actions.Pause), are.SELECTOR, "as")
     def pause(self, servers: Any, **beside: Any) -> None:
-        """Pause servers. Their incoming messages queue up, their timers fire late, and they don't report their status."""
+        """Pause servers. Incoming messages queue up, timers fire late, and the servers don't report their status."""
 
     @step(for_servers(fault_actions.Resume), are.SELECTOR)
     def resume(self, servers: Any) -> None:

@@ -86,7 +86,7 @@ def _transfer(block: Block, field: Field, names: Names) -> operator_actions.Tran
 
 
 def _join(block: Block, field: Field, names: Names) -> operator_actions.Join:
-    """Parse a `join` step, given as a count or as a mapping such as `{ids: [b1, b2], zones: [us, ap], voter: false}`."""
+    """Parse a `join` value, either a count or a mapping such as `{ids: [b1, b2], zones: [us, ap], voter: false}`."""
     zones: tuple[str, ...] = ()
     member = True
     voter = True
@@ -223,7 +223,7 @@ class OperatorSteps(StepMethods):
 
     @step(_leave, one_of(are.SELECTOR, *_BY_KEY), "as", *_RETRY)
     def leave(self, servers: Any, **beside: Any) -> None:
-        """Remove servers gracefully. Each server transfers leadership if needed, leaves the configuration, and stops."""
+        """Remove servers gracefully. Each transfers leadership if needed, leaves the configuration, and stops."""
 
     @step(_change, are.mapped(words(CHANGES)), "wait", *_RETRY)
     def change(self, wish: dict[str, Any], **beside: Any) -> None:

@@ -83,7 +83,7 @@ class Field:
         return list(self.items("a list")) if self.is_sequence else [self]
 
     def block(self, what: str, known: Collection[str], aliases: Mapping[str, str] | None = None) -> Block:
-        """Parse this field as a mapping whose keys must be in `known`. `aliases` maps alternative names to those keys."""
+        """Parse a mapping whose keys must be in `known`. `aliases` maps alternative names to those keys."""
         if not self.is_mapping:
             raise self.problem(f"{what} must be a mapping (valid keys: {', '.join(sorted(known))}), got {self.show()}")
         entries: dict[str, tuple[Field, Field]] = {}
@@ -158,7 +158,7 @@ class Field:
         return seconds
 
     def durations(self, *, ordered: bool = True) -> tuple[float, float]:
-        """Parse a pair of durations such as `[150ms, 300ms]`. If `ordered` is set, the first can't exceed the second."""
+        """Parse two durations such as `[150ms, 300ms]`. If `ordered` is set, the first can't exceed the second."""
         values = list(self.items("a pair of durations"))
         if len(values) != 2:
             raise self.problem(f"expected two durations such as [150ms, 300ms], got {self.show()}")
