@@ -13,7 +13,7 @@ from raftsim.base.data_files import shipped
 from raftsim.scenario.language.problems import BadScenario, Problem
 
 FOLDER: Final = "scenarios"
-_END: Final = ".yaml"
+_YAML: Final = ".yaml"
 _PROGRAM: Final = ".py"
 _PAPER: Final = re.compile("^paper: (.*)", re.MULTILINE)
 
@@ -26,7 +26,7 @@ def names() -> dict[str, Path]:
     paths: dict[str, Path] = {}
     for directory in (shipped(FOLDER), Path(FOLDER)):
         try:
-            paths |= {path.stem: path for path in directory.glob(f"*{_END}")}
+            paths |= {path.stem: path for path in directory.glob(f"*{_YAML}")}
         except OSError:  # Treat an unreadable directory as empty.
             continue
     return dict(sorted(paths.items()))
@@ -40,7 +40,7 @@ def groups() -> dict[str, dict[str, Path]]:
     directories = sorted(shipped(FOLDER).glob("*/"))
     return {
         directory.name: {
-            f"{directory.name}/{path.stem}": path for path in sorted(directory.glob(f"*{_END}"), key=_section)
+            f"{directory.name}/{path.stem}": path for path in sorted(directory.glob(f"*{_YAML}"), key=_section)
         }
         for directory in directories
     }
@@ -66,10 +66,10 @@ def find(name: str) -> tuple[Path, str]:
         group = {} if Path(name).exists() else groups().get(name.partition("/")[0], {})
         return group.get(name, Path(name)), name
     known = names()
-    stem = name.removesuffix(_END)
+    stem = name.removesuffix(_YAML)
     path = known.get(stem)
     if path is None:
-        raise BadScenario(name, [Problem(1, 1, f"scenario not found{_guess(stem, known)}")])
+        raise BadScenario(name, [Problem(1, 1, f"scenario not found{_hint(stem, known)}")])
     return path, str(path) if is_own(path) else stem
 
 
@@ -81,8 +81,8 @@ def shell_word(name: str) -> str:
     return name if name.startswith("-") else shlex.quote(name)
 
 
-def _guess(stem: str, known: Collection[str]) -> str:
+def _hint(stem: str, known: Collection[str]) -> str:
     """Return a hint that suggests a matching file in the working directory or a similar scenario name."""
-    file = f"{stem}{_END}"
+    file = f"{stem}{_YAML}"
     matches = [file] if Path(file).is_file() else get_close_matches(stem, known, n=1)
     return f" (did you mean {matches[0]}?)" if matches else ". Run 'raftsim list' to see the available scenarios"

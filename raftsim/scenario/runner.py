@@ -23,7 +23,7 @@ from raftsim.sim.server_config import Observer
 if TYPE_CHECKING:
     from raftsim.scenario.live.live_target import LiveTarget
 
-_SIGNALLED: Final = 128  # A higher exit code indicates a signal, which must terminate the whole process.
+_SIGNAL_EXIT_BASE: Final = 128  # A higher exit code indicates a signal, which must terminate the whole process.
 Tell = Callable[[Line], None]
 
 
@@ -61,14 +61,18 @@ async def play(scenario: Scenario, context: RunContext, before_step: Callable[[]
                     raise
                 context.say(f"skipped: {end}")
         if scenario.program is not None:
-            _play(context, scenario, scenario.program)
+            _run_program(context, scenario, scenario.program)
         await run_phases.finish(context, scenario)
     except Ended as end:
         report.verdict = end.verdict
         report.problem = end.problem
         report.state = end.state
         report.judge = end.judge
-        if end.verdict == VIOLATED and end.judge in {EXPECTATION, LIVENESS} and (ineffective := _unfelt(context)):
+        if (
+            end.verdict == VIOLATED
+            and end.judge in {EXPECTATION, LIVENESS}
+            and (ineffective := _ineffective_faults(context))
+        ):
             # The expectation failed only because the fault had no effect.
             report.verdict = VACUOUS
             report.problem = f"{'; '.join(ineffective)}; then {end.problem}"
@@ -96,7 +100,7 @@ async def play(scenario: Scenario, context: RunContext, before_step: Callable[[]
     return report
 
 
-def _unfelt(context: RunContext) -> list[str]:
+def _ineffective_faults(context: RunContext) -> list[str]:
     """Return a message for each active link fault that hasn't had an effect yet."""
     try:
         return [f"{fault.text}: {fault.unfelt}" for fault in context.fault_table.of("links") if not fault.felt()]
@@ -104,14 +108,14 @@ def _unfelt(context: RunContext) -> list[str]:
         return []
 
 
-def _play(context: RunContext, scenario: Scenario, program: Callable[[Cluster], None]) -> None:
+def _run_program(context: RunContext, scenario: Scenario, program: Callable[[Cluster], None]) -> None:
     """Run a Python scenario, whose steps are blocking calls. Any exception it raises is reported as a failed step."""
     try:
         program(Cluster(context, scenario))
     except (Ended, InvariantBroken, TargetError):
         raise
     except (Exception, SystemExit) as error:
-        if isinstance(error, SystemExit) and isinstance(error.code, int) and error.code > _SIGNALLED:
+        if isinstance(error, SystemExit) and isinstance(error.code, int) and error.code > _SIGNAL_EXIT_BASE:
             raise
         context.report.line = line_in(scenario.file, error)
         if isinstance(error, AssertionError):

@@ -20,7 +20,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.language.operator_words import WORDS, Translator, harmless_hint
+from raftsim.scenario.language.operator_words import WORDS, Translator, safe_hint
 from raftsim.scenario.language.problems import BadScenario, Mistake, Problem
 from raftsim.scenario.language.read_steps import VERBS
 from raftsim.scenario.language.yaml_fields import Field, Notes
@@ -48,7 +48,7 @@ def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scena
 
     Raises BadScenario with positions relative to `text`.
     """
-    inline_steps = _steps(text)
+    inline_steps = _split_steps(text)
     if not inline_steps:
         raise BadScenario("-do", [Problem(1, 1, "no steps specified")])
     cluster = parse(head if head.endswith(_WAIT) else head + _WAIT, "").cluster
@@ -57,7 +57,7 @@ def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scena
     steps = []
     for column, step in inline_steps:
         try:
-            for translated in _translated(step, translator, planned=planned):
+            for translated in _expand(step, translator, planned=planned):
                 lines.append(f"  - {flow(_step(translated))}\n")
                 steps.append((column, step))
         except Mistake as step_error:
@@ -73,15 +73,15 @@ def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scena
         raise BadScenario("-do", problems) from None
 
 
-def _translated(step: str, translator: Translator, *, planned: bool) -> list[str]:
+def _expand(step: str, translator: Translator, *, planned: bool) -> list[str]:
     """Expand `step` if it is shorthand, or return it unchanged. Raises Mistake if it's invalid."""
     words = _words(step)
     verb = words[0] if words else ""
     if planned and verb not in {"add", *WORDS, *VERBS}:
-        raise Mistake(Problem(1, 1, f"unknown step {verb!r}{harmless_hint(verb, VERBS)}"))
+        raise Mistake(Problem(1, 1, f"unknown step {verb!r}{safe_hint(verb, VERBS)}"))
     if not words or (verb in VERBS and not planned):
         return [step]  # `restart` stops a running server only in plans.
-    if verb in WORDS and _is_several(step):
+    if verb in WORDS and _has_multiple_steps(step):
         raise Mistake(Problem(1, 1, ""))
     try:
         return translator.steps(words, VERBS[verb].keys if verb in VERBS else ()) or [step]
@@ -89,7 +89,7 @@ def _translated(step: str, translator: Translator, *, planned: bool) -> list[str
         raise Mistake(Problem(1, 1, str(error))) from None
 
 
-def _steps(text: str) -> list[tuple[int, str]]:
+def _split_steps(text: str) -> list[tuple[int, str]]:
     """Split `text` into steps, and return each step with its starting column."""
     steps: list[tuple[int, str]] = []
     for column, part in _split(text, _SEPARATORS):
@@ -115,13 +115,13 @@ def _continues(step: str, line: str) -> bool:
 
 def _problem(text: str, column: int, step: str, message: str) -> Problem:
     """Build a Problem for the step that starts at `column` of `text`."""
-    if _is_several(step):
+    if _has_multiple_steps(step):
         message = "use ';' to separate steps, as in 'stop n2; start n2'"
     before = text[: column - 1]
     return Problem(before.count("\n") + 1, column - 1 - before.rfind("\n"), message)
 
 
-def _is_several(text: str) -> bool:
+def _has_multiple_steps(text: str) -> bool:
     """Return whether a step that takes servers contains a second verb, as in `stop n2, start n2`."""
     words = _words(text)
     if not words:
@@ -143,7 +143,7 @@ def _step(text: str) -> dict[str, Any]:
     """
     verb, *words = [word for _, word in _split(text, _SPACES) if word]
     if verb == "add":
-        return _added(words)
+        return _join_step(words)
     row = VERBS.get(verb)
     keys = row.keys if row is not None else ()
     parts: dict[str, list[str]] = {verb: []}
@@ -168,7 +168,7 @@ def _words(text: str) -> list[str]:
     return [word for _, word in _split(text, f"{_SPACES},") if word]
 
 
-def _added(words: list[str]) -> dict[str, Any]:
+def _join_step(words: list[str]) -> dict[str, Any]:
     """Build a `join` step from arguments such as `n6 n7 zone eu voter`. Raises Mistake if they're invalid."""
     is_voter = len(words) > 1 and words[-1] == "voter"
     words = words[:-1] if is_voter else words

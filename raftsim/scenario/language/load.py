@@ -14,7 +14,7 @@ from raftsim.base.text_files import decode_text, with_plain_line_ends
 from raftsim.scenario.language.problems import BadScenario, Mistake, Problem
 from raftsim.scenario.language.python_scenario import program
 from raftsim.scenario.language.read_scenario import read_scenario
-from raftsim.scenario.language.vary import Choice, draw_values, extremes, filled_in, read_choices
+from raftsim.scenario.language.vary import Choice, draw_values, extremes, read_choices, substitute
 from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.language.yaml_parser import compose
 from raftsim.scenario.model.scenario_model import Scenario
@@ -64,16 +64,18 @@ def parse(text: str, file: str, seed: int | None = None) -> Scenario:
     """
     if file.endswith(PROGRAM):
         return program(text, file)
-    noted = Notes()
+    problems = Notes()
     root = None
     try:
-        root = _document(text, noted)
+        root = _document(text, problems)
         choices = _choices(root)
-        scenario = read_scenario(root, file, text) if choices is None else _varied(root, choices, file, text, seed)
+        scenario = (
+            read_scenario(root, file, text) if choices is None else _read_with_vary(root, choices, file, text, seed)
+        )
     except Mistake as mistake:
-        raise BadScenario(file, _first_ones([*_misread(root), *noted, mistake.problem])) from None
-    if noted:
-        raise BadScenario(file, _first_ones([*_misread(root), *noted]))
+        raise BadScenario(file, _first_per_position([*_lookalike_problems(root), *problems, mistake.problem])) from None
+    if problems:
+        raise BadScenario(file, _first_per_position([*_lookalike_problems(root), *problems]))
     return scenario
 
 
@@ -82,7 +84,7 @@ def drawn(scenario: Scenario, seed: int) -> Scenario:
     return parse(scenario.text, scenario.file, seed) if scenario.varies else scenario
 
 
-def _misread(root: Field | None) -> Iterator[Problem]:
+def _lookalike_problems(root: Field | None) -> Iterator[Problem]:
     """Yield a problem if a word contains an unusual space character or a typographic quote.
 
     This is only reported along with another error. Otherwise, the word is treated as an ordinary string.
@@ -92,7 +94,7 @@ def _misread(root: Field | None) -> Iterator[Problem]:
         yield Problem(mark.line + 1, mark.column + 1, name)
 
 
-def _first_ones(problems: Iterable[Problem]) -> list[Problem]:
+def _first_per_position(problems: Iterable[Problem]) -> list[Problem]:
     """Keep only the first problem at each position.
 
     The rest are consequences of the first. For example, an unknown `$name` also isn't a valid duration.
@@ -103,25 +105,25 @@ def _first_ones(problems: Iterable[Problem]) -> list[Problem]:
     return [*first.values()]
 
 
-def _document(text: str, noted: Notes) -> Field:
+def _document(text: str, problems: Notes) -> Field:
     """Return the root of the single YAML document in `text`. Raises Mistake if it's empty or malformed."""
     root = compose(text)
     if root is None:
         raise Mistake(Problem(1, 1, "the file is empty"))
-    return Field(root, noted)
+    return Field(root, problems)
 
 
 def _choices(root: Field) -> dict[str, Choice] | None:
     """Return the choices in the `vary` section, or None if there is no such section."""
     entries = root.node.value if root.is_mapping else ()
     vary = next((value for key, value in entries if key.value == "vary"), None)
-    return None if vary is None else read_choices(Field(vary, root.noted))
+    return None if vary is None else read_choices(Field(vary, root.problems))
 
 
-def _varied(root: Field, choices: dict[str, Choice], file: str, text: str, seed: int | None) -> Scenario:
+def _read_with_vary(root: Field, choices: dict[str, Choice], file: str, text: str, seed: int | None) -> Scenario:
     if seed is None:
-        first, *_ = [read_scenario(filled_in(root, values), file, text) for values in extremes(choices)]
+        first, *_ = [read_scenario(substitute(root, values), file, text) for values in extremes(choices)]
         return replace(first, varies=dict.fromkeys(choices, ""))
     values = draw_values(choices, seed)
-    shown = {name: Field(node, root.noted).render() for name, node in values.items()}
-    return replace(read_scenario(filled_in(root, values), file, text), varies=shown)
+    rendered = {name: Field(node, root.problems).render() for name, node in values.items()}
+    return replace(read_scenario(substitute(root, values), file, text), varies=rendered)

@@ -14,13 +14,13 @@ STEPS: Final[Mapping[str, tuple[str, ...]]] = {  # shorthand -> expansion; upper
     "replace OLD with NEW zone ZONE": ("add NEW zone ZONE", "promote NEW", "leave OLD"),
     "wait TIME": ("run TIME",),
 }
-NO_STEPS: Final = {
+UNSUPPORTED: Final = {
     "drain": "'drain' moves work off client nodes and doesn't affect the servers, so you can omit it",
 }
-WORDS: Final = frozenset({*(form.split()[0] for form in STEPS), *NO_STEPS})
-_ENDS: Final = frozenset({"stop", "crash", "wipe", "leave", "disk"})
+WORDS: Final = frozenset({*(form.split()[0] for form in STEPS), *UNSUPPORTED})
+_STOPS: Final = frozenset({"stop", "crash", "wipe", "leave", "disk"})
 _STARTS: Final = frozenset({"start", "restart"})
-_HARMFUL: Final = frozenset(  # verbs that discard data or remove members
+_DESTRUCTIVE: Final = frozenset(  # verbs that discard data or remove members
     {"wipe", "crash", "remove", "leave", "replace", "change", "demote", "disk", "peers_json", "readdress"}
 )
 
@@ -35,7 +35,7 @@ class Translator:
         self._names = set(names)
         self._down = set(down)
         self._zone_of = zone_of
-        self._unsure = False  # whether an earlier step took servers down without naming them
+        self._unknown_servers_down = False  # whether an earlier step took servers down without naming them
 
     def steps(self, words: Sequence[str], keys: Collection[str]) -> list[str] | None:
         """Return the steps that `words` expand to, or None if they already form a regular step.
@@ -43,15 +43,15 @@ class Translator:
         `keys` lists the optional keys that the verb accepts. A step that uses any of them has the same meaning as in a
         scenario file. Raises ValueError for invalid shorthand.
         """
-        steps = self._translated(words) if set(keys).isdisjoint(words) else None
+        steps = self._expand(words) if set(keys).isdisjoint(words) else None
         for step in [" ".join(words)] if steps is None else steps:
-            self._note(step.split())
+            self._track(step.split())
         return steps
 
-    def _translated(self, words: Sequence[str]) -> list[str] | None:
+    def _expand(self, words: Sequence[str]) -> list[str] | None:
         verb, *values = words
-        if verb in NO_STEPS:
-            raise ValueError(NO_STEPS[verb])
+        if verb in UNSUPPORTED:
+            raise ValueError(UNSUPPORTED[verb])
         if verb in RESTARTS:
             return self._restarts(verb, values)
         if verb == "leave" and values and self._down.issuperset(values):
@@ -67,10 +67,10 @@ class Translator:
                 continue
             arguments = dict(zip(expected, values, strict=True))
             if all(word.isupper() or word == value for word, value in arguments.items()):
-                return self._filled(STEPS[form], arguments)
+                return self._substitute(STEPS[form], arguments)
         raise ValueError(f"expected '{forms[0]}'")
 
-    def _filled(self, steps: Sequence[str], arguments: Mapping[str, str]) -> list[str]:
+    def _substitute(self, steps: Sequence[str], arguments: Mapping[str, str]) -> list[str]:
         filled = [" ".join(arguments.get(word, word) for word in step.split()) for step in steps]
         # Remove a dead member first, because some products won't add a new member until it's gone.
         if filled[-1].startswith("leave ") and arguments["OLD"] in self._down:
@@ -88,7 +88,7 @@ class Translator:
             raise ValueError(f"'{verb}' requires a server name")
         are_names = self._names.issuperset(values)
         already_down = self._down.issuperset(values) if are_names else bool(self._down)
-        if verb == "restart" and (self._unsure or already_down):
+        if verb == "restart" and (self._unknown_servers_down or already_down):
             return None
         stop, start = (step.split()[0] for step in STEPS[f"{verb} SERVER"])
         if are_names:
@@ -102,25 +102,25 @@ class Translator:
             return [f"{stop} {values[0]} as restarted", f"{start} restarted"]
         return [f"{step} {' '.join(values)}" for step in (stop, start)]
 
-    def _note(self, words: Sequence[str]) -> None:
+    def _track(self, words: Sequence[str]) -> None:
         verb, *values = words
         if verb == "add":
             self._names.update(takewhile(lambda value: value not in ("zone", "voter"), values))
-        elif verb in _ENDS and self._names.issuperset(values):
+        elif verb in _STOPS and self._names.issuperset(values):
             self._down.update(values)
-        elif verb in _ENDS and values[-2:] != ["as", "restarted"]:
-            self._unsure = True
+        elif verb in _STOPS and values[-2:] != ["as", "restarted"]:
+            self._unknown_servers_down = True
         elif verb in _STARTS:
             self._down.difference_update(values)
 
 
-def harmless_hint(word: str, verbs: Collection[str]) -> str:
+def safe_hint(word: str, verbs: Collection[str]) -> str:
     """Return a hint to append to an error about an unknown verb.
 
     The hint suggests the closest match. If that verb would discard data or remove members, it lists all verbs instead.
     """
     known = sorted({"add", *WORDS, *verbs})
     matches = get_close_matches(word, known, n=1, cutoff=0.6)
-    if matches and matches[0] not in _HARMFUL:
+    if matches and matches[0] not in _DESTRUCTIVE:
         return f" (did you mean {matches[0]!r}?)"
     return f" (choose from: {', '.join(known)})"

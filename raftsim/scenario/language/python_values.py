@@ -25,9 +25,9 @@ class Node:
     start_mark: Place
 
 
-def field_of(value: Any, noted: Notes, line: int = 0) -> Field:
+def field_of(value: Any, problems: Notes, line: int = 0) -> Field:
     """Wrap a string, number, list, or dictionary in a Field. Raises TypeError for other types."""
-    return Field(_node(value, Place(max(0, line - 1))), noted)
+    return Field(_node(value, Place(max(0, line - 1))), problems)
 
 
 def _node(value: Any, place: Place) -> Node:

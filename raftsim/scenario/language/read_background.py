@@ -6,17 +6,17 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Final
 
-from raftsim.scenario.language import schema as are
+from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.read_network import delay
-from raftsim.scenario.language.schema import Schema, an_object, one_of, some, words
+from raftsim.scenario.language.schema import Schema, enum_of, object_with, one_of, one_or_list
 from raftsim.scenario.language.yaml_fields import Field
 from raftsim.scenario.model.partition_shapes import SHAPES
 from raftsim.scenario.model.scenario_model import Background, Chance
 from raftsim.scenario.model.selectors import ANY
 from raftsim.server.faults.delays import Exponential
 
-USUALLY: Final = Exponential(1.0)
+DEFAULT_DELAY: Final = Exponential(1.0)
 
 
 def background(field: Field, names: Names) -> Background:
@@ -25,9 +25,9 @@ def background(field: Field, names: Names) -> Background:
     if not configured:
         raise field.problem(f"'background' requires at least one fault (choose from: {', '.join(MENU)})")
     picked = block.get("pick", lambda value: tuple(item.choice(configured) for item in value.one_or_more()), configured)
-    menu = [block.get(kind, partial(_chance, kind, names=names), None) for kind in picked]
+    menu = [block.get(kind, partial(_fault, kind, names=names), None) for kind in picked]
     return Background(
-        every=block.need("every", delay, USUALLY),
+        every=block.require("every", delay, DEFAULT_DELAY),
         menu=tuple(chance for chance in menu if chance is not None),
         all_of_them="pick" in block,
         keep_quorum=block.get("keep_quorum", Field.boolean, default=True),
@@ -37,26 +37,26 @@ def background(field: Field, names: Names) -> Background:
     )
 
 
-def _chance(kind: str, field: Field, names: Names) -> Chance:
+def _fault(kind: str, field: Field, names: Names) -> Chance:
     block = field.block(f"{kind!r}", BACKGROUND_KEYS[kind]["properties"])
     # The unit of `2x`. Only election timeouts are supported.
     block.get("unit", lambda value: value.choice(("election",)), "")
     server = block.get("node", names.selector, ANY)
-    for_s = block.need("for", delay, USUALLY)
+    for_s = block.require("for", delay, DEFAULT_DELAY)
     argument = MENU[kind]
     if argument is None:
         return Chance(kind, server, for_s, value=None)
     key, read, _ = argument
-    return Chance(kind, server, for_s, value=block.need(key, read, None))
+    return Chance(kind, server, for_s, value=block.require(key, read, None))
 
 
-def _chance_schema(kind: str) -> Schema:
+def _fault_schema(kind: str) -> Schema:
     argument_schema = {}
     if argument := MENU[kind]:
         key, _, schema = argument
         argument_schema[key] = schema
-    return an_object(
-        {"node": are.SELECTOR, "for": are.DELAY, "unit": words(("election",)), **argument_schema},
+    return object_with(
+        {"node": schemas.SELECTOR, "for": schemas.DELAY, "unit": enum_of(("election",)), **argument_schema},
         ("for", *argument_schema),
     )
 
@@ -68,22 +68,22 @@ def _shapes(field: Field) -> tuple[str, ...]:
     return tuple(item.choice(SHAPES) for item in field.one_or_more())
 
 
-_SHAPES: Final = some(words(SHAPES))
+_SHAPES: Final = one_or_list(enum_of(SHAPES))
 # Maps each fault to its argument's key, parser, and schema, or to None if it takes no argument.
 MENU: Final[dict[str, tuple[str, Callable[[Field], Any], Schema] | None]] = {
     "crash": None,
     "pause": None,
     "isolate": None,
-    "partition": ("split", _shapes, one_of(_SHAPES, an_object({"choose": _SHAPES}))),
-    "slow_disk": ("fsync", delay, are.DELAY),
-    "duplicate": ("rate", Field.share, are.SHARE),
-    "loss": ("rate", Field.share, are.SHARE),
+    "partition": ("split", _shapes, one_of(_SHAPES, object_with({"choose": _SHAPES}))),
+    "slow_disk": ("fsync", delay, schemas.DELAY),
+    "duplicate": ("rate", Field.share, schemas.SHARE),
+    "loss": ("rate", Field.share, schemas.SHARE),
     "wipe": None,
 }
 BACKGROUND_KEYS: Final = {
-    "every": are.DELAY,
-    "pick": some(words(MENU)),
-    **dict.fromkeys(("keep_quorum", "keep_copies"), are.BOOLEAN),
-    **dict.fromkeys(("min_up", "min_down"), are.DURATION),
-    **{kind: _chance_schema(kind) for kind in MENU},
+    "every": schemas.DELAY,
+    "pick": one_or_list(enum_of(MENU)),
+    **dict.fromkeys(("keep_quorum", "keep_copies"), schemas.BOOLEAN),
+    **dict.fromkeys(("min_up", "min_down"), schemas.DURATION),
+    **{kind: _fault_schema(kind) for kind in MENU},
 }

@@ -6,10 +6,10 @@ import re
 from math import inf
 from typing import Final
 
-from raftsim.scenario.language import schema as are
+from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.read_comparisons import comparison
-from raftsim.scenario.language.schema import an_object, one_of, words
+from raftsim.scenario.language.schema import enum_of, object_with, one_of
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.client_group import MAX_CLIENTS, PREFIX, ClientGroup
 from raftsim.scenario.model.conditions import Acked, Clause, Elections, Latency, Unavailable
@@ -22,27 +22,27 @@ MAX_RATE: Final = 10_000
 RATE: Final = re.compile(r"(\d{1,5}(?:\.\d{1,3})?)/s")
 MIX: Final = {"get": "gets", "put": "puts", "cas": "cas", "delete": "deletes"}
 KEYS: Final = {
-    "name": are.NAME,
-    "count": are.AMOUNT,
-    "mix": an_object(dict.fromkeys(MIX, are.AMOUNT)),
-    "keys": are.AMOUNT,
-    "rate": are.reference("rate"),
-    "sticky": words(("leader",)),
-    "zone": are.TEXT,
-    "retry": words(("same_id", "none")),
+    "name": schemas.NAME,
+    "count": schemas.AMOUNT,
+    "mix": object_with(dict.fromkeys(MIX, schemas.AMOUNT)),
+    "keys": schemas.AMOUNT,
+    "rate": schemas.reference("rate"),
+    "sticky": enum_of(("leader",)),
+    "zone": schemas.TEXT,
+    "retry": enum_of(("same_id", "none")),
 }
-SHARES: Final = {"p50": 0.5, "p90": 0.9, "p99": 0.99, "max": 1.0}
-_LIMITS: Final = {"min": are.DURATION, "max": are.DURATION}
-_WHOSE: Final = {"client": are.NAME, "since": are.NAME}
-_UNAVAILABLE: Final = _WHOSE | _LIMITS
-_LATENCY: Final = _WHOSE | dict.fromkeys(SHARES, one_of(are.DURATION, an_object(_LIMITS)))
+PERCENTILES: Final = {"p50": 0.5, "p90": 0.9, "p99": 0.99, "max": 1.0}
+_LIMITS: Final = {"min": schemas.DURATION, "max": schemas.DURATION}
+_SCOPE: Final = {"client": schemas.NAME, "since": schemas.NAME}
+_UNAVAILABLE: Final = _SCOPE | _LIMITS
+_LATENCY: Final = _SCOPE | dict.fromkeys(PERCENTILES, one_of(schemas.DURATION, object_with(_LIMITS)))
 CLAUSE_KEYS: Final = {  # keys allowed in conditions
-    "client": are.NAME,
-    "acked": are.COMPARISON,
-    "since": are.NAME,
-    "elections": one_of(are.COMPARISON, an_object({"max": are.AMOUNT}, required=("max",))),
-    "unavailable": an_object(_UNAVAILABLE, required=("client",)),
-    "latency": an_object(_LATENCY, required=("client",)),
+    "client": schemas.NAME,
+    "acked": schemas.COMPARISON,
+    "since": schemas.NAME,
+    "elections": one_of(schemas.COMPARISON, object_with({"max": schemas.AMOUNT}, required=("max",))),
+    "unavailable": object_with(_UNAVAILABLE, required=("client",)),
+    "latency": object_with(_LATENCY, required=("client",)),
 }
 
 
@@ -58,7 +58,7 @@ def _group(field: Field, names: Names) -> ClientGroup:
     keys = block.get("keys", lambda value: value.integer(1, MAX_KEYS), 4)
     retry = block.get("retry", lambda value: value.choice(("same_id", "none")), "none")
     return ClientGroup(
-        name=block.need("name", names.new_client, ""),
+        name=block.require("name", names.new_client, ""),
         count=block.get("count", lambda value: value.integer(1, MAX_CLIENTS), 1),
         mix=block.get("mix", lambda value: _mix(value, keys), Mix(PREFIX, keys, gets=5, puts=5, cas=0, deletes=0)),
         rate=block.get("rate", _rate, 20.0),
@@ -72,7 +72,7 @@ def _mix(field: Field, keys: int) -> Mix:
     """Parse the relative frequency of each operation, such as `{put: 5, get: 5}`."""
     block = field.block("'mix'", MIX)
     weights = {name: block.get(key, lambda value: value.number(0, 1000), 0.0) for key, name in MIX.items()}
-    if not any(weights.values()) and not field.noted:
+    if not any(weights.values()) and not field.problems:
         raise field.problem("'mix' requires at least one operation, as in {put: 5, get: 5}")
     return Mix(PREFIX, keys, **weights)
 
@@ -108,12 +108,14 @@ def _at_most(field: Field) -> Comparison:
     """Parse either an upper limit such as `{max: 3}` or a comparison."""
     if not field.is_mapping:
         return comparison(field)
-    return Comparison("<=", field.block("'elections'", ("max",)).need("max", lambda value: value.integer(0, 10**6), 0))
+    return Comparison(
+        "<=", field.block("'elections'", ("max",)).require("max", lambda value: value.integer(0, 10**6), 0)
+    )
 
 
 def _unavailable(field: Field, names: Names) -> Clause:
     block = field.block("'unavailable'", _UNAVAILABLE)
-    client = block.need("client", names.client, "")
+    client = block.require("client", names.client, "")
     if "min" not in block and "max" not in block:
         field.note("'unavailable' requires 'min' or 'max', as in {client: app, max: 1s}")
     min_s = block.get("min", Field.duration_s, 0.0)
@@ -123,16 +125,16 @@ def _unavailable(field: Field, names: Names) -> Clause:
 
 def _latency(field: Field, names: Names) -> Clause:
     block = field.block("'latency'", _LATENCY)
-    percentiles = [key for key in SHARES if key in block]
+    percentiles = [key for key in PERCENTILES if key in block]
     if len(percentiles) != 1:
         raise field.problem(
-            f"'latency' requires exactly one percentile (choose from: {', '.join(SHARES)}), got {field.show()}"
+            f"'latency' requires exactly one percentile (choose from: {', '.join(PERCENTILES)}), got {field.show()}"
         )
-    client = block.need("client", names.client, "")
+    client = block.require("client", names.client, "")
     since = block.get("since", names.mark, None)
     (name,) = percentiles
-    min_s, max_s = block.need(name, _limits, (0.0, 1.0))
-    return Latency(client=client, name=name, share=SHARES[name], min_s=min_s, max_s=max_s, since=since)
+    min_s, max_s = block.require(name, _limits, (0.0, 1.0))
+    return Latency(client=client, name=name, share=PERCENTILES[name], min_s=min_s, max_s=max_s, since=since)
 
 
 def _limits(field: Field) -> tuple[float, float]:

@@ -13,8 +13,8 @@ from raftsim.products.facts import RAFTSIM
 from raftsim.products.registry import PRODUCTS
 from raftsim.raft.settings import Settings
 from raftsim.scenario.language import bound_names
-from raftsim.scenario.language import schema as are
-from raftsim.scenario.language.schema import Schema, an_object, one_of, words
+from raftsim.scenario.language import schema as schemas
+from raftsim.scenario.language.schema import Schema, enum_of, object_with, one_of
 from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Field
 from raftsim.scenario.model import selectors
 from raftsim.scenario.model.scenario_model import Cluster
@@ -23,8 +23,8 @@ from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL
 from raftsim.sim.server_identities import Identity
 
 SNAPSHOT: Final = ("snapshot_threshold_entries", "trailing_entries")
-EARLY_ENTRIES: Final = 10  # entries between snapshots of a custom state machine
-GIVEN: Final = {  # key -> settings that it controls
+FREQUENT_SNAPSHOT_ENTRIES: Final = 10  # entries between snapshots of a custom state machine
+SETTINGS_BY_KEY: Final = {  # key -> settings that it controls
     "lease_reads": ("lease_reads",),
     "snapshot": SNAPSHOT,
 }
@@ -34,29 +34,29 @@ MAX_NODES: Final = 9
 VERSION: Final = re.compile(r"v?[0-9]{1,4}\.[0-9]{1,4}\.[0-9][a-zA-Z0-9.+-]{0,32}")  # YAML reads 1.10 as 1.1
 ZONE: Final = re.compile(r"[a-z0-9]{1,16}")
 NODE_KEYS: Final = {
-    "id": are.NAME,
-    **dict.fromkeys(("zone", "address", "raft_id"), are.TEXT),
-    "voter": are.BOOLEAN,
-    "up": one_of(are.BOOLEAN, {"const": UNKNOWN}),
+    "id": schemas.NAME,
+    **dict.fromkeys(("zone", "address", "raft_id"), schemas.TEXT),
+    "voter": schemas.BOOLEAN,
+    "up": one_of(schemas.BOOLEAN, {"const": UNKNOWN}),
 }
-_SNAPSHOT_KEYS: Final = {"threshold": are.AMOUNT, "trailing": are.AMOUNT}
+_SNAPSHOT_KEYS: Final = {"threshold": schemas.AMOUNT, "trailing": schemas.AMOUNT}
 KEYS: Final[dict[str, Schema]] = {
     "nodes": one_of(
         {"type": "integer", "minimum": 1, "maximum": MAX_NODES},
-        are.listed(an_object(NODE_KEYS, required=("id",)), maxItems=MAX_NODES),
+        schemas.list_of(object_with(NODE_KEYS, required=("id",)), maxItems=MAX_NODES),
     ),
-    "heartbeat": are.DURATION,
-    "election": are.DURATIONS,
-    **dict.fromkeys(("prevote", "check_quorum", "lease_reads"), are.BOOLEAN),
-    "snapshot": an_object(_SNAPSHOT_KEYS),
+    "heartbeat": schemas.DURATION,
+    "election": schemas.DURATIONS,
+    **dict.fromkeys(("prevote", "check_quorum", "lease_reads"), schemas.BOOLEAN),
+    "snapshot": object_with(_SNAPSHOT_KEYS),
     "raft_protocol": {"enum": [2, 3]},
-    "acl": are.BOOLEAN,
-    "peer_protocol": are.PROTOCOL,
-    "pings": are.BOOLEAN,
-    "leader": are.NAME,
-    "product": words(PRODUCTS),
+    "acl": schemas.BOOLEAN,
+    "peer_protocol": schemas.PROTOCOL,
+    "pings": schemas.BOOLEAN,
+    "leader": schemas.NAME,
+    "product": enum_of(PRODUCTS),
     "version": {"type": ["string", "number"]},
-    "retry_join": are.BOOLEAN,
+    "retry_join": schemas.BOOLEAN,
 }
 
 
@@ -69,11 +69,11 @@ class _Node:
     up: bool = True
 
 
-def read_cluster(field: Field, of_twin: Mapping[str, str]) -> Cluster:
+def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> Cluster:
     """Parse the `cluster` section. `twin_defaults` provides the defaults for `product` and `version`."""
     block = field.block("'cluster'", KEYS)
-    name = block.get("product", lambda value: value.choice(PRODUCTS), of_twin.get("product", RAFTSIM))
-    product = PRODUCTS[name].at(block.get("version", _version, of_twin.get("version", "")))
+    name = block.get("product", lambda value: value.choice(PRODUCTS), twin_defaults.get("product", RAFTSIM))
+    product = PRODUCTS[name].at(block.get("version", _version, twin_defaults.get("version", "")))
     default = Settings()
     election = block.get("election", Field.durations, (default.election_timeout_min_s, default.election_timeout_max_s))
     heartbeat = block.get("heartbeat", Field.duration_s, min(default.heartbeat_interval_s, election[0] / 5))
@@ -81,7 +81,7 @@ def read_cluster(field: Field, of_twin: Mapping[str, str]) -> Cluster:
     nodes = block.get("nodes", lambda value: _nodes(value, protocol), tuple(map(_Node, Cluster().names)))
     leases = block.get("lease_reads", Field.boolean, default=False)
     try:
-        times = Settings(
+        raft_settings = Settings(
             election_timeout_min_s=election[0],
             election_timeout_max_s=election[1],
             heartbeat_interval_s=heartbeat,
@@ -105,9 +105,11 @@ def read_cluster(field: Field, of_twin: Mapping[str, str]) -> Cluster:
         names=tuple(node.name for node in nodes),
         zone_of={node.name: node.zone for node in nodes if node.zone is not None},
         raft_protocol=protocol,
-        settings=times,
+        settings=raft_settings,
         node_settings=node_settings,
-        settings_given=tuple(setting for key, settings in GIVEN.items() if key in block for setting in settings),
+        settings_given=tuple(
+            setting for key, settings in SETTINGS_BY_KEY.items() if key in block for setting in settings
+        ),
         acl=block.get("acl", Field.boolean, default=False),
         peer_protocol=block.get("peer_protocol", peer_protocol, PEER_PROTOCOL),
         pings=block.get("pings", Field.boolean, default=False),
@@ -120,7 +122,7 @@ def read_cluster(field: Field, of_twin: Mapping[str, str]) -> Cluster:
     )
 
 
-def with_early_snapshots(cluster: Cluster) -> Cluster:
+def with_frequent_snapshots(cluster: Cluster) -> Cluster:
     """Configure frequent snapshots for a custom state machine, unless the file sets its own snapshot threshold.
 
     The servers then save and restore snapshots throughout the run.
@@ -128,7 +130,9 @@ def with_early_snapshots(cluster: Cluster) -> Cluster:
     explicit = cluster.settings_given
     if SNAPSHOT[0] in explicit:
         return cluster
-    node_settings = replace(cluster.node_settings, snapshot_threshold_entries=EARLY_ENTRIES, trailing_entries=0)
+    node_settings = replace(
+        cluster.node_settings, snapshot_threshold_entries=FREQUENT_SNAPSHOT_ENTRIES, trailing_entries=0
+    )
     return replace(cluster, node_settings=node_settings, settings_given=(*explicit, *SNAPSHOT))
 
 
@@ -160,7 +164,7 @@ def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:
     for item in items:
         block = item.block("a server", NODE_KEYS)
         node = _Node(
-            name=block.need("id", _server, ""),
+            name=block.require("id", _server, ""),
             zone=block.get("zone", _zone, None),
             identity=Identity(block.get("raft_id", _raft_id, ""), block.get("address", _address, "")),
             voter=block.get("voter", Field.boolean, default=True),

@@ -36,4 +36,6 @@ def number(field: Field, names: Names) -> Comparison | Relative:
     name = ALIASES.get(name, name)
     if name not in NUMBERS:
         raise field.problem(f"unknown server field {name!r}{did_you_mean(name, NUMBERS)}")
-    return Relative(sign or "==", names.steady_called(field, server), name, int(f"{plus_or_minus or ''}{offset or 0}"))
+    return Relative(
+        sign or "==", names.stable_selector_named(field, server), name, int(f"{plus_or_minus or ''}{offset or 0}")
+    )

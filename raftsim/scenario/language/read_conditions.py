@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
-from raftsim.scenario.language import schema as are
+from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.problems import Mistake
 from raftsim.scenario.language.read_clients import CLAUSE_KEYS, client_clauses
 from raftsim.scenario.language.read_comparisons import comparison, number
 from raftsim.scenario.language.read_final_checks import FINAL_CHECK_KEYS, final_checks_of
-from raftsim.scenario.language.schema import ALIASES, Schema, an_object, one_of, some, words
+from raftsim.scenario.language.schema import ALIASES, Schema, enum_of, object_with, one_of, one_or_list
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model import conditions as model
 from raftsim.scenario.model.conditions import NUMBERS, Clause, Condition, Number, Unchanged
@@ -20,13 +20,13 @@ from raftsim.server.faults.message_match import Comparison
 
 ROLES = (FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER)
 KEYS = {
-    "leader": are.SELECTOR,
-    "not": are.SELECTORS,
-    "node": are.SELECTOR,
-    "role": some(words(ROLES)),
-    "converged": are.TRUE,
-    "held": one_of(are.TEXT, {"type": "object", "additionalProperties": are.COMPARISON}),
-    **dict.fromkeys(NUMBERS, are.COMPARISON),
+    "leader": schemas.SELECTOR,
+    "not": schemas.SELECTORS,
+    "node": schemas.SELECTOR,
+    "role": one_or_list(enum_of(ROLES)),
+    "converged": schemas.TRUE,
+    "held": one_of(schemas.TEXT, {"type": "object", "additionalProperties": schemas.COMPARISON}),
+    **dict.fromkeys(NUMBERS, schemas.COMPARISON),
     **CLAUSE_KEYS,
 }
 MAX_CONDITIONS = 32
@@ -44,8 +44,8 @@ def conditions(field: Field, names: Names, *, final: bool = False, unchanged: bo
         try:
             parsed.append(condition(item, names, final=final, unchanged=unchanged))
         except Mistake as error:
-            field.noted.append(error.problem)
-    if not 0 < len(parsed) <= MAX_CONDITIONS and not field.noted:
+            field.problems.append(error.problem)
+    if not 0 < len(parsed) <= MAX_CONDITIONS and not field.problems:
         raise field.problem(f"expected 1 to {MAX_CONDITIONS} conditions, got {len(parsed)}")
     return tuple(parsed)
 
@@ -56,7 +56,7 @@ def condition(field: Field, names: Names, *, final: bool = False, unchanged: boo
     if not final:
         for key in sorted(set(FINAL_CHECK_KEYS) & set(block.entries)):
             block.entries[key][0].note(f"{key!r} is only allowed in 'check' and 'expect'")
-    server = block.get("node", names.steady, None)
+    server = block.get("node", names.stable_selector, None)
     clauses = [*_leader(block, names), *_role(block, server), *_converged(block), *_held(block, names)]
     clauses += client_clauses(block, names)
     if "acked" in block and "client" not in block and not final:
@@ -69,13 +69,13 @@ def condition(field: Field, names: Names, *, final: bool = False, unchanged: boo
         elif clause is not None:
             clauses.append(clause)
     final_checks = final_checks_of(block, server, names) if final else []
-    if not (clauses or unchanged_clauses or final_checks or field.noted):
+    if not (clauses or unchanged_clauses or final_checks or field.problems):
         raise field.problem("a condition must have something to check")
     return Condition(field.render(), field.line, tuple(clauses), tuple(unchanged_clauses), tuple(final_checks))
 
 
 def _leader(block: Block, names: Names) -> list[Clause]:
-    excluded = block.get("not", lambda field: tuple(names.steady(item) for item in field.items("'not'")), ())
+    excluded = block.get("not", lambda field: tuple(names.stable_selector(item) for item in field.items("'not'")), ())
     word = block.get("leader", Field.text, None)
     if excluded and word != "one":
         block.entries["not"][0].note("'not' is only allowed with 'leader: one'")
@@ -83,7 +83,7 @@ def _leader(block: Block, names: Names) -> list[Clause]:
         return [model.OneLeader(excluded)]
     if word == "none":
         return [model.NoLeader()]
-    selector = None if word is None else block.get("leader", names.steady, None)
+    selector = None if word is None else block.get("leader", names.stable_selector, None)
     return [] if selector is None else [model.LeaderIs(selector)]
 
 
@@ -133,5 +133,5 @@ def _number(
 
 
 def condition_schema(*, final: bool) -> Schema:
-    keys = {**KEYS, "acked": one_of(are.COMPARISON, {"const": "present"}), **FINAL_CHECK_KEYS} if final else KEYS
-    return {**an_object(keys | {alias: keys[key] for alias, key in ALIASES.items()}), "minProperties": 1}
+    keys = {**KEYS, "acked": one_of(schemas.COMPARISON, {"const": "present"}), **FINAL_CHECK_KEYS} if final else KEYS
+    return {**object_with(keys | {alias: keys[key] for alias, key in ALIASES.items()}), "minProperties": 1}

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from typing import Final
 
-from raftsim.scenario.language import schema as are
-from raftsim.scenario.language.schema import words
+from raftsim.scenario.language import schema as schemas
+from raftsim.scenario.language.schema import enum_of
 from raftsim.scenario.language.yaml_fields import Field
 from raftsim.scenario.model.scenario_model import Disks
 from raftsim.sim.disk import BYTES, FORMS, RECORDS, DiskModel, Form
 
-DISK_KEYS: Final = {"sync": are.DURATIONS, "save": are.DURATIONS, "form": words(FORMS)}
+DISK_KEYS: Final = {"sync": schemas.DURATIONS, "save": schemas.DURATIONS, "form": enum_of(FORMS)}
 
 
 def disks(field: Field) -> Disks:

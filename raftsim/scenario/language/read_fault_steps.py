@@ -10,12 +10,12 @@ from collections.abc import Callable
 from math import inf
 from typing import Any, Final
 
-from raftsim.scenario.language import schema as are
+from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.problems import did_you_mean
 from raftsim.scenario.language.read_comparisons import comparison
 from raftsim.scenario.language.read_network import LINK, LINK_KEYS, changes
-from raftsim.scenario.language.schema import Schema, an_object, one_of, some, words
+from raftsim.scenario.language.schema import Schema, enum_of, object_with, one_of, one_or_list
 from raftsim.scenario.language.step_table import StepMethods, for_servers, step
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.partition_shapes import SHAPES
@@ -31,28 +31,34 @@ MAX_RATE: Final = 1000.0
 
 
 _HOLD: Final = {
-    "kind": some(words(KINDS)),
-    **dict.fromkeys(("from", "to"), are.SELECTORS),
-    **dict.fromkeys(("term", "index"), are.COMPARISON),
-    "limit": are.AMOUNT,
+    "kind": one_or_list(enum_of(KINDS)),
+    **dict.fromkeys(("from", "to"), schemas.SELECTORS),
+    **dict.fromkeys(("term", "index"), schemas.COMPARISON),
+    "limit": schemas.AMOUNT,
 }
-_LINK: Final = {"from": are.SELECTOR, "to": are.SELECTOR, "cut": are.TRUE, "clog": are.DURATION, **LINK_KEYS}
-_CLOCK: Final = {"node": are.SELECTOR, "rate": are.AMOUNT, "jump": are.DURATION}
-_SLOW: Final = {"node": are.SELECTOR, "apply": are.DURATION}
+_LINK: Final = {
+    "from": schemas.SELECTOR,
+    "to": schemas.SELECTOR,
+    "cut": schemas.TRUE,
+    "clog": schemas.DURATION,
+    **LINK_KEYS,
+}
+_CLOCK: Final = {"node": schemas.SELECTOR, "rate": schemas.AMOUNT, "jump": schemas.DURATION}
+_SLOW: Final = {"node": schemas.SELECTOR, "apply": schemas.DURATION}
 
 
 def _hold(block: Block, field: Field, names: Names) -> fault_actions.Hold:
-    wish = field.block("'hold'", _HOLD)
+    spec = field.block("'hold'", _HOLD)
     bind = block.get("as", names.new_hold, None)
     if "as" not in block:
         block.field.note("'hold' requires 'as', so that steps such as 'deliver' can refer to it")
     return fault_actions.Hold(
-        kinds=wish.get("kind", lambda value: tuple(item.choice(KINDS) for item in value.one_or_more()), None),
-        src=wish.get("from", names.several, None),
-        dst=wish.get("to", names.several, None),
-        term=wish.get("term", comparison, None),
-        index=wish.get("index", comparison, None),
-        limit=wish.get("limit", _count, None),
+        kinds=spec.get("kind", lambda value: tuple(item.choice(KINDS) for item in value.one_or_more()), None),
+        src=spec.get("from", names.selector_list, None),
+        dst=spec.get("to", names.selector_list, None),
+        term=spec.get("term", comparison, None),
+        index=spec.get("index", comparison, None),
+        limit=spec.get("limit", _count, None),
         bind=bind or "",
     )
 
@@ -75,14 +81,14 @@ def _release(verb: str) -> Callable[[Block, Field, Names], fault_actions.Release
 
 
 def _link(_block: Block, field: Field, names: Names) -> fault_actions.Link:
-    wish = field.block("'link'", _LINK)
-    src = wish.need("from", names.selector, ALL)
-    dst = wish.need("to", names.selector, ALL)
-    changed = changes(wish)
-    cut = wish.get("cut", _true, default=False)
-    clog_s = wish.get("clog", Field.duration_s, None)
+    spec = field.block("'link'", _LINK)
+    src = spec.require("from", names.selector, ALL)
+    dst = spec.require("to", names.selector, ALL)
+    changed = changes(spec)
+    cut = spec.get("cut", _true, default=False)
+    clog_s = spec.get("clog", Field.duration_s, None)
     alternatives = [bool(changed), cut, clog_s is not None]
-    if alternatives.count(True) != 1 and not field.noted:
+    if alternatives.count(True) != 1 and not field.problems:
         raise field.problem(
             f"'link' requires exactly one of 'cut', 'clog', or a set of link properties{did_you_mean('', LINK)}"
         )
@@ -92,35 +98,35 @@ def _link(_block: Block, field: Field, names: Names) -> fault_actions.Link:
 def _partition(_block: Block, field: Field, names: Names) -> fault_actions.Partition:
     if not field.is_sequence:
         return fault_actions.Partition((), field.choice(SHAPES), field.word)
-    groups = tuple(names.several(item) for item in field.items("'partition'"))
+    groups = tuple(names.selector_list(item) for item in field.items("'partition'"))
     if len(groups) < 2:
         raise field.problem(f"expected at least two groups, such as [[n1, n2], [n3]], got {field.show()}")
     return fault_actions.Partition(groups, "", field.render())
 
 
 def _disk(block: Block, field: Field, names: Names) -> fault_actions.Disk:
-    wish = field.block("'disk'", _DISK)
-    server = wish.need("node", names.selector, ALL)
-    faults = [key for key in wish.entries if key in DISK]
+    spec = field.block("'disk'", _DISK)
+    server = spec.require("node", names.selector, ALL)
+    faults = [key for key in spec.entries if key in DISK]
     if len(faults) != 1:
         raise field.problem(f"'disk' requires exactly one fault{did_you_mean('', DISK)}, got {field.show()}")
-    value = wish.get(faults[0], DISK[faults[0]][0], None)
+    value = spec.get(faults[0], DISK[faults[0]][0], None)
     return fault_actions.Disk(server, faults[0], value, field.render(), names.bind(block))
 
 
 def _clock(_block: Block, field: Field, names: Names) -> fault_actions.Clock:
-    wish = field.block("'clock'", _CLOCK)
-    if "rate" not in wish and "jump" not in wish:
+    spec = field.block("'clock'", _CLOCK)
+    if "rate" not in spec and "jump" not in spec:
         raise field.problem(f"'clock' requires 'rate' or 'jump', got {field.show()}")
-    server = wish.need("node", names.selector, ALL)
-    rate = wish.get("rate", lambda value: value.number(0.001, MAX_RATE), None)
-    return fault_actions.Clock(server, rate, wish.get("jump", Field.duration_s, 0.0), field.render())
+    server = spec.require("node", names.selector, ALL)
+    rate = spec.get("rate", lambda value: value.number(0.001, MAX_RATE), None)
+    return fault_actions.Clock(server, rate, spec.get("jump", Field.duration_s, 0.0), field.render())
 
 
 def _slow(block: Block, field: Field, names: Names) -> fault_actions.Slow:
-    wish = field.block("'slow'", _SLOW)
+    spec = field.block("'slow'", _SLOW)
     return fault_actions.Slow(
-        wish.need("node", names.selector, ALL), wish.need("apply", Field.duration_s, 1.0), names.bind(block)
+        spec.require("node", names.selector, ALL), spec.require("apply", Field.duration_s, 1.0), names.bind(block)
     )
 
 
@@ -130,8 +136,8 @@ def _true(field: Field) -> bool:
     return True
 
 
-def _number_of(low: int, high: int) -> tuple[Callable[[Field], int], Schema]:
-    return lambda field: field.integer(low, high), are.AMOUNT
+def _integer_between(low: int, high: int) -> tuple[Callable[[Field], int], Schema]:
+    return lambda field: field.integer(low, high), schemas.AMOUNT
 
 
 def _stall(field: Field) -> float:
@@ -139,18 +145,18 @@ def _stall(field: Field) -> float:
 
 
 DISK: Final[dict[str, tuple[Callable[[Field], Any], Schema]]] = {  # fault -> (value parser, schema)
-    "stall": (_stall, one_of(are.DURATION, {"const": "forever"})),
-    "slow": _number_of(2, MAX_FACTOR),
-    "fail": (lambda field: field.choice(MUTATING), words(MUTATING)),
-    "read_only": (_true, are.TRUE),
-    "fill": _number_of(0, MAX_BYTES),
-    "cut_power": _number_of(0, MAX_BYTES),
-    "lie": (_true, are.TRUE),
-    "misdirect": _number_of(1, MAX_BYTES),
-    "rot": _number_of(0, MAX_BYTES),
-    "mend": (_true, are.TRUE),
+    "stall": (_stall, one_of(schemas.DURATION, {"const": "forever"})),
+    "slow": _integer_between(2, MAX_FACTOR),
+    "fail": (lambda field: field.choice(MUTATING), enum_of(MUTATING)),
+    "read_only": (_true, schemas.TRUE),
+    "fill": _integer_between(0, MAX_BYTES),
+    "cut_power": _integer_between(0, MAX_BYTES),
+    "lie": (_true, schemas.TRUE),
+    "misdirect": _integer_between(1, MAX_BYTES),
+    "rot": _integer_between(0, MAX_BYTES),
+    "mend": (_true, schemas.TRUE),
 }
-_DISK: Final = {"node": are.SELECTOR, **{fault: schema for fault, (_, schema) in DISK.items()}}
+_DISK: Final = {"node": schemas.SELECTOR, **{fault: schema for fault, (_, schema) in DISK.items()}}
 # These faults require a simulated disk that runs the real log code on simulated files.
 IN_BYTES: Final = tuple(fault for fault in DISK if fault not in ("stall", "slow", "mend"))
 
@@ -158,50 +164,50 @@ IN_BYTES: Final = tuple(fault for fault in DISK if fault not in ("stall", "slow"
 class FaultSteps(StepMethods):
     """Steps that inject or clear faults."""
 
-    @step(_hold, an_object(_HOLD), "as")
-    def hold(self, wish: dict[str, Any], **beside: Any) -> None:
+    @step(_hold, object_with(_HOLD), "as")
+    def hold(self, spec: dict[str, Any], **options: Any) -> None:
         """Start holding back messages that match a filter."""
 
-    @step(_release("deliver"), are.NAME, "count", "which")
-    def deliver(self, hold: str, **beside: Any) -> None:
+    @step(_release("deliver"), schemas.NAME, "count", "which")
+    def deliver(self, hold: str, **options: Any) -> None:
         """Deliver held messages."""
 
-    @step(_release("drop"), are.NAME, "count", "which")
-    def drop(self, hold: str, **beside: Any) -> None:
+    @step(_release("drop"), schemas.NAME, "count", "which")
+    def drop(self, hold: str, **options: Any) -> None:
         """Drop held messages."""
 
-    @step(_release("duplicate"), are.NAME, "count", "which")
-    def duplicate(self, hold: str, **beside: Any) -> None:
+    @step(_release("duplicate"), schemas.NAME, "count", "which")
+    def duplicate(self, hold: str, **options: Any) -> None:
         """Deliver copies of held messages, and keep holding the originals."""
 
-    @step(_link, an_object(_LINK, required=("from", "to")))
-    def link(self, wish: dict[str, Any]) -> None:
+    @step(_link, object_with(_LINK, required=("from", "to")))
+    def link(self, spec: dict[str, Any]) -> None:
         """Cut or clog links, or change their properties. Only one direction is affected."""
 
-    @step(_partition, one_of(words(SHAPES), {"type": "array", "minItems": 2, "items": are.SELECTORS}))
+    @step(_partition, one_of(enum_of(SHAPES), {"type": "array", "minItems": 2, "items": schemas.SELECTORS}))
     def partition(self, shape: str | list[Any]) -> None:
         """Partition the network by cutting the links between servers that don't share a group."""
 
-    @step(_disk, {**an_object(_DISK, required=("node",)), "maxProperties": 2}, "as")
-    def disk(self, wish: dict[str, Any], **beside: Any) -> None:
+    @step(_disk, {**object_with(_DISK, required=("node",)), "maxProperties": 2}, "as")
+    def disk(self, spec: dict[str, Any], **options: Any) -> None:
         """Inject or clear a disk fault."""
 
-    @step(_clock, an_object(_CLOCK, required=("node",)))
-    def clock(self, wish: dict[str, Any]) -> None:
+    @step(_clock, object_with(_CLOCK, required=("node",)))
+    def clock(self, spec: dict[str, Any]) -> None:
         """Change a server's clock. The change persists across restarts."""
 
-    @step(for_servers(fault_actions.Wipe), are.SELECTOR, "as")
-    def wipe(self, servers: Any, **beside: Any) -> None:
+    @step(for_servers(fault_actions.Wipe), schemas.SELECTOR, "as")
+    def wipe(self, servers: Any, **options: Any) -> None:
         """Kill servers and erase their disks."""
 
-    @step(_slow, an_object(_SLOW, required=_SLOW), "as")
-    def slow(self, wish: dict[str, Any], **beside: Any) -> None:
+    @step(_slow, object_with(_SLOW, required=_SLOW), "as")
+    def slow(self, spec: dict[str, Any], **options: Any) -> None:
         """Make servers slow to apply entries."""
 
-    @step(for_servers(fault_actions.Pause), are.SELECTOR, "as")
-    def pause(self, servers: Any, **beside: Any) -> None:
+    @step(for_servers(fault_actions.Pause), schemas.SELECTOR, "as")
+    def pause(self, servers: Any, **options: Any) -> None:
         """Pause servers. Incoming messages queue up, timers fire late, and the servers don't report their status."""
 
-    @step(for_servers(fault_actions.Resume), are.SELECTOR)
+    @step(for_servers(fault_actions.Resume), schemas.SELECTOR)
     def resume(self, servers: Any) -> None:
         """Resume paused servers."""

@@ -5,29 +5,29 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from raftsim.scenario.language import schema as are
+from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.read_operator_steps import request
-from raftsim.scenario.language.schema import Schema, an_object, one_of, words
+from raftsim.scenario.language.schema import Schema, enum_of, object_with, one_of
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model import conditions as model
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Action
 from raftsim.scenario.steps import final_checks as at_end
 
-_WISHED: Final[Schema] = {"enum": [True, "ok"]}
+_ENABLED: Final[Schema] = {"enum": [True, "ok"]}
 FINAL_CHECK_KEYS: Final = {
-    "linearizable": one_of(_WISHED, an_object({"since": are.NAME}, required=("since",))),
-    "exactly_once": _WISHED,
-    "committed_survives": one_of(_WISHED, an_object({"on": are.SELECTOR}, required=("on",))),
-    "fresh_write": _WISHED,
-    "fresh_read": _WISHED,
-    "disturbs": words(("none",)),
-    "config_overlap": _WISHED,
-    "peers_json": words(("consumed",)),
-    "operator": are.reference("request"),
-    "status": are.STATUS,
-    "body": are.BODY,
+    "linearizable": one_of(_ENABLED, object_with({"since": schemas.NAME}, required=("since",))),
+    "exactly_once": _ENABLED,
+    "committed_survives": one_of(_ENABLED, object_with({"on": schemas.SELECTOR}, required=("on",))),
+    "fresh_write": _ENABLED,
+    "fresh_read": _ENABLED,
+    "disturbs": enum_of(("none",)),
+    "config_overlap": _ENABLED,
+    "peers_json": enum_of(("consumed",)),
+    "operator": schemas.reference("request"),
+    "status": schemas.STATUS,
+    "body": schemas.BODY,
 }
 
 
@@ -35,12 +35,12 @@ def final_checks_of(block: Block, server: Selector | None, names: Names) -> list
     """Parse the final checks in a condition."""
     readers: dict[str, Callable[[Field], Action]] = {
         "linearizable": lambda value: _linearizable(value, names),
-        "exactly_once": _wished(at_end.ExactlyOnce()),
+        "exactly_once": _flag(at_end.ExactlyOnce()),
         "committed_survives": lambda value: _survives(value, names),
-        "fresh_write": _wished(at_end.FreshWrite()),
-        "fresh_read": _wished(at_end.FreshRead()),
+        "fresh_write": _flag(at_end.FreshWrite()),
+        "fresh_read": _flag(at_end.FreshRead()),
         "disturbs": lambda value: _disturbs(value, server),
-        "config_overlap": _wished(at_end.Watched("configuration safety")),
+        "config_overlap": _flag(at_end.Watched("configuration safety")),
         "peers_json": _consumed,
         "operator": lambda value: model.Answered(request(block, value, names)),
     }
@@ -65,7 +65,7 @@ def _consumed(field: Field) -> Action:
     return at_end.Consumed()
 
 
-def _wished(final_check: Action) -> Callable[[Field], Action]:
+def _flag(final_check: Action) -> Callable[[Field], Action]:
     """Return a parser for a key that only accepts `true` or `ok`."""
 
     def read(field: Field) -> Action:
@@ -78,18 +78,18 @@ def _wished(final_check: Action) -> Callable[[Field], Action]:
 
 def _linearizable(field: Field, names: Names) -> Action:
     if not field.is_mapping:
-        return _wished(at_end.Linearizable())(field)
-    return at_end.Linearizable(field.block("'linearizable'", ("since",)).need("since", names.mark, None))
+        return _flag(at_end.Linearizable())(field)
+    return at_end.Linearizable(field.block("'linearizable'", ("since",)).require("since", names.mark, None))
 
 
 def _survives(field: Field, names: Names) -> Action:
     if not field.is_mapping:
-        return _wished(at_end.Durable())(field)
-    return at_end.Durable(field.block("'committed_survives'", ("on",)).need("on", names.steady, None))
+        return _flag(at_end.Durable())(field)
+    return at_end.Durable(field.block("'committed_survives'", ("on",)).require("on", names.stable_selector, None))
 
 
 def _disturbs(field: Field, server: Selector | None) -> Action:
     field.choice(("none",))
     if server is None:
         raise field.problem("'disturbs' requires 'node' to specify a server")
-    return at_end.Undisturbed(server, field.noted.election_s * 3)
+    return at_end.Undisturbed(server, field.problems.election_s * 3)

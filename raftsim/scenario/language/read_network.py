@@ -8,17 +8,17 @@ from dataclasses import replace
 from difflib import get_close_matches
 from typing import Any, Final
 
-from raftsim.scenario.language import schema as are
+from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.problems import did_you_mean
 from raftsim.scenario.language.read_cluster import ZONE
-from raftsim.scenario.language.schema import DISTRIBUTIONS, Schema, an_object
+from raftsim.scenario.language.schema import DISTRIBUTIONS, Schema, object_with
 from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Block, Field
 from raftsim.scenario.model.scenario_model import Network
 from raftsim.server.faults.delays import Delay, Exponential, LongTail, Normal, Uniform
 from raftsim.server.faults.link_model import NetworkModel
 
 # A pair with an unknown zone is treated as a typo if it's at least this similar to a known pair that has no model.
-_TYPO: Final = 0.75
+_TYPO_SIMILARITY: Final = 0.75
 _PAIR: Final = re.compile(f"{ZONE.pattern}-{ZONE.pattern}")
 
 
@@ -45,15 +45,15 @@ def _matrix(field: Field, zones: Collection[str], model: NetworkModel) -> dict[t
         )
     if not field.is_mapping:
         raise field.problem(f"'zones' must be a mapping such as {{{known[0]}: {{delay: 45ms}}}}, got {field.show()}")
-    entries = field.block("'zones'", {Field(key, field.noted).word for key, _ in field.node.value}).entries
-    planned = _planned(entries, set(zones))
+    entries = field.block("'zones'", {Field(key, field.problems).word for key, _ in field.node.value}).entries
+    planned = _with_future_zones(entries, set(zones))
     unconfigured = [
         f"{a}-{b}" for a in zones for b in zones if a != b and not {f"{a}-{b}", f"{b}-{a}"} & entries.keys()
     ]
     models = {}
     for pair, (key, value) in entries.items():
         src, _, dst = pair.partition("-")
-        is_typo = not {src, dst} <= set(zones) and get_close_matches(pair, unconfigured, 1, _TYPO)
+        is_typo = not {src, dst} <= set(zones) and get_close_matches(pair, unconfigured, 1, _TYPO_SIMILARITY)
         if planned.issuperset((src, dst)) and not is_typo:
             models[src, dst] = replace(model, **changes(value.block(f"{pair!r}", LINK)))
         else:
@@ -61,7 +61,7 @@ def _matrix(field: Field, zones: Collection[str], model: NetworkModel) -> dict[t
     return models
 
 
-def _planned(pairs: Iterable[str], zones: set[str]) -> set[str]:
+def _with_future_zones(pairs: Iterable[str], zones: set[str]) -> set[str]:
     """Return `zones` plus any zones that `pairs` connects them to, because a later step may add servers there."""
     connected = (set(pair.split("-")) for pair in pairs if _PAIR.fullmatch(pair))
     return zones.union(*(pair for pair in connected if pair & zones))
@@ -89,12 +89,12 @@ def delay(field: Field) -> Delay:
 
 
 LINK: Final[dict[str, tuple[str, Callable[[Field], Any], Schema]]] = {  # key -> (NetworkModel field, parser, schema)
-    "delay": ("delay", delay, are.DELAY),
-    "loss": ("loss", Field.share, are.SHARE),
-    "duplicate": ("duplicate", Field.share, are.SHARE),
-    "reorder": ("fifo", lambda field: not field.boolean(), are.BOOLEAN),
-    "bandwidth": ("bytes_per_s", Field.bytes_per_s, are.reference("bandwidth")),
-    "queue_bytes": ("queue_bytes", lambda field: field.integer(1, MAX_NUMBER), are.AMOUNT),
+    "delay": ("delay", delay, schemas.DELAY),
+    "loss": ("loss", Field.share, schemas.SHARE),
+    "duplicate": ("duplicate", Field.share, schemas.SHARE),
+    "reorder": ("fifo", lambda field: not field.boolean(), schemas.BOOLEAN),
+    "bandwidth": ("bytes_per_s", Field.bytes_per_s, schemas.reference("bandwidth")),
+    "queue_bytes": ("queue_bytes", lambda field: field.integer(1, MAX_NUMBER), schemas.AMOUNT),
 }
 LINK_KEYS: Final = {key: schema for key, (_, _, schema) in LINK.items()}  # shared by `network` and the `link` step
-NETWORK_KEYS: Final = {**LINK_KEYS, "zones": {"type": "object", "additionalProperties": an_object(LINK_KEYS)}}
+NETWORK_KEYS: Final = {**LINK_KEYS, "zones": {"type": "object", "additionalProperties": object_with(LINK_KEYS)}}

@@ -6,9 +6,9 @@ import json
 from typing import Any, Final
 
 from raftsim.raft.change_ops import LEARNER
-from raftsim.scenario.language import schema as are
+from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
-from raftsim.scenario.language.schema import Schema, an_object, one_of, some, words
+from raftsim.scenario.language.schema import Schema, enum_of, object_with, one_of, one_or_list
 from raftsim.scenario.language.step_table import StepMethods, step, waits, within
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.operator_calls import CHANGES, REFERENCE
@@ -20,22 +20,22 @@ METHODS: Final = ("get", "put", "post", "delete")
 MAX_JOINING: Final = 9
 MAX_INDEX: Final = 1 << 40
 SERVER_KEYS: Final = ("node", "nodes", "id", "ids", "to")
-_PROMOTE: Final = {**dict.fromkeys(SERVER_KEYS, are.SELECTOR), "after_stable": are.DURATION}
+_PROMOTE: Final = {**dict.fromkeys(SERVER_KEYS, schemas.SELECTOR), "after_stable": schemas.DURATION}
 _JOIN: Final[dict[str, Schema]] = {
-    "count": are.AMOUNT,
-    "ids": some(are.NAME),
-    "zones": some(are.TEXT),
-    "member": are.BOOLEAN,
-    "voter": are.BOOLEAN,
-    "as": are.NAME,
+    "count": schemas.AMOUNT,
+    "ids": one_or_list(schemas.NAME),
+    "zones": one_or_list(schemas.TEXT),
+    "member": schemas.BOOLEAN,
+    "voter": schemas.BOOLEAN,
+    "as": schemas.NAME,
     "raft_protocol": {"enum": [2, 3]},
 }
-_PEERS_JSON: Final = {"node": are.SELECTOR, "voters": are.SELECTORS, "non_voters": are.SELECTORS}
+_PEERS_JSON: Final = {"node": schemas.SELECTOR, "voters": schemas.SELECTORS, "non_voters": schemas.SELECTORS}
 REQUEST: Final[dict[str, Schema]] = {
-    "node": are.SELECTOR,
+    "node": schemas.SELECTOR,
     "send": {"type": ["object", "array"]},
-    "token": are.TEXT,
-    "reset_file": are.AMOUNT,
+    "token": schemas.TEXT,
+    "reset_file": schemas.AMOUNT,
     **{method: {"type": "string", "pattern": "^/v1/"} for method in METHODS},
 }
 
@@ -69,9 +69,9 @@ def _demote(block: Block, field: Field, names: Names) -> operator_actions.Change
 def _promote(block: Block, field: Field, names: Names) -> operator_actions.Promote:
     after_s = 0.0
     if field.is_mapping and any(key.value == "after_stable" for key, _ in field.node.value):
-        wish = field.block("'promote'", _PROMOTE)
-        after_s = wish.get("after_stable", Field.duration_s, 0.0)
-        server = next((wish.need(key, names.selector, ALL) for key in SERVER_KEYS if key in wish), None)
+        spec = field.block("'promote'", _PROMOTE)
+        after_s = spec.get("after_stable", Field.duration_s, 0.0)
+        server = next((spec.require(key, names.selector, ALL) for key in SERVER_KEYS if key in spec), None)
         if server is None:
             raise field.problem("'promote' requires 'node' to specify a server")
     else:
@@ -92,22 +92,22 @@ def _join(block: Block, field: Field, names: Names) -> operator_actions.Join:
     voter = True
     protocol = None
     if field.is_mapping:
-        wish = field.block("'join'", _JOIN)
-        if ("count" in wish) == ("ids" in wish):
+        spec = field.block("'join'", _JOIN)
+        if ("count" in spec) == ("ids" in spec):
             raise field.problem("'join' requires exactly one of 'count' or 'ids'")
-        ids = wish.get("ids", lambda value: tuple(map(names.new_server, value.items("'ids'"))), ())
+        ids = spec.get("ids", lambda value: tuple(map(names.new_server, value.items("'ids'"))), ())
         if len(set(ids)) < len(ids):
             raise field.problem("'ids' lists the same server more than once")
-        servers = ids or names.new_servers(wish.get("count", _count, 1))
-        zones = wish.get("zones", lambda value: tuple(item.text() for item in value.items("'zones'")), ())
+        servers = ids or names.new_servers(spec.get("count", _count, 1))
+        zones = spec.get("zones", lambda value: tuple(item.text() for item in value.items("'zones'")), ())
         if zones and len(zones) != len(servers):
             raise field.problem(f"'zones' must list one zone per server (expected {len(servers)}, got {len(zones)})")
-        member = wish.get("member", Field.boolean, default=True)
-        voter = wish.get("voter", Field.boolean, default=member)
+        member = spec.get("member", Field.boolean, default=True)
+        voter = spec.get("voter", Field.boolean, default=member)
         if voter and not member:
             raise field.problem("'voter: true' can't be combined with 'member: false'")
-        protocol = wish.get("raft_protocol", lambda value: value.integer(2, 3), None)
-        bind = names.bind(wish) or names.bind(block)
+        protocol = spec.get("raft_protocol", lambda value: value.integer(2, 3), None)
+        bind = names.bind(spec) or names.bind(block)
     else:
         servers = names.new_servers(_count(field))
         bind = names.bind(block)
@@ -132,10 +132,10 @@ def _restore(block: Block, field: Field, names: Names) -> operator_actions.Resto
 
 def _peers_json(_block: Block, field: Field, names: Names) -> PeersJson:
     """Parse a `peers_json` step such as `{node: survivor, voters: [survivor]}`."""
-    wish = field.block("'peers_json'", _PEERS_JSON)
-    server = wish.need("node", names.selector, ALL)
-    voters = wish.need("voters", names.several, (ALL,))
-    return PeersJson(server, voters, wish.get("non_voters", names.several, ()))
+    spec = field.block("'peers_json'", _PEERS_JSON)
+    server = spec.require("node", names.selector, ALL)
+    voters = spec.require("voters", names.selector_list, (ALL,))
+    return PeersJson(server, voters, spec.get("non_voters", names.selector_list, ()))
 
 
 def request(block: Block, field: Field, names: Names) -> operator_actions.Operator:
@@ -143,30 +143,30 @@ def request(block: Block, field: Field, names: Names) -> operator_actions.Operat
 
     The expected `status` and `body` come from `block`, because they are keys of the step itself.
     """
-    wish = field.block("'operator'", REQUEST)
-    methods = [key for key in METHODS if key in wish]
+    spec = field.block("'operator'", REQUEST)
+    methods = [key for key in METHODS if key in spec]
     if len(methods) != 1:
         raise field.problem(
             f"'operator' requires exactly one method (choose from: {', '.join(METHODS)}), got {field.show()}"
         )
     (method,) = methods
     return operator_actions.Operator(
-        server=wish.get("node", names.selector, LEADER),
+        server=spec.get("node", names.selector, LEADER),
         method=method.upper(),
-        target=wish.get(method, lambda value: _target(value, names), "/"),
-        send=wish.get("send", lambda value: json.dumps(value.plain()), ""),
-        token=wish.get("token", Field.text, ""),
-        reset_index=wish.get("reset_file", lambda value: value.integer(1, MAX_INDEX), 0),
+        target=spec.get(method, lambda value: _target(value, names), "/"),
+        send=spec.get("send", lambda value: json.dumps(value.plain()), ""),
+        token=spec.get("token", Field.text, ""),
+        reset_index=spec.get("reset_file", lambda value: value.integer(1, MAX_INDEX), 0),
         status=block.get("status", lambda value: value.integer(100, 599), None),
         body=block.get("body", lambda value: _body(value, names), None),
         within_s=within(block),
         retry_s=block.get("retry", Field.duration_s, 0.0),
-        text=f"{method} {wish.entries[method][1].word}",
-        keep=block.get("keep", lambda value: _kept(value, names), ()),
+        text=f"{method} {spec.entries[method][1].word}",
+        keep=block.get("keep", lambda value: _keep(value, names), ()),
     )
 
 
-def _kept(field: Field, names: Names) -> tuple[tuple[str, str], ...]:
+def _keep(field: Field, names: Names) -> tuple[tuple[str, str], ...]:
     """Parse a mapping such as `{lock: Lock.ID}`, which binds names to values in the response for later steps."""
     return tuple((names.keep(name), path.text()) for name, path in field.pairs("'keep'", "{lock: Lock.ID}"))
 
@@ -189,7 +189,7 @@ def _references(field: Field, text: str, names: Names) -> None:
     """Check that every server and saved value referenced in `text` is defined."""
     for reference in REFERENCE.finditer(text):
         if not names.is_kept(reference[1]):
-            names.known(field, reference[1])
+            names.require_known(field, reference[1])
     if "${" in REFERENCE.sub("", text):
         raise field.problem("expected '${name}' for a server's ID or '${name.address}' for its address")
 
@@ -197,7 +197,7 @@ def _references(field: Field, text: str, names: Names) -> None:
 def _servers(field: Field, names: Names) -> Selector:
     """Parse a selector, or the `{id: n1}` form that the operator API uses."""
     if field.is_mapping and len(field.node.value) == 1 and field.node.value[0][0].value in SERVER_KEYS:
-        return names.selector(Field(field.node.value[0][1], field.noted))
+        return names.selector(Field(field.node.value[0][1], field.problems))
     return names.selector(field)
 
 
@@ -210,62 +210,62 @@ def _retry_policy(block: Block, names: Names) -> operator_actions.RetryPolicy:
     return operator_actions.RetryPolicy(via, within(block), block.get("retry", Field.duration_s, 0.0))
 
 
-_BY_KEY: Final = [an_object({key: are.SELECTOR}, required=(key,)) for key in SERVER_KEYS]
+_BY_KEY: Final = [object_with({key: schemas.SELECTOR}, required=(key,)) for key in SERVER_KEYS]
 _RETRY: Final = ("via", "within", "retry")
 
 
 class OperatorSteps(StepMethods):
     """Steps that send requests to a server's operator API."""
 
-    @step(_remove, one_of(are.SELECTOR, *_BY_KEY), "as", *_RETRY)
-    def remove(self, servers: Any, **beside: Any) -> None:
+    @step(_remove, one_of(schemas.SELECTOR, *_BY_KEY), "as", *_RETRY)
+    def remove(self, servers: Any, **options: Any) -> None:
         """Remove servers from the configuration."""
 
-    @step(_leave, one_of(are.SELECTOR, *_BY_KEY), "as", *_RETRY)
-    def leave(self, servers: Any, **beside: Any) -> None:
+    @step(_leave, one_of(schemas.SELECTOR, *_BY_KEY), "as", *_RETRY)
+    def leave(self, servers: Any, **options: Any) -> None:
         """Remove servers gracefully. Each transfers leadership if needed, leaves the configuration, and stops."""
 
-    @step(_change, are.mapped(words(CHANGES)), "wait", *_RETRY)
-    def change(self, wish: dict[str, Any], **beside: Any) -> None:
+    @step(_change, schemas.map_of(enum_of(CHANGES)), "wait", *_RETRY)
+    def change(self, spec: dict[str, Any], **options: Any) -> None:
         """Make several membership changes in one step, as in `{n2: non-voter, n3: remove}`.
 
         Each value is `voter`, `non-voter`, or `remove`.
         """
 
-    @step(_transfer, one_of(are.SERVER, *_BY_KEY), "as", "wait", *_RETRY)
-    def transfer(self, servers: Any, **beside: Any) -> None:
+    @step(_transfer, one_of(schemas.SERVER, *_BY_KEY), "as", "wait", *_RETRY)
+    def transfer(self, servers: Any, **options: Any) -> None:
         """Transfer leadership to the selected server."""
 
-    @step(_join, one_of(are.AMOUNT, an_object(_JOIN)), "as", *_RETRY)
-    def join(self, servers: int | dict[str, Any], **beside: Any) -> None:
+    @step(_join, one_of(schemas.AMOUNT, object_with(_JOIN)), "as", *_RETRY)
+    def join(self, servers: int | dict[str, Any], **options: Any) -> None:
         """Start new servers and add them to the cluster."""
 
-    @step(_promote, one_of(are.SELECTOR, an_object(_PROMOTE)), "as", *_RETRY)
-    def promote(self, servers: Any, **beside: Any) -> None:
+    @step(_promote, one_of(schemas.SELECTOR, object_with(_PROMOTE)), "as", *_RETRY)
+    def promote(self, servers: Any, **options: Any) -> None:
         """Promote non-voters to voters."""
 
-    @step(_demote, one_of(are.SELECTOR, *_BY_KEY), "as", "wait", *_RETRY)
-    def demote(self, servers: Any, **beside: Any) -> None:
+    @step(_demote, one_of(schemas.SELECTOR, *_BY_KEY), "as", "wait", *_RETRY)
+    def demote(self, servers: Any, **options: Any) -> None:
         """Demote voters to non-voters."""
 
-    @step(_peers_json, an_object(_PEERS_JSON, required=("node", "voters")))
-    def peers_json(self, wish: dict[str, Any]) -> None:
+    @step(_peers_json, object_with(_PEERS_JSON, required=("node", "voters")))
+    def peers_json(self, spec: dict[str, Any]) -> None:
         """Write `peers.json` on stopped servers, as in `{node: X, voters: [X], non_voters: []}`.
 
         Use this to recover from quorum loss. The file sets the membership the next time each server starts. Don't
         restart an unlisted server with its old data. That would create two clusters, which is reported as a violation.
         """
 
-    @step(_save, are.NAME, *_RETRY)
-    def save(self, snapshot: str, **beside: Any) -> None:
+    @step(_save, schemas.NAME, *_RETRY)
+    def save(self, snapshot: str, **options: Any) -> None:
         """Save a snapshot of the cluster's state under the given name."""
 
-    @step(_restore, are.NAME, *_RETRY)
-    def restore(self, snapshot: str, **beside: Any) -> None:
+    @step(_restore, schemas.NAME, *_RETRY)
+    def restore(self, snapshot: str, **options: Any) -> None:
         """Restore the cluster's state from a saved snapshot. Writes made after the snapshot are lost."""
 
-    @step(request, are.reference("request"), "status", "body", "keep", "within", "retry")
-    def operator(self, wish: dict[str, Any], **beside: Any) -> None:
+    @step(request, schemas.reference("request"), "status", "body", "keep", "within", "retry")
+    def operator(self, spec: dict[str, Any], **options: Any) -> None:
         """Send an arbitrary request to the operator API and check the response.
 
         Use `keep` to save values from the response for later steps.

@@ -20,13 +20,13 @@ from raftsim.scenario.language import (
     read_network,
     read_settings,
 )
-from raftsim.scenario.language import schema as are
+from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.problems import BadScenario, Mistake, Problem
 from raftsim.scenario.language.read_conditions import condition_schema, conditions
 from raftsim.scenario.language.read_operator_steps import REQUEST
 from raftsim.scenario.language.read_steps import MAX_STEPS, VERBS, steps
-from raftsim.scenario.language.schema import Schema, an_object, one_of, some
+from raftsim.scenario.language.schema import Schema, object_with, one_of, one_or_list
 from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.model.scenario_model import Cluster, Disks, Network, Scenario
 
@@ -38,19 +38,19 @@ CHOICE_KEYS: Final[dict[str, Schema]] = {  # keys of an entry in `vary`
 }
 KEYS: Final[dict[str, Schema]] = {
     "name": {"type": "string", "pattern": f"^{NAME.pattern}$"},
-    **dict.fromkeys(("about", "paper", "violates"), are.TEXT),
-    "vary": are.mapped(an_object(CHOICE_KEYS)),
-    "machine": are.TEXT,
-    "cluster": an_object(read_cluster.KEYS),
-    "settings": an_object(read_settings.SETTING_KEYS),
-    "network": an_object(read_network.NETWORK_KEYS),
-    "disks": an_object(read_disks.DISK_KEYS),
-    "clock": {"type": "object", "additionalProperties": an_object(read_clocks.CLOCK_KEYS)},
-    "clients": are.listed(an_object(read_clients.KEYS, required=("name",))),
-    "background": an_object(read_background.BACKGROUND_KEYS, required=("every",)),
-    "steps": are.listed(are.reference("step"), maxItems=MAX_STEPS),
-    "always": some(are.LOOK),
-    "expect": are.CONDITIONS,
+    **dict.fromkeys(("about", "paper", "violates"), schemas.TEXT),
+    "vary": schemas.map_of(object_with(CHOICE_KEYS)),
+    "machine": schemas.TEXT,
+    "cluster": object_with(read_cluster.KEYS),
+    "settings": object_with(read_settings.SETTING_KEYS),
+    "network": object_with(read_network.NETWORK_KEYS),
+    "disks": object_with(read_disks.DISK_KEYS),
+    "clock": {"type": "object", "additionalProperties": object_with(read_clocks.CLOCK_KEYS)},
+    "clients": schemas.list_of(object_with(read_clients.KEYS, required=("name",))),
+    "background": object_with(read_background.BACKGROUND_KEYS, required=("every",)),
+    "steps": schemas.list_of(schemas.reference("step"), maxItems=MAX_STEPS),
+    "always": one_or_list(schemas.PASSIVE_CONDITION),
+    "expect": schemas.CONDITIONS,
 }
 
 
@@ -59,17 +59,17 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
     cluster = block.get("cluster", lambda field: read_cluster.read_cluster(field, keys_of_twin(text)), Cluster())
     machine = block.get("machine", lambda field: _machine(field, file), standard_machine)
     if "machine" in block:
-        cluster = read_cluster.with_early_snapshots(cluster)
+        cluster = read_cluster.with_frequent_snapshots(cluster)
     cluster = block.get("settings", lambda field: read_settings.settings(field, cluster), cluster)
-    root.noted.election_s = cluster.settings.election_timeout_min_s
-    zones = {*cluster.zone_of.values(), *block.get("steps", _zones_of_joining, ())}
+    root.problems.election_s = cluster.settings.election_timeout_min_s
+    zones = {*cluster.zone_of.values(), *block.get("steps", _join_zones, ())}
     names = Names(cluster.names, zones, cluster)
-    need_unless_program = block.need if program is None else block.get
+    require_unless_program = block.require if program is None else block.get
     return Scenario(
         file=file,
         text=text,
         varies={},
-        name=block.need("name", _name, ""),
+        name=block.require("name", _name, ""),
         about=" ".join(block.get("about", Field.text, "").split()),
         paper=block.get("paper", Field.text, ""),
         violates=block.get("violates", Field.text, ""),
@@ -79,7 +79,7 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
         clients=block.get("clients", lambda field: read_clients.clients(field, names), ()),
         clocks=block.get("clock", lambda field: read_clocks.clocks(field, names), ()),
         background=block.get("background", lambda field: read_background.background(field, names), None),
-        steps=need_unless_program("steps", lambda field: steps(field, names), ()),
+        steps=require_unless_program("steps", lambda field: steps(field, names), ()),
         program=program,
         # Parse these last, after all names have been bound.
         always=block.get("always", lambda field: conditions(field, names), ()),
@@ -95,27 +95,27 @@ def schema() -> Schema:
     return {
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "raftsim scenario",
-        **an_object(KEYS, required=("name", "steps")),
-        "$defs": {**are.DEFINITIONS, **condition_schemas, "request": an_object(REQUEST), "step": step},
+        **object_with(KEYS, required=("name", "steps")),
+        "$defs": {**schemas.DEFINITIONS, **condition_schemas, "request": object_with(REQUEST), "step": step},
     }
 
 
 def headed(head: dict[str, Any], file: str, text: str = "", program: Callable[[Any], None] | None = None) -> Scenario:
     """Build a scenario without steps from a file's other top-level keys. Raises BadScenario if they're invalid."""
-    noted = Notes()
+    problems = Notes()
     try:
         if "vary" in head:
             raise Mistake(Problem(1, 1, "Python scenarios don't support 'vary'. Use 'c.rng' to generate random values"))
-        scenario = read_scenario(python_values.field_of(head, noted), file, text, program or _nothing)
+        scenario = read_scenario(python_values.field_of(head, problems), file, text, program or _no_op)
     except (Mistake, TypeError) as error:
         problem = error.problem if isinstance(error, Mistake) else Problem(1, 1, str(error))
-        raise BadScenario(file, [*noted, problem]) from None
-    if noted:
-        raise BadScenario(file, noted)
+        raise BadScenario(file, [*problems, problem]) from None
+    if problems:
+        raise BadScenario(file, problems)
     return scenario
 
 
-def _nothing(_: Any) -> None:
+def _no_op(_: Any) -> None:
     """Do nothing. This is the program for a scenario whose caller runs each step directly."""
 
 
@@ -131,7 +131,7 @@ def _machine(field: Field, file: str) -> NamedMachine:
     return NamedMachine(found_from(folder_of(file), name))
 
 
-def _zones_of_joining(field: Field) -> set[str]:
+def _join_zones(field: Field) -> set[str]:
     """Return the zones that `join` steps introduce. Errors in those steps are reported later, when they're parsed."""
     zones: set[str] = set()
     if not field.is_sequence:

@@ -10,13 +10,13 @@ from dataclasses import fields, replace
 from typing import Any, Final
 
 from raftsim.raft.settings import Settings
-from raftsim.scenario.language import schema as are
+from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.schema import Schema
 from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Field
 from raftsim.scenario.model.scenario_model import Cluster
 from raftsim.server.node_settings import NodeSettings
 
-ELSEWHERE: Final = (  # configured in the `cluster` section instead
+EXCLUDED_FIELDS: Final = (  # configured in the `cluster` section instead
     "election_timeout_min_s",
     "election_timeout_max_s",
     "heartbeat_interval_s",
@@ -59,11 +59,11 @@ SETTINGS: Final = {
     setting.name.removesuffix("_s"): (settings_class, setting.name, _reader(setting.name, setting.default))
     for settings_class in (Settings, NodeSettings)
     for setting in fields(settings_class)
-    if setting.name not in ELSEWHERE
+    if setting.name not in EXCLUDED_FIELDS
 }
 _SCHEMAS: Final[dict[Any, Schema]] = {
-    Field.boolean: are.BOOLEAN,
-    Field.duration_s: are.DURATION,
-    Field.share: are.SHARE,
+    Field.boolean: schemas.BOOLEAN,
+    Field.duration_s: schemas.DURATION,
+    Field.share: schemas.SHARE,
 }
-SETTING_KEYS: Final = {key: _SCHEMAS.get(read, are.AMOUNT) for key, (_, _, read) in SETTINGS.items()}
+SETTING_KEYS: Final = {key: _SCHEMAS.get(read, schemas.AMOUNT) for key, (_, _, read) in SETTINGS.items()}

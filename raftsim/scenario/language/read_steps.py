@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from raftsim.scenario.language import schema as are
+from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.problems import Mistake, did_you_mean
 from raftsim.scenario.language.read_basic_steps import BasicSteps
@@ -27,14 +27,14 @@ _SYNONYMS: Final = {  # terms from the web UI and other tools
 
 
 def _repeat(block: Block, field: Field, names: Names) -> Repeat:
-    return Repeat(field.integer(1, MAX_STEPS), block.need("steps", lambda value: steps(value, names), ()))
+    return Repeat(field.integer(1, MAX_STEPS), block.require("steps", lambda value: steps(value, names), ()))
 
 
 class ClusterSteps(BasicSteps, OperatorSteps, FaultSteps):
     """All steps, exposed as methods of `Cluster`."""
 
-    @step(_repeat, are.AMOUNT, "steps")
-    def repeat(self, count: int, **beside: Any) -> None:
+    @step(_repeat, schemas.AMOUNT, "steps")
+    def repeat(self, count: int, **options: Any) -> None:
         """Run the steps in `steps` the given number of times."""
 
 
@@ -48,11 +48,11 @@ def steps(field: Field, names: Names) -> tuple[Step, ...]:
             next_step = read_step(item, names)
             parsed += next_step.action.unrolled if isinstance(next_step.action, Repeat) else (next_step,)
         except Mistake as error:
-            field.noted.append(error.problem)
+            field.problems.append(error.problem)
             _assume_names(item, names)
         if len(parsed) > MAX_STEPS:
             raise item.problem(f"a scenario can have at most {MAX_STEPS} steps")
-    if not parsed and not field.noted:
+    if not parsed and not field.problems:
         raise field.problem("a scenario must have at least one step")
     return tuple(parsed)
 
@@ -61,7 +61,7 @@ def read_step(field: Field, names: Names) -> Step:
     """Parse a single step from a mapping. Raises Mistake if it's invalid."""
     if not field.is_mapping or not field.node.value:
         raise field.problem(f"a step must be a mapping such as 'crash: leader', got {field.show()}")
-    keys = [Field(key, field.noted) for key, _ in field.node.value]
+    keys = [Field(key, field.problems) for key, _ in field.node.value]
     verbs = [key for key in keys if key.word in VERBS]
     if not verbs:
         word = keys[0].word
@@ -73,7 +73,7 @@ def read_step(field: Field, names: Names) -> Step:
             raise other.problem(f"a step can only have one action. Move {other.word!r} to its own list item")
     block = field.block(f"{name!r}", (name, *verb.keys))
     action = verb.read(block, block.entries[name][1], names)
-    names.taken(name)
+    names.record_verb(name)
     return Step(verbs[0].line, name, action)
 
 
@@ -83,4 +83,4 @@ def _assume_names(field: Field, names: Names) -> None:
         return
     for key, value in field.node.value:
         if key.value == "as":
-            names.assume(Field(value, field.noted).word)
+            names.assume_bound(Field(value, field.problems).word)

@@ -113,24 +113,28 @@ def draw_values(choices: Mapping[str, Choice], seed: int) -> Values:
     return {name: choice.draw(Random(f"{seed}/vary/{name}")) for name, choice in choices.items()}
 
 
-def filled_in(root: Field, values: Values) -> Field:
+def substitute(root: Field, values: Values) -> Field:
     """Substitute values for `$name` references in the document. Unknown names are reported and left unchanged."""
-    return Field(_filled(root.node, values, root, fixed=False), root.noted)
+    return Field(_substitute(root.node, values, root, fixed=False), root.problems)
 
 
-def _filled(node: Any, values: Values, root: Field, *, fixed: bool) -> Any:
+def _substitute(node: Any, values: Values, root: Field, *, fixed: bool) -> Any:
     if node.id == "mapping":
-        pairs = [(key, _filled(value, values, root, fixed=fixed or key.value in FIXED)) for key, value in node.value]
+        pairs = [
+            (key, _substitute(value, values, root, fixed=fixed or key.value in FIXED)) for key, value in node.value
+        ]
         return _with(node, pairs)
     if node.id == "sequence":
-        return _with(node, [_filled(item, values, root, fixed=fixed) for item in node.value])
+        return _with(node, [_substitute(item, values, root, fixed=fixed) for item in node.value])
     reference = USE.fullmatch(str(node.value))
     if reference is None:
         return node
-    field = Field(node, root.noted)
+    field = Field(node, root.problems)
     if fixed or reference[1] not in values:
         unknown = f"{reference[1]!r} isn't defined in 'vary'{did_you_mean(reference[1], values)}"
-        root.noted.append(field.problem("variables can't be used in 'nodes' or 'vary'" if fixed else unknown).problem)
+        root.problems.append(
+            field.problem("variables can't be used in 'nodes' or 'vary'" if fixed else unknown).problem
+        )
         return node
     value = copy(values[reference[1]])
     value.start_mark = node.start_mark  # Report errors at the position of `$name`.

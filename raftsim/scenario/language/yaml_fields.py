@@ -19,7 +19,7 @@ from raftsim.scenario.language.problems import Mistake, Problem, did_you_mean
 T = TypeVar("T")
 D = TypeVar("D")
 
-TIMEOUTS = "x"  # unit for multiples of the minimum election timeout
+TIMEOUT_UNIT = "x"  # unit for multiples of the minimum election timeout
 DURATION = re.compile(r"(\d+(?:\.\d+)?)(us|ms|s|m|x)")
 SECONDS = {"us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0}
 MAX_DURATION_S = 3600.0
@@ -43,7 +43,7 @@ class Field:
     """A YAML node, paired with the list that collects its problems."""
 
     node: Any
-    noted: Notes
+    problems: Notes
 
     def problem(self, text: str) -> Mistake:
         mark = self.node.start_mark
@@ -51,7 +51,7 @@ class Field:
 
     def note(self, text: str) -> None:
         """Record a problem without aborting the parsing of this field."""
-        self.noted.append(self.problem(text).problem)
+        self.problems.append(self.problem(text).problem)
 
     @property
     def line(self) -> int:
@@ -88,21 +88,21 @@ class Field:
             raise self.problem(f"{what} must be a mapping (valid keys: {', '.join(sorted(known))}), got {self.show()}")
         entries: dict[str, tuple[Field, Field]] = {}
         for key_node, value_node in self.node.value:
-            key = Field(key_node, self.noted)
+            key = Field(key_node, self.problems)
             name = (aliases or {}).get(key.word, key.word)
             if name not in known:
                 key.note(f"unknown key {name!r} in {what}{did_you_mean(name, known)}")
             elif name in entries:
                 key.note(f"duplicate key {name!r}")
             else:
-                entries[name] = key, Field(value_node, self.noted)
+                entries[name] = key, Field(value_node, self.problems)
         return Block(self, entries)
 
     def pairs(self, what: str, example: str) -> list[tuple[Field, Field]]:
         """Return the key-value pairs of a mapping with arbitrary keys. Duplicate keys are reported as problems."""
         if not self.is_mapping or not self.node.value:
             raise self.problem(f"{what} must be a mapping such as {example}, got {self.show()}")
-        fields = [(Field(key, self.noted), Field(value, self.noted)) for key, value in self.node.value]
+        fields = [(Field(key, self.problems), Field(value, self.problems)) for key, value in self.node.value]
         seen: set[str] = set()
         for key, _ in fields:
             if key.word in seen:
@@ -114,7 +114,7 @@ class Field:
         """Iterate over the elements of a list."""
         if not self.is_sequence:
             raise self.problem(f"{what} must be a list, got {self.show()}")
-        return (Field(node, self.noted) for node in self.node.value)
+        return (Field(node, self.problems) for node in self.node.value)
 
     def text(self) -> str:
         if self.node.id != "scalar" or self._kind != "str":
@@ -152,7 +152,7 @@ class Field:
                 "a duration needs a unit, such as 150ms or 5s" if lacks_unit else "expected a duration such as 150ms"
             )
             raise self.problem(f"{message}, got {self.show()}")
-        seconds = float(match[1]) * (self.noted.election_s if match[2] == TIMEOUTS else SECONDS[match[2]])
+        seconds = float(match[1]) * (self.problems.election_s if match[2] == TIMEOUT_UNIT else SECONDS[match[2]])
         if not 0 < seconds <= MAX_DURATION_S:
             raise self.problem(f"must be greater than 0s and at most {MAX_DURATION_S / 60:g}m, got {self.show()}")
         return seconds
@@ -195,7 +195,9 @@ class Field:
     def plain(self) -> Any:
         """Convert the value to plain, JSON-compatible data."""
         if self.is_mapping:
-            return {Field(key, self.noted).word: Field(value, self.noted).plain() for key, value in self.node.value}
+            return {
+                Field(key, self.problems).word: Field(value, self.problems).plain() for key, value in self.node.value
+            }
         if self.is_sequence:
             return [item.plain() for item in self.items("a list")]
         try:
@@ -244,10 +246,10 @@ class Block:
         try:
             return read(entry[1])
         except Mistake as error:
-            self.field.noted.append(error.problem)
+            self.field.problems.append(error.problem)
             return default
 
-    def need(self, name: str, read: Callable[[Field], T], default: D) -> T | D:
+    def require(self, name: str, read: Callable[[Field], T], default: D) -> T | D:
         """Like `get`, but also report a problem if the key is missing."""
         if name not in self.entries:
             self.field.note(f"missing required key {name!r}")

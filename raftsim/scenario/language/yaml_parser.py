@@ -23,22 +23,22 @@ def compose(text: str) -> Any:
     except Unreadable as error:
         raise Mistake(Problem(error.line or 1, error.column, str(error))) from None
     if root is not None:
-        _mend(root)
+        _fix_up(root)
     return root
 
 
-def _mend(node: Any) -> None:
+def _fix_up(node: Any) -> None:
     """Work around two parser quirks in this node and its descendants."""
     if node.id == "scalar":
         # Decode `\ud83d\ude00` as a single character, as JSON does. YAML reads it as two.
         node.value = _PAIR.sub(lambda pair: pair[0].encode("utf-16", "surrogatepass").decode("utf-16"), node.value)
     elif node.id == "sequence":
         for item in node.value:
-            _mend(item)
+            _fix_up(item)
     else:
         for key, value in node.value:
             if value.id == "scalar" and not value.value and value.style is None:
                 # The parser positions an empty value at the next token, which is often on another line.
                 value.start_mark = key.end_mark
-            _mend(key)
-            _mend(value)
+            _fix_up(key)
+            _fix_up(value)

@@ -23,8 +23,8 @@ class ClientGroupResults:
         self._now = now
         self._runs: list[ClientRun] = []
         self._times: list[tuple[float, float]] = []  # (start, end) of each run; end is inf while it's active
-        self._rests = False
-        self._counted: dict[float, tuple[int, int]] = {}  # since -> (operations examined, number acknowledged)
+        self._suspended = False
+        self._acked_cache: dict[float, tuple[int, int]] = {}  # since -> (operations examined, number acknowledged)
         self.start()
 
     def start(self) -> None:
@@ -45,12 +45,12 @@ class ClientGroupResults:
 
     def rest(self) -> None:
         """Suspend the clients until `go_on` is called. Clients that were already stopped stay stopped."""
-        self._rests = self._times[-1][1] == inf
+        self._suspended = self._times[-1][1] == inf
         self.stop()
 
     def go_on(self) -> None:
-        if self._rests:
-            self._rests = False
+        if self._suspended:
+            self._suspended = False
             self.start()
 
     @property
@@ -66,12 +66,12 @@ class ClientGroupResults:
 
     def acked(self, since: float) -> int:
         """Return the number of acknowledged operations that started after `since`."""
-        seen, count = self._counted.get(since, (0, 0))
+        seen, count = self._acked_cache.get(since, (0, 0))
         finished = sum(len(run.operations) for run in self._runs)
         if seen != finished:  # Cache the count: this is called after every event, but few events complete an operation.
             operations = (operation for run in self._runs for operation in run.operations)
             count = sum(operation.returned is not None and operation.called >= since for operation in operations)
-            self._counted[since] = finished, count
+            self._acked_cache[since] = finished, count
         return count
 
     def longest_gap(self, since: float) -> float:

@@ -150,9 +150,9 @@ class Relative:
     field: str
     plus: int
 
-    def at(self, view: View) -> Comparison | None:
+    def resolve(self, view: View) -> Comparison | None:
         """Resolve the comparison against `view`. Return None unless the selector yields exactly one distinct value."""
-        values = {_of(view, name, self.field) for name in self.server.find(view)}
+        values = {_field_value(view, name, self.field) for name in self.server.find(view)}
         value = values.pop() if len(values) == 1 else None
         return None if value is None else Comparison(self.sign, value + self.plus)
 
@@ -166,7 +166,7 @@ class Number:
     comparison: Comparison | Relative
 
     def holds(self, view: View) -> bool:
-        comparison = self.comparison.at(view) if isinstance(self.comparison, Relative) else self.comparison
+        comparison = self.comparison.resolve(view) if isinstance(self.comparison, Relative) else self.comparison
         values = _values(view, self.server, self.field)
         if comparison is None or not values:
             return False
@@ -233,10 +233,10 @@ def _settled(status: ServerStatus | None) -> bool:
 
 def _values(view: View, server: Selector | None, field: str) -> dict[str, int | None]:
     names = server.find(view) if server is not None else tuple(view.leaders()[:1])
-    return {name: _of(view, name, field) for name in names}
+    return {name: _field_value(view, name, field) for name in names}
 
 
-def _of(view: View, name: str, field: str) -> int | None:
+def _field_value(view: View, name: str, field: str) -> int | None:
     status = view.statuses[name]
     return None if status is None else NUMBERS[field](status)
 

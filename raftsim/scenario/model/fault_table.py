@@ -77,9 +77,9 @@ class FaultTable:
         Only settings that actually change count toward the fault's effects. An earlier fault stops accumulating effects
         once all of its changes are overridden.
         """
-        before = self._in_force(fault)
+        before = self._effective_faults(fault)
         self.rows.append(fault)
-        after = self._in_force(fault)
+        after = self._effective_faults(fault)
         for earlier in before:
             if earlier not in after:
                 earlier.felt = partial(int, earlier.felt())  # Freeze its effect count.
@@ -97,7 +97,7 @@ class FaultTable:
             self._restore("links", "")
         return fault
 
-    def _in_force(self, like: Fault) -> dict[Fault, list[tuple[Any, str]]]:
+    def _effective_faults(self, like: Fault) -> dict[Fault, list[tuple[Any, str]]]:
         """Return the faults that are responsible for the current value of a setting.
 
         Each fault maps to a list of (link or server, setting name) pairs. Only faults with the same kind and `report`
@@ -113,10 +113,10 @@ class FaultTable:
                 _, current = setters.get((subject, name), (None, baseline))
                 if current != value:
                     setters[subject, name] = row, value
-        in_force: dict[Fault, list[tuple[Any, str]]] = {}
+        effective: dict[Fault, list[tuple[Any, str]]] = {}
         for key, (setter, _) in setters.items():
-            in_force.setdefault(setter, []).append(key)
-        return in_force
+            effective.setdefault(setter, []).append(key)
+        return effective
 
     def adds_nothing(self, fault: Fault) -> bool:
         """Return whether earlier faults with the same `report` have already cut all of this fault's links.

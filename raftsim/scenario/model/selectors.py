@@ -21,7 +21,7 @@ class Selector:
 
     text: str
     find: Callable[[View], tuple[str, ...]]
-    drawn: bool = False
+    is_random: bool = False
 
 
 def named(name: str) -> Selector:
@@ -52,7 +52,7 @@ def others(inner: Selector) -> Selector:
         excluded = inner.find(view)
         return tuple(name for name in _all(view) if name not in excluded) if excluded else ()
 
-    return Selector(f"others: {inner.text}", find, inner.drawn)
+    return Selector(f"others: {inner.text}", find, inner.is_random)
 
 
 def union(inner: Sequence[Selector]) -> Selector:
@@ -62,7 +62,7 @@ def union(inner: Sequence[Selector]) -> Selector:
         return tuple(dict.fromkeys(name for selector in inner for name in selector.find(view)))
 
     text = ", ".join(selector.text for selector in inner)
-    return Selector(f"[{text}]", find, any(selector.drawn for selector in inner))
+    return Selector(f"[{text}]", find, any(selector.is_random for selector in inner))
 
 
 def _leader(view: View) -> tuple[str, ...]:
@@ -76,15 +76,15 @@ def _one_of(names: Sequence[str], view: View) -> tuple[str, ...]:
 
 def _majority(view: View) -> tuple[str, ...]:
     """Randomly choose the smallest majority of the servers in the leader's configuration."""
-    return _share(view, lambda voters: voters // 2 + 1)
+    return _sample(view, lambda voters: voters // 2 + 1)
 
 
 def _minority(view: View) -> tuple[str, ...]:
     """Randomly choose the largest minority of the servers in the leader's configuration."""
-    return _share(view, lambda voters: (voters - 1) // 2)
+    return _sample(view, lambda voters: (voters - 1) // 2)
 
 
-def _share(view: View, size: Callable[[int], int]) -> tuple[str, ...]:
+def _sample(view: View, size: Callable[[int], int]) -> tuple[str, ...]:
     leader = view.leader()
     names = view.members(leader) if leader is not None else view.server_groups.in_service()
     return tuple(sorted(view.server_groups.rng.sample(names, size(len(names)))))
@@ -95,13 +95,13 @@ def _all(view: View) -> tuple[str, ...]:
 
 
 LEADER = Selector("leader", _leader)
-ANY = Selector("any", lambda view: _one_of(view.server_groups.in_service(), view), drawn=True)
+ANY = Selector("any", lambda view: _one_of(view.server_groups.in_service(), view), is_random=True)
 ALL = Selector("all", _all)
 WORDS = {
     "leader": LEADER,
-    "follower": Selector("follower", lambda view: _one_of(view.followers(), view), drawn=True),
+    "follower": Selector("follower", lambda view: _one_of(view.followers(), view), is_random=True),
     "any": ANY,
-    "minority": Selector("minority", _minority, drawn=True),
-    "majority": Selector("majority", _majority, drawn=True),
+    "minority": Selector("minority", _minority, is_random=True),
+    "majority": Selector("majority", _majority, is_random=True),
     "all": ALL,
 }

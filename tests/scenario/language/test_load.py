@@ -12,7 +12,7 @@ from raftsim.raft.settings import Settings
 from raftsim.scenario.language.load import MAX_BYTES, load, parse
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.read_scenario import KEYS
-from raftsim.scenario.language.read_settings import ELSEWHERE, SETTINGS
+from raftsim.scenario.language.read_settings import EXCLUDED_FIELDS, SETTINGS
 from raftsim.scenario.language.read_steps import VERBS
 from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.language.step_table import DEFAULT_WITHIN_S
@@ -408,8 +408,8 @@ def test_latencies_of_a_zone_to_which_servers_are_added_later() -> None:
 
 def test_every_setting_has_exactly_one_key() -> None:
     of_core, of_node = ({field.name for field in fields(of)} for of in (Settings, NodeSettings))
-    assert {name for _, name, _ in SETTINGS.values()} == (of_core | of_node) - set(ELSEWHERE)
-    assert len(SETTINGS) == len(of_core | of_node) - len(ELSEWHERE)
+    assert {name for _, name, _ in SETTINGS.values()} == (of_core | of_node) - set(EXCLUDED_FIELDS)
+    assert len(SETTINGS) == len(of_core | of_node) - len(EXCLUDED_FIELDS)
 
 
 def test_yes_and_no_are_text() -> None:
