@@ -105,6 +105,6 @@ def test_a_trace_runs_no_code_unasked(folder: Path, capsys: pytest.CaptureFixtur
     assert main(["run", "scenarios/tickets.yaml", "-seed=1", "-trace=run.jsonl"]) == 0
     (folder / "tickets.py").rename(folder / "other.py")
     assert main(["replay", "run.jsonl"]) == 2
-    assert "-machine=tickets.py:Tickets allows its code to run" in capsys.readouterr().err
+    assert "-machine=tickets.py:Tickets to allow its code to run" in capsys.readouterr().err
     (folder / "other.py").rename(folder / "tickets.py")
     assert main(["replay", "run.jsonl", "-machine=tickets.py:Tickets"]) == 0

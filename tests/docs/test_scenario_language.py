@@ -165,5 +165,5 @@ def test_the_limits() -> None:
 def test_what_is_required(key: str) -> None:
     assert table(PAGE, "The file").column("Default")[key] == "required"
     whole = {"name": "x", "steps": "[{run: 1s}]"}
-    with pytest.raises(BadScenario, match=f"'{key}' is missing"):
+    with pytest.raises(BadScenario, match=f"missing required key '{key}'"):
         parse("".join(f"{other}: {value}\n" for other, value in whole.items() if other != key), "x.yaml")

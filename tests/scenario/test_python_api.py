@@ -1,4 +1,4 @@
-"""Scenarios in Python: `Cluster`, `.py` files, and a state machine of hypothesis."""
+"""Python scenarios: `Cluster`, `.py` files, and a Hypothesis state machine."""
 
 from __future__ import annotations
 
@@ -40,8 +40,8 @@ def test_every_step_of_the_language_is_a_method() -> None:
 
 
 def test_steps_on_a_simulated_cluster() -> None:
-    told: list[str] = []
-    with Cluster.simulated(7, lambda line: told.append(line.text), cluster={"nodes": 5}) as c:
+    output: list[str] = []
+    with Cluster.simulated(7, lambda line: output.append(line.text), cluster={"nodes": 5}) as c:
         c.until({"leader": "one"})
         (victim,) = c.pick("leader", as_="old")
         assert c.leader == victim
@@ -57,12 +57,12 @@ def test_steps_on_a_simulated_cluster() -> None:
         c.until({"converged": True})
         c.expect({"acked": "present"}, {"voters": 5})
         assert c.now > 1
-    assert f"pick leader = {victim} (as old)" in told
+    assert f"pick leader = {victim} (as old)" in output
 
 
 @pytest.mark.slow
 @pytest.mark.live
-def test_the_same_steps_on_real_servers() -> None:
+def test_steps_on_a_live_cluster() -> None:
     with Cluster.live(7, slack=6.0) as c:
         c.until({"leader": "one"})
         c.put(3)
@@ -71,7 +71,7 @@ def test_the_same_steps_on_real_servers() -> None:
         c.restart("old")
         c.until({"converged": True})
         c.expect({"acked": "present"})
-        with pytest.raises(TargetError, match="join: raft_protocol cannot be done to real servers"):
+        with pytest.raises(TargetError, match="live servers don't support join: raft_protocol"):
             c.join({"count": 1, "raft_protocol": 2})
 
 
@@ -81,11 +81,11 @@ def test_failures_raise_exceptions() -> None:
     with pytest.raises(Ended) as ended:
         c.until({"voters": 9}, within="1s")
     assert ended.value.verdict == VIOLATED
-    with pytest.raises(BadScenario, match=r"no server is called 'n7' here"):
+    with pytest.raises(BadScenario, match=r"unknown server 'n7'"):
         c.crash("n7")
-    with pytest.raises(BadScenario, match=r"'until' has no 'witin' \(did you mean 'within'\?\)"):
+    with pytest.raises(BadScenario, match=r"unknown key 'witin' in 'until' \(did you mean 'within'\?\)"):
         c.until({"leader": "one"}, witin="1s")
-    with pytest.raises(BadScenario, match="'cluster' has no 'nods'"):
+    with pytest.raises(BadScenario, match="unknown key 'nods' in 'cluster'"):
         Cluster.simulated(cluster={"nods": 3})
     other = Cluster.simulated()
     other.until({"leader": "one"})
@@ -110,11 +110,11 @@ def test_a_program_is_a_scenario(tmp_path: Path, capsys: pytest.CaptureFixture[s
 @pytest.mark.parametrize(
     ("change", "verdict", "line", "reason"),
     [
-        (('"leader", as_', '"n9", as_'), INVALID, 9, "no server is called 'n9' here"),
+        (('"leader", as_', '"n9", as_'), INVALID, 9, "unknown server 'n9'"),
         (("range(3)", "range(x)"), INVALID, 8, "NameError: name 'x' is not defined"),
         (("range(3)", "range(0)"), PASS, 0, ""),
         (("range(3)", "exit(0)"), INVALID, 8, "SystemExit: 0"),
-        (('c.until({"converged": True})', "assert not c.leader"), VIOLATED, 12, "an assertion does not hold"),
+        (('c.until({"converged": True})', "assert not c.leader"), VIOLATED, 12, "assertion failed"),
         (("    c.expect({", "    c.heal()\n    c.expect({"), VACUOUS, 0, "heal all: no server was isolated"),
     ],
 )  # fmt: skip
@@ -122,33 +122,36 @@ def test_verdicts_of_programs(change: tuple[str, str], verdict: str, line: int, 
     report = play_simulated(parse(PROGRAM.replace(*change), "my.py"), 3, lambda _: None)
     assert (report.verdict, report.line) == (verdict, line), report.reason
     assert reason in report.reason
-    assert "my.py" not in report.reason  # the report has the file apart from the reason
+    assert "my.py" not in report.reason  # The report stores the file separately.
 
 
 @pytest.mark.parametrize(
     ("text", "problem"),
     [
-        ("def scenario(c:\n", "1:13: error: not Python: '(' was never closed"),
-        ("x = 1\n", "1:1: error: a program needs a function 'scenario', which is given the cluster"),
+        ("def scenario(c:\n", "1:13: error: invalid Python: '(' was never closed"),
+        ("x = 1\n", "1:1: error: a Python scenario must define a function 'scenario' that takes the cluster"),
         ("x = 1\ny = z\n", "2:1: error: NameError: name 'z' is not defined"),
         ("x = 1\nexit(0)\n", "2:1: error: SystemExit: 0"),
         ("HEAD = 3\ndef scenario(c): ...\n", "1:1: error: 'HEAD' must be a dictionary"),
-        ("HEAD = {'vary': {}}\ndef scenario(c): ...\n", "a program draws by itself what varies"),
-        ("HEAD = {'clster': 3}\ndef scenario(c): ...\n", "a scenario has no 'clster' (did you mean 'cluster'?)"),
+        ("HEAD = {'vary': {}}\ndef scenario(c): ...\n", "Python scenarios don't support 'vary'"),
+        (
+            "HEAD = {'clster': 3}\ndef scenario(c): ...\n",
+            "unknown key 'clster' in a scenario (did you mean 'cluster'?)",
+        ),
     ],
 )
-def test_invalid_programs_are_refused(text: str, problem: str) -> None:
+def test_invalid_programs_are_rejected(text: str, problem: str) -> None:
     with pytest.raises(BadScenario) as bad:
         parse(text, "my.py")
     assert problem in str(bad.value)
 
 
-def test_a_trace_of_a_program_is_not_run(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_trace_from_a_program_is_not_replayed(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file, trace = tmp_path / "my.py", str(tmp_path / "x.jsonl")
     file.write_text(PROGRAM)
     assert main(["run", str(file), "-seed=3", f"-trace={trace}"]) == 0
     assert main(["replay", trace]) != 0
-    assert "this run was that of a program" in capsys.readouterr().err
+    assert "can't replay a trace recorded from a program" in capsys.readouterr().err
 
 
 def test_programs_cannot_be_shrunk_or_changed_by_set(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -157,7 +160,7 @@ def test_programs_cannot_be_shrunk_or_changed_by_set(tmp_path: Path, capsys: pyt
     assert main(["shrink", str(file), "-seed=1"]) == 2
     assert "a program has no steps that could be left out" in capsys.readouterr().err
     assert main(["run", str(file), "-set=cluster.nodes=3"]) == 2
-    assert "its HEAD says what -set would" in capsys.readouterr().err
+    assert "Edit its HEAD dictionary instead" in capsys.readouterr().err
     file.write_text("def scenario(c):\n    assert not c\n")
     assert main(["sweep", str(file), "-seeds=1"]) == 1
     out = capsys.readouterr().out
@@ -166,7 +169,7 @@ def test_programs_cannot_be_shrunk_or_changed_by_set(tmp_path: Path, capsys: pyt
 
 
 class Faults(RuleBasedStateMachine):
-    """After random steps in a random order, the cluster has all acknowledged writes and serves again."""
+    """After a random sequence of steps, the cluster retains all acknowledged writes and serves requests again."""
 
     @initialize()
     def begin(self) -> None:
@@ -210,6 +213,6 @@ def test_hypothesis_drives_a_cluster() -> None:
 
 
 @pytest.mark.parametrize("body", ["def scenario(c):\n    yield c.run('1s')", "async def scenario(c):\n    c.run('1s')"])
-def test_a_function_that_would_not_run_is_refused(body: str) -> None:
-    with pytest.raises(BadScenario, match="without 'async' and 'yield'"):
+def test_async_and_generator_functions_are_rejected(body: str) -> None:
+    with pytest.raises(BadScenario, match="can't use 'async' or 'yield'"):
         parse(f"\n{body}\n", "x.py")

@@ -1,4 +1,4 @@
-"""The verdicts of runs: pass, violated, invalid or vacuous, and their reasons."""
+"""Run verdicts (pass, violated, invalid, and vacuous) and their reasons."""
 
 from collections.abc import Mapping
 from typing import NoReturn
@@ -129,7 +129,7 @@ class Broken(SimTarget):
         return super().statuses()
 
 
-def test_a_broken_invariant_is_a_violation() -> None:
+def test_an_invariant_violation_fails_the_run() -> None:
     scenario = parse(HEAD + "  - run: 5s\n", "x.yaml")
     report = runner.run(scenario, Broken(scenario, 1), 1, lambda _: None)
     assert (report.verdict, report.line, report.judge) == (VIOLATED, 5, "election safety")
@@ -159,17 +159,17 @@ def test_a_cluster_that_does_not_start(monkeypatch: pytest.MonkeyPatch) -> None:
     assert (report.verdict, report.reason) == (UNREACHABLE, "n1 did not start: no space left on device")
 
 
-def test_the_account_names_the_selected_servers() -> None:
+def test_the_output_shows_the_selected_servers() -> None:
     lines: list[Line] = []
     text = HEAD + "  - isolate: leader\n    as: old\n  - until: {leader: one, not: [old]}\n    as: new\n  - heal: all\n"
     report = play_simulated(parse(text, "x.yaml"), 7, lines.append)
-    told = [line.text for line in lines]
-    (old,) = {text.split()[0] for text in told if text.endswith("LEADER term 1")}
-    (new,) = {text.split()[0] for text in told if text.endswith("LEADER term 2")}
+    output = [line.text for line in lines]
+    (old,) = {text.split()[0] for text in output if text.endswith("LEADER term 1")}
+    (new,) = {text.split()[0] for text in output if text.endswith("LEADER term 2")}
     assert old != new
-    assert f"isolate leader = {old} (as old)" in told
-    assert f"until {{leader: one, not: [old]}}  ok: {new} (as new)" in told
-    assert f"heal all = {old}" in told
+    assert f"isolate leader = {old} (as old)" in output
+    assert f"until {{leader: one, not: [old]}}  ok: {new} (as new)" in output
+    assert f"heal all = {old}" in output
     assert [line.time_s for line in lines] == sorted(line.time_s for line in lines)
     assert report.elections == 2
     assert [(line.verb, line.servers) for line in lines if line.servers] == [("isolate", (old,)), ("heal", (old,))]
@@ -185,12 +185,12 @@ LEFT = "name: x\nviolates: something\nsteps:\n  - until: {leader: one}\n    as: 
 
 
 def test_leaving_the_path_to_a_violation_passes() -> None:
-    """An empty hold and a restart without a server that is down do not make the run vacuous or invalid."""
-    said: list[Line] = []
+    """Neither an empty hold nor a restart with no server down makes the run vacuous or invalid."""
+    lines: list[Line] = []
     steps = "  - hold: {kind: install}\n    as: some\n  - deliver: some\n    count: 1\n  - restart: first\n"
-    report = play_simulated(parse(LEFT + steps, "x.yaml"), 7, said.append)
+    report = play_simulated(parse(LEFT + steps, "x.yaml"), 7, lines.append)
     assert (report.verdict, report.reason) == (PASS, "")
-    assert [line.text for line in said if line.text.startswith("left out: 'first' finds no such server")]
+    assert [line.text for line in lines if line.text.startswith("skipped: 'first' finds no such server")]
     assert ends(steps).verdict == INVALID
 
 

@@ -18,7 +18,7 @@ def test_do_and_set_are_checked_and_repeated_in_the_replay_line(capsys: pytest.C
     assert main(["run", "leader-crash", "-set=cluster.nodes=99", "-set=clutser.x=1"]) == 2
     error = capsys.readouterr().err
     assert " with -set:10:18: error: must be between 1 and 9, got 99\n" in error
-    assert "a scenario has no 'clutser' (did you mean 'cluster'?)" in error
+    assert "unknown key 'clutser' in a scenario (did you mean 'cluster'?)" in error
 
 
 def test_bundled_scenarios_are_found_by_name_in_any_directory(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -31,11 +31,11 @@ def test_bundled_scenarios_are_found_by_name_in_any_directory(folder: Path, caps
 def test_an_unknown_name_is_answered_with_the_nearest(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "outage.yaml").write_text("name: outage\nsteps: [{run: 1s}]\n")
     for name, error in (
-        ("remove-laeder", "remove-laeder:1:1: error: there is no such scenario (did you mean remove-leader?)"),
-        ("outage", "outage:1:1: error: there is no such scenario (did you mean outage.yaml?)"),
-        ("zzz", "zzz:1:1: error: there is no such scenario; 'raftsim list' shows those that have a name"),
-        ("none.py", "none.py:1:1: error: cannot be read: No such file or directory"),
-        ("some/none.yaml", "some/none.yaml:1:1: error: cannot be read: No such file or directory"),
+        ("remove-laeder", "remove-laeder:1:1: error: scenario not found (did you mean remove-leader?)"),
+        ("outage", "outage:1:1: error: scenario not found (did you mean outage.yaml?)"),
+        ("zzz", "zzz:1:1: error: scenario not found. Run 'raftsim list' to see the available scenarios"),
+        ("none.py", "none.py:1:1: error: can't read the file: No such file or directory"),
+        ("some/none.yaml", "some/none.yaml:1:1: error: can't read the file: No such file or directory"),
     ):
         assert main(["run", name]) == 2
         assert capsys.readouterr().err.splitlines() == [error, "1 error, nothing was run"]

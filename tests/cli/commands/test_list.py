@@ -55,7 +55,7 @@ def test_the_list_describes_each_scenario(folder: Path, capsys: pytest.CaptureFi
     own, rest, *_ = capsys.readouterr().out.split("\n\n")
     assert own.splitlines() == [
         "In ./scenarios:",
-        "  bad           (bad: scenarios/bad.yaml:1:1: error: 'steps' is missing)",
+        "  bad           (invalid: scenarios/bad.yaml:1:1: error: missing required key 'steps')",
         "  bridge  live  Mine",
     ]
     assert "\n  leader-crash " in rest

@@ -227,7 +227,7 @@ def test_the_cause_is_named_only_if_too_few_voters_are_left(kind: str, working: 
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (["-do=stop n9"], "-do:1:1: error: no server is called 'n9' here"),
+        (["-do=stop n9"], "-do:1:1: error: unknown server 'n9'"),
         (["-do=stop n2; add n4 zone eu zone"], "-do:1:10: error: "),
         ([], "has no step that changes the cluster"),
         (["-do=put 3"], "has no step that changes the cluster"),

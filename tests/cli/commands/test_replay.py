@@ -61,7 +61,7 @@ def test_replay_of_an_incomplete_trace(crash: str, tmp_path: Path, capsys: pytes
     ("change", "message"),
     [
         ({"scenario": "name: x\nsteps: 3\n"}, "error: "),
-        ({"servers": {"n1": "somewhere"}}, "error: these are not the servers of its scenario"),
+        ({"servers": {"n1": "somewhere"}}, "error: the servers in the trace don't match its scenario"),
     ],
 )
 def test_a_header_that_was_changed(

@@ -216,7 +216,7 @@ def test_a_random_seed_is_printed(files: Path, capsys: pytest.CaptureFixture[str
         (["passes", "-live", "-slack=0.5"], "0.5 is not in the range"),
         (
             ["passes", "simulated", "-live"],
-            "scenarios/simulated.yaml: error: disks.save, settings.stickiness cannot be done with -live",
+            "scenarios/simulated.yaml: error: -live doesn't support disks.save, settings.stickiness",
         ),
     ],
 )

@@ -18,7 +18,7 @@ def test_a_new_scenario_passes(folder: Path, capsys: pytest.CaptureFixture[str])
     text = (folder / "my-outage.yaml").read_text()
     for name, error in (
         ("my-outage", 'File "my-outage.yaml" already exists\n'),
-        ("My Outage", "a scenario's name is made of"),
+        ("My Outage", "a scenario name can only contain"),
     ):
         assert main(["new", name]) == 2
         assert capsys.readouterr().err.startswith(error)

@@ -162,7 +162,7 @@ def test_a_vacuous_scenario(tmp_path: Path, capsys: Capture) -> None:
         (["swarm", "-j=0"], "-j"),
         (["swarm", "-keep=some"], "-keep"),
         (["swarm", "-executor=none", "-seeds=1"], "-executor: none: neither"),
-        (["no-such-scenario"], "there is no such scenario"),
+        (["no-such-scenario"], "scenario not found"),
         ([], "argument"),
     ],
 )

@@ -46,7 +46,7 @@ def test_a_scenario_without_faults_is_no_drill(capsys: pytest.CaptureFixture[str
     assert "clean-election" not in others
     assert main(["drill", "lost-quorom"]) == 2
     reason, again = capsys.readouterr().err.splitlines()
-    assert reason == "lost-quorom: there is no such scenario (did you mean lost-quorum?)"
+    assert reason == "lost-quorom: scenario not found (did you mean lost-quorum?)"
     assert again == others
 
 

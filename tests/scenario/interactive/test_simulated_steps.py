@@ -150,7 +150,7 @@ def test_steps_by_hand() -> None:
             written.result(0.1)
         cluster.pace.set(1)
         assert written.result(PATIENCE_S) == "put 1 via any  1 write: 1 acknowledged"
-        with pytest.raises(Refused, match="no server is called 'n9' here"):
+        with pytest.raises(Refused, match="unknown server 'n9'"):
             cluster.desk.do({"crash": "n9"}).result(PATIENCE_S)
         assert cluster.desk.do({"join": 1}).result(PATIENCE_S) == "n4 joined with a vote"
         with asked(ports, "n4", "/v1/status/leader"):

@@ -85,7 +85,7 @@ def test_steps_and_ways_back_by_turns_alone(history: RewindableCluster) -> None:
     assert act(history, "time", {"speed": 0}) == {"speed": 0}
     moment = history.present.target.now()
     done = act(history, "do", {"steps": [{"crash": "leader"}, {"pause": "any"}, {"crash": "n9"}, {"heal": "all"}]})
-    assert "no server is called 'n9' here" in done["error"]
+    assert "unknown server 'n9'" in done["error"]
     assert "  - crash: leader\n  - pause: any\n  - run: 1s\n" in done["script"]
     assert history.present.target.now() == moment, "no time passes between the steps of one request"
     assert any('"kind":"crash"' in line for line in next(lines))

@@ -129,9 +129,9 @@ def test_messages_are_held_and_released(desk: InteractiveSteps, target: SimTarge
     [
         ({"restart": "n1"}, "'n1' finds no such server that is down"),
         ({"heal": "all"}, "heal all: no server was isolated"),
-        ({"crash": "n7"}, "no server is called 'n7' here"),
+        ({"crash": "n7"}, "unknown server 'n7'"),
         ({"run": "1s"}, "'run' is nothing to do by hand"),
-        ({}, "a step is a mapping"),
+        ({}, "a step must be a mapping"),
     ],
 )
 def test_refused_steps_are_not_recorded(desk: InteractiveSteps, step: dict[str, str], why: str) -> None:

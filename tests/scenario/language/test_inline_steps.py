@@ -1,4 +1,4 @@
-"""The option `-do`: steps on one line."""
+"""Inline steps passed with the `-do` option."""
 
 import pytest
 
@@ -6,7 +6,7 @@ from raftsim.scenario.language.inline_steps import scenario_of
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.read_steps import VERBS
 
-# text on the command line -> the same in a file
+# inline step -> equivalent YAML
 STEPS = {
     "crash leader": "{crash: leader}",
     "crash leader as old": "{crash: leader, as: old}",
@@ -43,13 +43,13 @@ def test_steps_in_one_line(typed: str) -> None:
 
 
 @pytest.mark.parametrize("verb", [name for name, verb in VERBS.items() if verb.takes_list])
-def test_a_step_on_servers_takes_several(verb: str) -> None:
-    beside = {"pick": " as pair"}.get(verb, "")
+def test_server_steps_accept_multiple_servers(verb: str) -> None:
+    options = {"pick": " as pair"}.get(verb, "")
     head = "name: x\ncluster: {raft_protocol: 3}\nsteps:\n"
-    assert f"{{{verb}: [n1, n2]" in scenario_of(f"{verb} n1 n2{beside}", head).text
+    assert f"{{{verb}: [n1, n2]" in scenario_of(f"{verb} n1 n2{options}", head).text
 
 
-def test_several_steps_begin_with_a_leader() -> None:
+def test_inline_steps_start_by_waiting_for_a_leader() -> None:
     scenario = scenario_of("crash leader; ; run 2s;")
     assert scenario.text.splitlines()[2:] == ["  - until: {leader: one}", "  - {crash: leader}", "  - {run: 2s}"]
     assert scenario.file == "-do='crash leader; ; run 2s;'"
@@ -77,20 +77,20 @@ def test_a_line_without_a_verb_continues_its_step(typed: str, same: str) -> None
         ("crash leader; crsh n1", "-do:1:15: error: unknown step 'crsh' (did you mean 'crash'?)"),
         ("run 2", "-do:1:1: error: a duration needs a unit, such as 150ms or 5s, got 2"),
         ("run {2s", '-do:1:1: error: expected a duration such as 150ms, got "{2s"'),
-        ("run 1s; operator {put: /v1/var/a, send: .nan}", "-do:1:9: error: JSON has no such number: .nan"),
-        ("crash", "-do:1:1: error: expected a server (known: all, "),
+        ("run 1s; operator {put: /v1/var/a, send: .nan}", "-do:1:9: error: JSON can't represent the number .nan"),
+        ("crash", "-do:1:1: error: expected a server (choose from: all, "),
         ("transfer n1 n2", "-do:1:1: error: "),
-        ("add", "-do:1:1: error: 'add' needs the name of a server"),
-        ("add n6 zone", "-do:1:1: error: 'zone' needs the name of one zone"),
-        ("heal; add n6 n7 zone eu us uk", "-do:1:7: error: 'zone' needs the name of one zone"),
-        (" ; ", "-do:1:1: error: there is no step"),
-        ("heal\n  crash n9", "-do:2:3: error: no server is called 'n9' here"),
-        ("heal; stop n1, start n1", "-do:1:7: error: ';' separates steps, as in 'stop n2; start n2'"),
-        ("stop n1 start n1", "-do:1:1: error: ';' separates steps"),
-        ("add n6, promote n6", "-do:1:1: error: ';' separates steps"),
+        ("add", "-do:1:1: error: 'add' requires a server name"),
+        ("add n6 zone", "-do:1:1: error: 'zone' requires either a single zone name"),
+        ("heal; add n6 n7 zone eu us uk", "-do:1:7: error: 'zone' requires either a single zone name"),
+        (" ; ", "-do:1:1: error: no steps specified"),
+        ("heal\n  crash n9", "-do:2:3: error: unknown server 'n9'"),
+        ("heal; stop n1, start n1", "-do:1:7: error: use ';' to separate steps, as in 'stop n2; start n2'"),
+        ("stop n1 start n1", "-do:1:1: error: use ';' to separate steps"),
+        ("add n6, promote n6", "-do:1:1: error: use ';' to separate steps"),
     ],
 )
-def test_mistakes_have_the_column_of_their_step(typed: str, problem: str) -> None:
+def test_errors_report_the_column_of_their_step(typed: str, problem: str) -> None:
     with pytest.raises(BadScenario) as bad:
         scenario_of(typed)
     assert bad.value.lines()[0].startswith(problem)

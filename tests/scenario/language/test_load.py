@@ -1,4 +1,4 @@
-"""The reader of scenario files finds every mistake, at its place, with a helpful message."""
+"""The scenario parser reports every error with its position and a helpful message."""
 
 from __future__ import annotations
 
@@ -24,26 +24,26 @@ from raftsim.server.node_settings import NodeSettings
 
 HEAD = "name: x\nsteps:\n"
 CLIENTS = "name: x\nclients: [{name: app}]\nsteps:\n"
-LINK = "(known: bandwidth, delay, duplicate, loss, queue_bytes, reorder)"
-DISK = "(known: cut_power, fail, fill, lie, mend, misdirect, read_only, rot, slow, stall)"
-KNOWN = f"(known: {', '.join(sorted(VERBS))})"
-SERVERS = "(known: all, any, follower, leader, majority, minority, n1, n2, n3)"
+LINK = "(choose from: bandwidth, delay, duplicate, loss, queue_bytes, reorder)"
+DISK = "(choose from: cut_power, fail, fill, lie, mend, misdirect, read_only, rot, slow, stall)"
+KNOWN = f"(choose from: {', '.join(sorted(VERBS))})"
+SERVERS = "(choose from: all, any, follower, leader, majority, minority, n1, n2, n3)"
 
-# file -> its problems
+# file contents -> expected problems
 BROKEN = {
     "": ["1:1: error: the file is empty"],
-    "- a\n": [f"1:1: error: a scenario must be a mapping of {', '.join(sorted(KEYS))}, got [a]"],
-    "name: x\n": ["1:1: error: 'steps' is missing"],
+    "- a\n": [f"1:1: error: a scenario must be a mapping (valid keys: {', '.join(sorted(KEYS))}), got [a]"],
+    "name: x\n": ["1:1: error: missing required key 'steps'"],
     "name: The X\nsteps:\n  - crash: n1\n": [
-        "1:7: error: a scenario's name is made of a-z, 0-9 and '-', got \"The X\""
+        "1:7: error: a scenario name can only contain a-z, 0-9, and '-', got \"The X\""
     ],
     "name: x\nname: y\nsteps: []\n": [
-        "2:1: error: 'name' is given twice",
+        "2:1: error: duplicate key 'name'",
     ],
-    "name: x\nsteps: []\n": ["2:8: error: a scenario needs at least one step"],
+    "name: x\nsteps: []\n": ["2:8: error: a scenario must have at least one step"],
     "name: x\nstep: []\n": [
-        "1:1: error: 'steps' is missing",
-        "2:1: error: a scenario has no 'step' (did you mean 'steps'?)",
+        "1:1: error: missing required key 'steps'",
+        "2:1: error: unknown key 'step' in a scenario (did you mean 'steps'?)",
     ],
     "name: x\n---\nname: y\n": ["2:1: error: not YAML: found another document"],
     "name: \0": ["1:1: error: not YAML: unacceptable character #x0000: special characters are not allowed"],
@@ -51,9 +51,11 @@ BROKEN = {
     "[" * 40: ["1:17: error: nested more than 16 deep"],
     HEAD + "  - until: {leader: one\n": ["3:12: error: not YAML: the bracket has no closing '}'"],
     "name: x\nsteps:\n\t- run: 1s\n": ["3:1: error: not YAML: a tab cannot indent a line: write spaces"],
-    "name: !!python/object:os.system x\nsteps:\n  - run: 1s\n": ["1:7: error: expected text, got x"],
-    HEAD + "  - operator: {put: /v1/var/a, send: {x: .inf}}\n": ["3:42: error: JSON has no such number: .inf"],
-    HEAD + "  - operator: {get: /v1/vars}\n    body: [1, .NaN]\n": ["4:15: error: JSON has no such number: .NaN"],
+    "name: !!python/object:os.system x\nsteps:\n  - run: 1s\n": ["1:7: error: expected a string, got x"],
+    HEAD + "  - operator: {put: /v1/var/a, send: {x: .inf}}\n": ["3:42: error: JSON can't represent the number .inf"],
+    HEAD + "  - operator: {get: /v1/vars}\n    body: [1, .NaN]\n": [
+        "4:15: error: JSON can't represent the number .NaN"
+    ],
     HEAD + "  - operator: {put: /v1/var/a, send: !!int one}\n": ["3:38: error: expected a number, got one"],
     # steps
     HEAD + "  - wait: 5s\n": ["3:5: error: unknown step 'wait' (did you mean 'run'?)"],
@@ -61,58 +63,72 @@ BROKEN = {
     HEAD + "  - ? [a]\n    : b\n": [
         f"3:7: error: unknown step '[a]' {KNOWN}",
     ],
-    HEAD + "  - crash\n": ["3:5: error: a step is a mapping such as 'crash: leader', got \"crash\""],
-    HEAD + "  - {}\n": ["3:5: error: a step is a mapping such as 'crash: leader', got {}"],
+    HEAD + "  - crash\n": ["3:5: error: a step must be a mapping such as 'crash: leader', got \"crash\""],
+    HEAD + "  - {}\n": ["3:5: error: a step must be a mapping such as 'crash: leader', got {}"],
     HEAD + "  - crash: leader\n    isolate: n1\n": [
-        "4:5: error: a step does one thing; 'isolate' needs a '-' of its own"
+        "4:5: error: a step can only have one action. Move 'isolate' to its own list item"
     ],
-    HEAD + "  - until: {leader: one}\n    witin: 5s\n": ["4:5: error: 'until' has no 'witin' (did you mean 'within'?)"],
-    HEAD + "  - heal: n1\n": ["3:11: error: unknown 'n1' (known: all)"],
+    HEAD + "  - until: {leader: one}\n    witin: 5s\n": [
+        "4:5: error: unknown key 'witin' in 'until' (did you mean 'within'?)"
+    ],
+    HEAD + "  - heal: n1\n": ["3:11: error: unknown value 'n1' (choose from: all)"],
     # durations
     HEAD + "  - until: {leader: one}\n    within: 5\n": [
         "4:13: error: a duration needs a unit, such as 150ms or 5s, got 5"
     ],
-    HEAD + "  - run: 0s\n": ['3:10: error: must be more than 0s and at most 60m, got "0s"'],
+    HEAD + "  - run: 0s\n": ['3:10: error: must be greater than 0s and at most 60m, got "0s"'],
     HEAD + "  - run: soon\n": ['3:10: error: expected a duration such as 150ms, got "soon"'],
     # selectors and names
-    HEAD + "  - crash: leadr\n": ["3:12: error: no server is called 'leadr' here (did you mean 'leader'?)"],
-    HEAD + "  - crash: n1, n2\n": ["3:12: error: several servers are a list: [n1, n2]"],
+    HEAD + "  - crash: leadr\n": ["3:12: error: unknown server 'leadr' (did you mean 'leader'?)"],
+    HEAD + "  - crash: n1, n2\n": ["3:12: error: use a list to select multiple servers: [n1, n2]"],
     HEAD + "  - crash: ''\n": [f"3:12: error: expected a server {SERVERS}"],
-    HEAD + "  - crash:\n  - heal: all\n": ["3:10: error: expected text, got nothing"],
-    HEAD + "  - crash: n4\n": ["3:12: error: no server is called 'n4' here (did you mean 'n3'?)"],
-    HEAD + "  - crash: [n1, 2]\n": ["3:17: error: expected text, got 2"],
-    HEAD + "  - crash: follower:0\n": ['3:12: error: expected a number from 1 as in follower:2, got "follower:0"'],
-    HEAD + "  - crash: {others: n1, x: 2}\n": ["3:25: error: a selector has no 'x' (known: others, zone)"],
-    HEAD + "  - crash: leader\n    as: n1\n": ["4:9: error: 'n1' means something already"],
+    HEAD + "  - crash:\n  - heal: all\n": ["3:10: error: expected a string, got nothing"],
+    HEAD + "  - crash: n4\n": ["3:12: error: unknown server 'n4' (did you mean 'n3'?)"],
+    HEAD + "  - crash: [n1, 2]\n": ["3:17: error: expected a string, got 2"],
+    HEAD + "  - crash: follower:0\n": [
+        '3:12: error: expected a follower number starting at 1, as in follower:2, got "follower:0"'
+    ],
+    HEAD + "  - crash: {others: n1, x: 2}\n": [
+        "3:25: error: unknown key 'x' in a selector (choose from: others, zone)"
+    ],
+    HEAD + "  - crash: leader\n    as: n1\n": ["4:9: error: the name 'n1' is already in use"],
     HEAD + "  - crash: leader\n    as: Old One\n": [
-        "4:9: error: a name is made of a-z, 0-9, '-' and '_' and begins with a letter, got \"Old One\""
+        "4:9: error: a name must start with a letter and contain only a-z, 0-9, '-', and '_', got \"Old One\""
     ],
-    HEAD + "  - isolate: old\n  - crash: leader\n    as: old\n": [
-        f"3:14: error: no server is called 'old' here {SERVERS}"
-    ],
-    # a mistake in a step that binds a name is reported once, not at every use of the name
+    HEAD + "  - isolate: old\n  - crash: leader\n    as: old\n": [f"3:14: error: unknown server 'old' {SERVERS}"],
+    # An error in a step that binds a name is reported once, not at every use of the name.
     HEAD + "  - crsh: leader\n    as: old\n  - restart: old\n": [
         "3:5: error: unknown step 'crsh' (did you mean 'crash'?)"
     ],
     # conditions
     HEAD + "  - until: {leader: one, comitted: '>= 20'}\n": [
-        "3:26: error: a condition has no 'comitted' (did you mean 'committed'?)"
+        "3:26: error: unknown key 'comitted' in a condition (did you mean 'committed'?)"
     ],
     HEAD + "  - until: {committed: '=> 20'}\n": [
-        '3:24: error: expected a whole number or a comparison such as ">= 20" (>=, <=, ==, !=, >, <), got "=> 20"'
+        '3:24: error: expected an integer or a comparison such as ">= 20" (>=, <=, ==, !=, >, <), got "=> 20"'
     ],
     HEAD + "  - until: {committed: unchanged}\n": [
-        "3:24: error: 'unchanged' belongs to 'throughout', where a step has a beginning to compare with"
+        (
+            "3:24: error: 'unchanged' is only allowed in 'throughout', where it refers to the value at the start of "
+            "the step"
+        )
     ],
-    HEAD + "  - until: {leader: none, not: [n1]}\n": ["3:27: error: 'not' belongs to 'leader: one'"],
-    HEAD + "  - until: {leader: none}\n    as: x\n": ["4:5: error: 'as' needs 'leader: one': whom would it name?"],
-    HEAD + "  - until: {role: leader}\n": ["3:13: error: 'role' needs 'node': whose role?"],
+    HEAD + "  - until: {leader: none, not: [n1]}\n": ["3:27: error: 'not' is only allowed with 'leader: one'"],
+    HEAD + "  - until: {leader: none}\n    as: x\n": [
+        "4:5: error: 'as' binds a name to the leader, so it requires 'leader: one'"
+    ],
+    HEAD + "  - until: {role: leader}\n": ["3:13: error: 'role' requires 'node' to specify a server"],
     HEAD + "  - until: {node: {others: any}, role: leader}\n": [
-        "3:19: error: 'others: any' is drawn by lot at every look; name a server, or bind one with 'as'"
+        (
+            "3:19: error: can't use the random selector 'others: any' in a condition. Specify a server, or bind one "
+            "with 'as'"
+        )
     ],
-    HEAD + "  - until: {converged: false}\n": ["3:24: error: only 'converged: true' can be asked for"],
-    HEAD + "  - until: {acked: present}\n": ["3:13: error: 'acked' needs 'client' here: whose answers?"],
-    HEAD + "  - check: {}\n": ["3:12: error: a condition must say something"],
+    HEAD + "  - until: {converged: false}\n": ["3:24: error: 'converged' only accepts true"],
+    HEAD + "  - until: {acked: present}\n": [
+        "3:13: error: 'acked' requires 'client' in this step, to specify a client group"
+    ],
+    HEAD + "  - check: {}\n": ["3:12: error: a condition must have something to check"],
     HEAD + "  - check: []\n": ["3:12: error: expected 1 to 32 conditions, got 0"],
     # put
     HEAD + "  - put: 0\n": ["3:10: error: must be between 1 and 1000, got 0"],
@@ -120,108 +136,117 @@ BROKEN = {
         "3:10: error: must be between 1 and 1000, got 99999999999999999999999"
     ],
     HEAD + "  - put: {count: 5, clients: 3, keys: 2}\n": ["3:39: error: must be between 3 and 1000, got 2"],
-    HEAD + "  - put: 5\n    wait: false\n    acked: 0\n": ["5:5: error: 'acked' has no meaning with 'wait: false'"],
+    HEAD + "  - put: 5\n    wait: false\n    acked: 0\n": ["5:5: error: 'acked' can't be used with 'wait: false'"],
     # cluster and network
     "name: x\ncluster: {nodes: 12, prevote: yes}\nsteps:\n  - crash: n1\n": [
         "2:18: error: must be between 1 and 9, got 12",
         '2:31: error: expected true or false, got "yes"',
     ],
     "name: x\ncluster: {heartbeat: 1s, election: [500ms, 1s]}\nsteps:\n  - crash: n1\n": [
-        "2:10: error: the heartbeat must be shorter than the shortest election timeout"
+        "2:10: error: the heartbeat interval must be shorter than the minimum election timeout"
     ],
     "name: x\ncluster: {election: [2s, 1s]}\nsteps:\n  - crash: n1\n": [
-        "2:21: error: the first must not be more than the second, got [2s, 1s]"
+        "2:21: error: the minimum must not exceed the maximum, got [2s, 1s]"
     ],
     "name: x\nnetwork: {loss: 150%, dely: 1ms}\nsteps:\n  - crash: n1\n": [
-        '2:17: error: expected a share from 0 to 1, or such as 5%, got "150%"',
-        "2:23: error: 'network' has no 'dely' (did you mean 'delay'?)",
+        '2:17: error: expected a fraction from 0 to 1 or a percentage such as 5%, got "150%"',
+        "2:23: error: unknown key 'dely' in 'network' (did you mean 'delay'?)",
     ],
     "name: x\nnetwork: {delay: {normal: [1ms]}, bandwidth: 20mb}\nsteps:\n  - crash: n1\n": [
         "2:27: error: expected two durations such as [150ms, 300ms], got [1ms]",
-        '2:46: error: expected a bandwidth such as 20mbit (kbit, mbit, gbit a second), got "20mb"',
+        '2:46: error: expected a bandwidth such as 20mbit (units: kbit, mbit, gbit), got "20mb"',
     ],
     "name: x\nnetwork: {delay: {norml: 1ms}}\nsteps:\n  - crash: n1\n": [
-        "2:18: error: 'delay' has one distribution (known: exp, long_tail, normal, uniform), got {norml: 1ms}",
-        "2:19: error: 'delay' has no 'norml' (did you mean 'normal'?)",
+        (
+            "2:18: error: 'delay' requires exactly one distribution (choose from: exp, long_tail, normal, uniform), "
+            "got {norml: 1ms}"
+        ),
+        "2:19: error: unknown key 'norml' in 'delay' (did you mean 'normal'?)",
     ],
     "name: x\nnetwork: {zones: {eu-us: {delay: 1ms}}}\nsteps:\n  - crash: n1\n": [
-        "2:18: error: no server is in a zone: 'cluster.nodes' can be a list such as [{id: n1, zone: eu}]"
+        "2:18: error: no server is assigned to a zone. Set 'cluster.nodes' to a list such as [{id: n1, zone: eu}]"
     ],
     "name: x\ncluster: {nodes: [{id: a, zone: eu}, {id: a, zone: us}, {id: all}]}\nsteps:\n  - crash: a\n": [
-        "2:43: error: 'a' is there twice",
-        '2:62: error: a server\'s name begins with a letter and means nothing else, got "all"',
+        "2:43: error: 'a' is used by more than one server",
+        '2:62: error: a server name must start with a letter and can\'t be a selector keyword, got "all"',
     ],
     "name: x\ncluster: {nodes: [{id: a, zone: eu}, {id: b, zone: us}]}\n"
     "network: {zones: {ue-as: {delay: 1ms}, eu-: {}, ap-eu: {dely: 1ms}}}\nsteps:\n  - crash: a\n": [
-        "3:19: error: 'zones' has no 'ue-as' (did you mean 'eu-us'?)",
-        "3:40: error: 'zones' has no 'eu-' (did you mean 'eu-us'?)",
-        "3:57: error: 'ap-eu' has no 'dely' (did you mean 'delay'?)",
+        "3:19: error: unknown zone pair 'ue-as' (did you mean 'eu-us'?)",
+        "3:40: error: unknown zone pair 'eu-' (did you mean 'eu-us'?)",
+        "3:57: error: unknown key 'dely' in 'ap-eu' (did you mean 'delay'?)",
     ],
     "name: x\ncluster: {nodes: [{id: a, zone: rome}, {id: b, zone: lima}]}\n"
     "network: {zones: {rome-lina: {delay: 1ms}, lima-oslo: {}}}\nsteps:\n  - crash: a\n": [
-        "3:19: error: 'zones' has no 'rome-lina' (did you mean 'rome-lima'?)"
+        "3:19: error: unknown zone pair 'rome-lina' (did you mean 'rome-lima'?)"
     ],
     "name: x\ncluster:\n  leader: b\n  nodes:\n    - {id: a, raft_id: '7', address: a}\n    - {id: b, up: false}\n"
     "    - {id: c, address: 'c:1', voter: false}\n    - {id: d, address: 'c:1'}\nsteps:\n  - crash: a\n": [
-        '3:11: error: the leader must be a server with a vote that is up, got "b"',
-        '5:24: error: in raft protocol 3 an id is a UUID, got "7"',
+        '3:11: error: the leader must be a voter and must be up, got "b"',
+        '5:24: error: a server ID must be a UUID in Raft protocol 3, got "7"',
         "5:38: error: 'a' is not an address: host:port is expected",
-        "8:24: error: 'c:1' is there twice",
+        "8:24: error: 'c:1' is used by more than one server",
     ],
     "name: x\ncluster: {nodes: [{id: a, voter: false}]}\nsteps:\n  - crash: a\n": [
-        "2:18: error: one server at least needs a vote"
+        "2:18: error: at least one server must be a voter"
     ],
     # operators
-    HEAD + "  - change: {n2: voter, n2: remove}\n": ["3:25: error: 'n2' is given twice"],
-    HEAD + "  - partition: [[n1, n2], [n9]]\n": ["3:28: error: no server is called 'n9' here (did you mean 'n3'?)"],
+    HEAD + "  - change: {n2: voter, n2: remove}\n": ["3:25: error: duplicate key 'n2'"],
+    HEAD + "  - partition: [[n1, n2], [n9]]\n": ["3:28: error: unknown server 'n9' (did you mean 'n3'?)"],
     HEAD + "  - partition: circle\n": [
-        "3:16: error: unknown 'circle' (known: bridge, halves, isolate_one, one_way, ring)"
+        "3:16: error: unknown value 'circle' (choose from: bridge, halves, isolate_one, one_way, ring)"
     ],
-    HEAD + "  - join: {ids: [n1]}\n": ["3:18: error: there is a server 'n1' already; it can join again after 'remove'"],
-    HEAD + "  - join: {count: 2, zones: [eu]}\n": ["3:11: error: 'zones' must have one for each of the 2 servers"],
+    HEAD + "  - join: {ids: [n1]}\n": [
+        "3:18: error: server 'n1' already exists and can only rejoin after a 'remove' step"
+    ],
+    HEAD + "  - join: {count: 2, zones: [eu]}\n": [
+        "3:11: error: 'zones' must list one zone per server (expected 2, got 1)"
+    ],
     HEAD + "  - operator: {get: v1/status}\n": [
         '3:21: error: expected a path such as /v1/status/leader, got "v1/status"'
     ],
-    HEAD + "  - operator: {get: '/v1/x?id=${n9}'}\n": [
-        "3:21: error: no server is called 'n9' here (did you mean 'n3'?)"
-    ],
+    HEAD + "  - operator: {get: '/v1/x?id=${n9}'}\n": ["3:21: error: unknown server 'n9' (did you mean 'n3'?)"],
     HEAD + "  - operator: {get: /v1/x, put: /v1/x}\n": [
-        "3:15: error: 'operator' has one of get, put, post, delete, got {get: /v1/x, put: /v1/x}"
+        (
+            "3:15: error: 'operator' requires exactly one method (choose from: get, put, post, delete), got "
+            "{get: /v1/x, put: /v1/x}"
+        )
     ],
-    HEAD + "  - pick: n1\n": ["3:5: error: 'pick' needs 'as': what for?"],
+    HEAD + "  - pick: n1\n": ["3:5: error: 'pick' requires 'as' to name the selected servers"],
     HEAD + "  - readdress: n1\n": [
-        "3:5: error: 'readdress' needs 'cluster: {raft_protocol: 3}': in 2 another address is another server"
+        (
+            "3:5: error: 'readdress' requires 'cluster: {raft_protocol: 3}', because protocol 2 identifies servers "
+            "by address"
+        )
     ],
-    HEAD + "  - peers_json: {node: n1}\n": ["3:17: error: 'voters' is missing"],
+    HEAD + "  - peers_json: {node: n1}\n": ["3:17: error: missing required key 'voters'"],
     # clients
-    CLIENTS + "  - until: {client: ap, acked: 3}\n": [
-        "4:21: error: no clients are called 'ap' here (did you mean 'app'?)"
-    ],
+    CLIENTS + "  - until: {client: ap, acked: 3}\n": ["4:21: error: unknown client group 'ap' (did you mean 'app'?)"],
     CLIENTS + "  - until: {client: app, acked: 3, since: isolate}\n": [
-        "4:43: error: no step before this is a 'isolate' (there is none)"
+        "4:43: error: no earlier step matches 'isolate' (none defined so far)"
     ],
     CLIENTS + "  - run: 1s\n    throughout: {linearizable: true}\n": [
-        "5:18: error: 'linearizable' belongs to 'check' and 'expect'"
+        "5:18: error: 'linearizable' is only allowed in 'check' and 'expect'"
     ],
     CLIENTS + "  - run: 1s\nexpect: {node: n1, applied: leader.aplied}\n": [
-        "5:29: error: a server has no number 'aplied' (did you mean 'applied'?)"
+        "5:29: error: unknown server field 'aplied' (did you mean 'applied'?)"
     ],
     "name: x\nclients: [{name: app, rate: 20, mix: {puts: 1}, retry: yes}]\nsteps:\n  - run: 1s\n": [
-        "2:29: error: expected a rate such as 20/s, at most 10000/s, got 20",
-        "2:39: error: 'mix' has no 'puts' (did you mean 'put'?)",
-        "2:56: error: unknown 'yes' (known: none, same_id)",
+        "2:29: error: expected a rate such as 20/s (maximum 10000/s), got 20",
+        "2:39: error: unknown key 'puts' in 'mix' (did you mean 'put'?)",
+        "2:56: error: unknown value 'yes' (choose from: none, same_id)",
     ],
     # background
     "name: x\nclock: {n1: {drift: fast}}\nsteps:\n  - run: 1s\n": [
-        '2:21: error: expected a drift such as 100ppm or -1%, at most 90%, got "fast"'
+        '2:21: error: expected a drift such as 100ppm or -1% (maximum 90%), got "fast"'
     ],
     "name: x\nbackground: {every: 1s, crash: {node: n1}, pick: pause}\nsteps:\n  - run: 1s\n": [
-        "2:32: error: 'for' is missing",
-        "2:50: error: unknown 'pause' (known: crash)",
+        "2:32: error: missing required key 'for'",
+        "2:50: error: unknown value 'pause' (choose from: crash)",
     ],
     # settings
     "name: x\nsettings: {leader_wat: 1s, max_append_entries: 0, commit_delay: 5}\nsteps:\n  - crash: n1\n": [
-        "2:12: error: 'settings' has no 'leader_wat' (did you mean 'leader_wait'?)",
+        "2:12: error: unknown key 'leader_wat' in 'settings' (did you mean 'leader_wait'?)",
         "2:48: error: must be between 1 and 1099511627776, got 0",
         "2:65: error: a duration needs a unit, such as 150ms or 5s, got 5",
     ],
@@ -230,48 +255,50 @@ BROKEN = {
     ],
     # faults
     HEAD + "  - hold: {kind: apend}\n": [
-        "3:5: error: 'hold' needs 'as': what would 'deliver' speak of?",
-        "3:18: error: unknown 'apend' (did you mean 'append'?)",
+        "3:5: error: 'hold' requires 'as', so that steps such as 'deliver' can refer to it",
+        "3:18: error: unknown value 'apend' (did you mean 'append'?)",
     ],
     HEAD + "  - hold: {}\n    as: stale\n  - deliver: stal\n  - hold: {}\n    as: stale\n": [
-        "5:14: error: no hold is called 'stal' here (did you mean 'stale'?)",
-        "7:9: error: 'stale' means something already",
+        "5:14: error: unknown hold 'stal' (did you mean 'stale'?)",
+        "7:9: error: the name 'stale' is already in use",
     ],
     HEAD + "  - hold: {}\n    as: h\n  - drop: h\n    which: oldest\n": [
-        "6:5: error: 'which' needs 'count': without it all are meant"
+        "6:5: error: 'which' requires 'count', because the step otherwise applies to all held messages"
     ],
-    HEAD + "  - until: {held: h}\n": ["3:19: error: no hold is called 'h' here (there is none)"],
+    HEAD + "  - until: {held: h}\n": ["3:19: error: unknown hold 'h' (none defined so far)"],
     HEAD + "  - link: {from: n1, to: n2}\n": [
-        f"3:11: error: 'link' is either 'cut', or 'clog', or what it is like {LINK}"
+        f"3:11: error: 'link' requires exactly one of 'cut', 'clog', or a set of link properties {LINK}"
     ],
-    HEAD + "  - link: {from: n1, cut: true}\n": ["3:11: error: 'to' is missing"],
+    HEAD + "  - link: {from: n1, cut: true}\n": ["3:11: error: missing required key 'to'"],
     HEAD + "  - partition: [[n1, n2]]\n": [
-        "3:16: error: expected two groups or more, such as [[n1, n2], [n3]], got [[n1, n2]]"
+        "3:16: error: expected at least two groups, such as [[n1, n2], [n3]], got [[n1, n2]]"
     ],
     HEAD + "  - disk: {node: n1, stal: 3s}\n": [
-        f"3:11: error: 'disk' has one fault {DISK}, got {{node: n1, stal: 3s}}",
-        "3:22: error: 'disk' has no 'stal' (did you mean 'stall'?)",
+        f"3:11: error: 'disk' requires exactly one fault {DISK}, got {{node: n1, stal: 3s}}",
+        "3:22: error: unknown key 'stal' in 'disk' (did you mean 'stall'?)",
     ],
-    HEAD + "  - disk: {node: n1, fail: syn}\n": ["3:28: error: unknown 'syn' (did you mean 'sync'?)"],
-    HEAD + "  - disk: {node: n1, mend: false}\n": ["3:28: error: only 'true' has a meaning here"],
-    HEAD + "  - clock: {node: n1}\n": ["3:12: error: 'clock' needs 'rate' or 'jump', got {node: n1}"],
+    HEAD + "  - disk: {node: n1, fail: syn}\n": ["3:28: error: unknown value 'syn' (did you mean 'sync'?)"],
+    HEAD + "  - disk: {node: n1, mend: false}\n": ["3:28: error: this key only accepts true"],
+    HEAD + "  - clock: {node: n1}\n": ["3:12: error: 'clock' requires 'rate' or 'jump', got {node: n1}"],
     HEAD + "  - clock: {node: n1, rate: 0}\n": ["3:29: error: expected a number between 0.001 and 1000, got 0"],
-    HEAD + "  - slow: {node: n1}\n": ["3:11: error: 'apply' is missing"],
-    HEAD + "  - get: 5\n": ["3:10: error: expected a variable, as in 'get: x', or {count: 10, every: 1s}, got 5"],
-    # several mistakes, in the order of the file
+    HEAD + "  - slow: {node: n1}\n": ["3:11: error: missing required key 'apply'"],
+    HEAD + "  - get: 5\n": [
+        "3:10: error: expected a variable, as in 'get: x', or a mapping such as {count: 10, every: 1s}, got 5"
+    ],
+    # multiple errors, reported in file order
     HEAD + "  - crash: ld\n  - run: 5\n  - kill: n1\nexpect: {node: nn, role: folower}\n": [
-        "3:12: error: no server is called 'ld' here (did you mean 'leader'?)",
+        "3:12: error: unknown server 'ld' (did you mean 'leader'?)",
         "4:10: error: a duration needs a unit, such as 150ms or 5s, got 5",
         "5:5: error: unknown step 'kill' (did you mean 'crash'?)",
-        "6:16: error: no server is called 'nn' here (did you mean 'n3'?)",
-        "6:26: error: unknown 'folower' (did you mean 'follower'?)",
+        "6:16: error: unknown server 'nn' (did you mean 'n3'?)",
+        "6:26: error: unknown value 'folower' (did you mean 'follower'?)",
     ],
 }
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("text", "problems"), BROKEN.items())
-def test_every_mistake_is_reported_with_its_place(
+def test_every_error_is_reported_with_its_position(
     text: str, problems: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file = tmp_path / "broken.yaml"
@@ -285,22 +312,22 @@ def test_every_mistake_is_reported_with_its_place(
     assert err.endswith("nothing was run\n")
 
 
-def test_files_that_cannot_be_read(tmp_path: Path) -> None:
+def test_unreadable_files(tmp_path: Path) -> None:
     large = tmp_path / "large.yaml"
     large.write_text("#" * (MAX_BYTES + 1))
     binary = tmp_path / "binary.yaml"
     binary.write_bytes(b"name: \xff")
     for path, reason in [
-        (tmp_path / "none.yaml", "cannot be read: No such file or directory"),
-        (tmp_path, "cannot be read: Is a directory"),
+        (tmp_path / "none.yaml", "can't read the file: No such file or directory"),
+        (tmp_path, "can't read the file: Is a directory"),
         (large, "larger than 256 KiB"),
-        (binary, "not UTF-8 text: invalid start byte at byte 6"),
+        (binary, "invalid UTF-8: invalid start byte at byte 6"),
     ]:
         with pytest.raises(BadScenario, match=reason):
             load(str(path))
 
 
-def test_characters_that_look_like_others_are_named_where_they_are() -> None:
+def test_lookalike_characters_are_reported_with_their_position() -> None:
     for text, problem in {
         "name: a\ncluster:\n  nodes:\u00a03\nsteps: []\n": "a.yaml:3:3: error: there is a special space, U+00A0",
         "name: a\ncluster:\n  nodes:\u00a03\n  acl: true\n": "a.yaml:3:1: error: not YAML: there is a special space",
@@ -391,7 +418,7 @@ def test_networks_zones_and_settings() -> None:
     assert only_simulated(scenario) == ["settings.stickiness"]
 
 
-def test_latencies_of_a_zone_to_which_servers_are_added_later() -> None:
+def test_latencies_can_be_set_for_a_zone_that_gets_servers_later() -> None:
     scenario = parse(
         "name: move\ncluster: {nodes: [{id: a, zone: rome}]}\n"
         "network: {zones: {lima-lima: {delay: 1ms}, rome-lima: {delay: 90ms}}}\nsteps:\n  - crash: a\n",
@@ -407,12 +434,12 @@ def test_latencies_of_a_zone_to_which_servers_are_added_later() -> None:
 
 
 def test_every_setting_has_exactly_one_key() -> None:
-    of_core, of_node = ({field.name for field in fields(of)} for of in (Settings, NodeSettings))
-    assert {name for _, name, _ in SETTINGS.values()} == (of_core | of_node) - set(EXCLUDED_FIELDS)
-    assert len(SETTINGS) == len(of_core | of_node) - len(EXCLUDED_FIELDS)
+    raft_fields, node_fields = ({field.name for field in fields(cls)} for cls in (Settings, NodeSettings))
+    assert {name for _, name, _ in SETTINGS.values()} == (raft_fields | node_fields) - set(EXCLUDED_FIELDS)
+    assert len(SETTINGS) == len(raft_fields | node_fields) - len(EXCLUDED_FIELDS)
 
 
-def test_yes_and_no_are_text() -> None:
-    """In YAML 1.2 `no` and `on` are text, so servers and names may be called so."""
+def test_yes_and_no_are_strings() -> None:
+    """In YAML 1.2, `no` and `on` are strings, so they can be used as names."""
     scenario = parse("name: 'no'\nsteps:\n  - crash: leader\n    as: on\n  - restart: on\n", "x")
     assert scenario.name == "no"

@@ -1,4 +1,4 @@
-"""`raftsim schema scenario`: the schema accepts and refuses the same files as the reader."""
+"""The schema from `raftsim schema scenario` accepts and rejects the same files as the parser."""
 
 from __future__ import annotations
 
@@ -23,34 +23,36 @@ from tests.scenario.steps.test_final_checks import CLIENTS
 FOLDER = Path(__file__).parents[3] / "scenarios"
 VALIDATOR = Draft202012Validator(schema())
 
-# Mistakes that only the reader finds: in names and their order, in keys that depend on each other, and in limits of
-# numbers.
-READER_ALONE = (
-    "is called",
-    "JSON has no such number",
-    "means something already",
-    "can join again after",
+# Errors that only the parser detects: undefined or reused names, dependencies between keys, and numeric limits.
+PARSER_ONLY = (
+    "unknown server '",
+    "JSON can't represent",
+    "is already in use",
+    "can only rejoin after",
     "needs",
-    "belongs to",
-    "has no meaning with",
-    "at every look",
-    "given twice",
-    "is there twice",
+    "requires",
+    "must be a voter",
+    "must have at least one step",
+    "unknown hold",
+    "is only allowed",
+    "can't be used with",
+    "random selector",
+    "duplicate key",
+    "is used by more than one server",
     "must be between",
-    "must be more than",
-    "must not be more than",
+    "must be greater than",
+    "must not exceed",
     "must be shorter",
     "exclude each other",
-    "is in a zone",
+    "is assigned to a zone",
     "expected a number",
-    "has one",
-    "is either",
-    "means nothing else",
-    "'zones' has no",
-    "one for each",
-    "are called",
-    "no step before",
-    "an id is a UUID",
+    "expected a follower number",
+    "selector keyword",
+    "unknown zone pair",
+    "one zone per server",
+    "unknown client group",
+    "no earlier step",
+    "must be a UUID",
     "is not an address",
     "the leader must be",
 )
@@ -60,7 +62,7 @@ def document(text: str) -> Any:
     return YAML(typ="safe", pure=True).load(text)
 
 
-def complaints(text: str) -> list[str]:
+def schema_errors(text: str) -> list[str]:
     return [error.message[:200] for error in VALIDATOR.iter_errors(document(text))]
 
 
@@ -74,32 +76,32 @@ def test_the_command_prints_a_valid_json_schema(capsys: pytest.CaptureFixture[st
 @pytest.mark.slow
 @pytest.mark.parametrize("path", sorted(FOLDER.glob("*.yaml")), ids=lambda path: path.stem)
 def test_every_bundled_scenario_is_valid(path: Path) -> None:
-    assert not complaints(path.read_text())
+    assert not schema_errors(path.read_text())
 
 
 @pytest.mark.parametrize(
     "text", [VARIED, CLIENTS, *(STORM % fault for fault in FAULTS.values() if "every" not in fault)]
 )
-def test_files_that_the_reader_accepts_are_valid(text: str) -> None:
-    assert not complaints(text)
+def test_files_that_the_parser_accepts_are_valid(text: str) -> None:
+    assert not schema_errors(text)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("text", "problems"), BROKEN.items())
-def test_mistakes_that_a_schema_can_express_are_not_valid(text: str, problems: list[str]) -> None:
+def test_the_schema_rejects_every_error_it_can_express(text: str, problems: list[str]) -> None:
     try:
         document(text)
     except (YAMLError, ValueError):
         return
-    if not all(any(word in problem for word in READER_ALONE) for problem in problems):
-        assert complaints(text), problems
+    if not all(any(word in problem for word in PARSER_ONLY) for problem in problems):
+        assert schema_errors(text), problems
 
 
 @pytest.mark.parametrize("link", ["bandwidth: true", "queue_bytes: soon", "reorder: 1"])
-def test_a_link_that_the_reader_refuses_is_not_valid_in_any_place(link: str) -> None:
+def test_invalid_link_properties_are_rejected_in_steps_and_in_network(link: str) -> None:
     step = f"name: x\nsteps: [{{link: {{from: n1, to: n2, {link}}}}}]\n"
     network = f"name: x\nnetwork: {{{link}}}\nsteps: [{{run: 1s}}]\n"
     for text in (step, network):
         with pytest.raises(BadScenario):
             parse(text, "x.yaml")
-        assert complaints(text)
+        assert schema_errors(text)

@@ -30,23 +30,26 @@ def test_varying_values_are_drawn_once_for_each_seed_and_printed() -> None:
     assert {dict(each)["wait"] for each in seen} == {"1s", "2s"}
     assert {int(dict(each)["count"]) for each in seen} <= set(range(1, 10))
     assert {dict(each)["part"].count(",") + 1 for each in seen} == {2, 3}
-    report, told = ends(VARIED)
+    report, output = ends(VARIED)
     assert report.verdict == PASS, report.reason
     loss = dict(drawn(scenario, 7).varies)["loss"]
-    assert f"vary loss = {loss}" in told
+    assert f"vary loss = {loss}" in output
     assert drawn(scenario, 7).network.model.loss == pytest.approx(float(loss.removesuffix("%")) / 100)
 
 
 @pytest.mark.parametrize(
     ("change", "problem"),
     [
-        (("$loss", "$los"), "7:17: error: 'vary' has no 'los' (did you mean 'loss'?)"),
+        (("$loss", "$los"), "7:17: error: 'los' isn't defined in 'vary' (did you mean 'loss'?)"),
         (("choose: [1s, 2s]", "choose: [1s, 2]"), "11:10: error: a duration needs a unit, such as 150ms or 5s, got 2"),
-        (("[0, 5%]", "[5%, 0]"), "3:19: error: the first must not be more than the second, got [5%, 0]"),
-        (("[0, 5%]", "[1ms, 5%]"), "3:19: error: expected two amounts of one unit, such as [1ms, 5ms], got [1ms, 5%]"),
+        (("[0, 5%]", "[5%, 0]"), "3:19: error: the minimum must not exceed the maximum, got [5%, 0]"),
+        (
+            ("[0, 5%]", "[1ms, 5%]"),
+            "3:19: error: expected two values with the same unit, such as [1ms, 5ms], got [1ms, 5%]",
+        ),
         (("[1, 9]", "[0, 9]"), "10:10: error: must be between 1 and 1000, got 0"),
-        (("network", "cluster: {nodes: $count}\nnetwork"), "7:18: error: who the servers are does not vary"),
-        (("at_least", "atleast"), "6:43: error: a value that varies has no 'atleast' (did you mean 'at_least'?)"),
+        (("network", "cluster: {nodes: $count}\nnetwork"), "7:18: error: variables can't be used in 'nodes' or 'vary'"),
+        (("at_least", "atleast"), "6:43: error: unknown key 'atleast' in a 'vary' entry (did you mean 'at_least'?)"),
     ],
 )
 def test_a_file_is_checked_with_every_extreme_value(change: tuple[str, str], problem: str) -> None:
@@ -55,11 +58,11 @@ def test_a_file_is_checked_with_every_extreme_value(change: tuple[str, str], pro
     assert bad.value.lines() == [f"x.yaml:{problem}"]
 
 
-def test_all_mistakes_are_reported_beside_an_unknown_name() -> None:
+def test_an_unknown_variable_does_not_hide_other_errors() -> None:
     with pytest.raises(BadScenario) as bad:
         parse(VARIED.replace("$loss", "$los").replace("$wait", "$wat") + "expect: {leader: on}\n", "x.yaml")
     assert [line.partition("error: ")[2] for line in bad.value.lines()][:2] == [
-        "'vary' has no 'los' (did you mean 'loss'?)",
-        "'vary' has no 'wat' (did you mean 'wait'?)",
+        "'los' isn't defined in 'vary' (did you mean 'loss'?)",
+        "'wat' isn't defined in 'vary' (did you mean 'wait'?)",
     ]
     assert len(bad.value.lines()) == 3

@@ -168,12 +168,12 @@ SLOW_DISK = "disk: {node: all, slow: 9}"
 @pytest.mark.parametrize(
     ("steps", "unfelt"),
     [
-        ([LOSS, "run: 2s", LOSS], "it changes nothing"),
-        (["isolate: n1", "link: {from: n1, to: all, loss: 50%}"], "it changes nothing"),
-        (["link: {from: all, to: all, loss: 0%}"], "it changes nothing"),
-        ([SLOW_DISK, "put: 3", SLOW_DISK], "it changes nothing"),
-        (["disk: {node: n1, lie: true}", "put: 3", "disk: {node: n1, lie: true}"], "it changes nothing"),
-        (["slow: {node: n1, apply: 1ms}", "put: 3", "slow: {node: n1, apply: 1ms}"], "it changes nothing"),
+        ([LOSS, "run: 2s", LOSS], "it didn't change anything"),
+        (["isolate: n1", "link: {from: n1, to: all, loss: 50%}"], "it didn't change anything"),
+        (["link: {from: all, to: all, loss: 0%}"], "it didn't change anything"),
+        ([SLOW_DISK, "put: 3", SLOW_DISK], "it didn't change anything"),
+        (["disk: {node: n1, lie: true}", "put: 3", "disk: {node: n1, lie: true}"], "it didn't change anything"),
+        (["slow: {node: n1, apply: 1ms}", "put: 3", "slow: {node: n1, apply: 1ms}"], "it didn't change anything"),
         # Followers send nothing to each other, and the other links had this loss.
         (["link: {from: first, to: all, loss: 9%}", "link: {from: all, to: follower:1, loss: 9%}"], "no message felt"),
         # The first step is replaced before anything feels it.
@@ -181,7 +181,10 @@ SLOW_DISK = "disk: {node: all, slow: 9}"
         (["link: {from: n1, to: all, loss: 50%}", "isolate: n1"], "50%}: no message felt it"),
         ([SLOW_DISK, "disk: {node: all, slow: 5}"], "9}: n1 did not feel it"),
         (["disk: {node: n1, stall: 1s}", "disk: {node: n1, stall: 2s}"], "1s}: n1 did not feel it"),
-        ([f"disk: {{node: follower:1, stall: {t}}}\n  - put: 1" for t in ("forever", "1s")], "it changes nothing"),
+        (
+            [f"disk: {{node: follower:1, stall: {t}}}\n  - put: 1" for t in ("forever", "1s")],
+            "it didn't change anything",
+        ),
         (["clock: {node: n1, rate: 1.1}", "clock: {node: n1, rate: 1.2}"], "1.1}: n1 did not look at it"),
         # Each of these steps has an effect.
         ([LOSS, "run: 2s", "link: {from: all, to: all, loss: 5%}", "run: 2s", LOSS], ""),
@@ -290,7 +293,7 @@ def test_faults_of_simulated_disks_are_refused_live(
     file.write_text(f"{HEAD}  - disk: {{node: first, {fault}}}\n")
     assert main(["run", str(file), "-live"]) == 2
     named = f"disk: {fault.partition(':')[0]}"
-    assert f"{named} cannot be done with -live, only in virtual time" in capsys.readouterr().err
+    assert f"-live doesn't support {named} (virtual time only)" in capsys.readouterr().err
 
 
 def test_a_hold_with_a_limit_needs_one_receiver_live() -> None:
@@ -298,4 +301,4 @@ def test_a_hold_with_a_limit_needs_one_receiver_live() -> None:
         return only_simulated(parse(f"{HEAD}  - hold: {{limit: 3{to}}}\n    as: h\n", "x"))
 
     assert needs(", to: n1") == []
-    assert needs("") == needs(", to: all") == ["hold: a limit without one server in 'to'"]
+    assert needs("") == needs(", to: all") == ["hold: 'limit' without a single server in 'to'"]

@@ -130,7 +130,7 @@ def test_servers_get_the_addresses_of_others() -> None:
     assert report.verdict == PASS, report.reason
     taken = play_simulated(parse(f"{MOVED}  - readdress: {{n1: n2.address}}\n", "x"), 7, print)
     assert (taken.verdict, taken.reason) == (INVALID, "readdress [n1]: n2 runs at 127.0.0.1:4657")
-    with pytest.raises(BadScenario, match=r"expected the address of a server, as in n2\.address"):
+    with pytest.raises(BadScenario, match=r"expected a server address such as n2\.address"):
         parse(f"{MOVED}  - readdress: {{n1: n2}}\n", "x")
 
 
@@ -211,7 +211,7 @@ def test_a_server_that_is_no_member_waits_for_a_change() -> None:
     start, end = "  - join: {ids: [n4], member: false}\n  - run: 2s\n", "  - promote: n4\n    retry: 2s\n"
     assert ends(f"{start}  - change: {{n4: non-voter}}\n{end}").verdict == PASS
     assert "is not a non-voter yet" in ends(start + end).reason
-    with pytest.raises(BadScenario, match="no member cannot be a voter"):
+    with pytest.raises(BadScenario, match="can't be combined with 'member: false'"):
         parse(HEAD + "  - join: {count: 1, member: false, voter: true}\n", "x")
 
 
@@ -221,7 +221,7 @@ def test_a_removed_server_joins_again() -> None:
     assert "n3 cannot join: it is a member" in ends(f"  - remove: n2\n{again}").reason
     assert "keeps its zone" in ends("  - remove: n3\n  - join: {ids: [n3], zones: [eu]}\n").reason
     for steps, message in (
-        (again, "there is a server 'n3' already"),
+        (again, "server 'n3' already exists"),
         ("  - remove: n3\n  - join: {ids: [n3, n3]}\n", "twice"),
     ):
         with pytest.raises(BadScenario, match=message):
@@ -279,7 +279,7 @@ expect: {acked: present}
     assert report.verdict == PASS, report.reason
     lost = steps.replace("  - restore: backup\n", "  - operator: {put: /v1/operator/snapshot}\n    status: 500\n")
     assert ends(lost).verdict == PASS
-    with pytest.raises(BadScenario, match="no snapshot is called 'backup' here"):
+    with pytest.raises(BadScenario, match="unknown snapshot 'backup'"):
         parse(HEAD + "  - restore: backup\n", "x")
 
 
@@ -313,7 +313,7 @@ def test_one_of_several_named_servers_is_selected() -> None:
 """
     assert ends(steps).verdict == PASS, ends(steps).reason
     assert "'two.2' finds no such server" in ends("  - pick: [n1, n3]\n    as: two\n  - crash: two.2\n").reason
-    with pytest.raises(BadScenario, match=r"no server is called 'one\.1' here"):
+    with pytest.raises(BadScenario, match=r"unknown server 'one\.1'"):
         parse(HEAD + "  - crash: one.1\n", "x")
 
 
@@ -330,7 +330,7 @@ def test_steps_are_repeated() -> None:
 def test_expected_bodies_refer_to_servers() -> None:
     peers = "  - pick: n2\n    as: x\n  - operator: {get: /v1/operator/raft/configuration}\n    body: "
     assert ends(peers + '{Servers: [{Address: "${x.address}", ID: "${x}"}]}\n').verdict == PASS
-    with pytest.raises(BadScenario, match="no server is called 'y'"):
+    with pytest.raises(BadScenario, match="unknown server 'y'"):
         parse(HEAD + peers + '{Servers: [{ID: "${y}"}]}\n', "x")
 
 

@@ -65,8 +65,8 @@ def test_variables_with_a_name(steps: str, verdict: str) -> None:
     [
         ("say: ''", "expected 1 to 400 characters, got 0"),
         (f"ask: {'a' * 401}", "expected 1 to 400 characters, got 401"),
-        ("note: [a]", "expected text, got [a]"),
-        ("put: x", 'expected a whole number, got "x"'),
+        ("note: [a]", "expected a string, got [a]"),
+        ("put: x", 'expected an integer, got "x"'),
         ("get: what is it", "expected a variable, as in 'get: x'"),
     ],
 )
