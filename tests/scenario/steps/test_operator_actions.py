@@ -222,7 +222,7 @@ def test_a_removed_server_joins_again() -> None:
     assert "keeps its zone" in ends("  - remove: n3\n  - join: {ids: [n3], zones: [eu]}\n").reason
     for steps, message in (
         (again, "server 'n3' already exists"),
-        ("  - remove: n3\n  - join: {ids: [n3, n3]}\n", "twice"),
+        ("  - remove: n3\n  - join: {ids: [n3, n3]}\n", "more than once"),
     ):
         with pytest.raises(BadScenario, match=message):
             parse(HEAD + steps, "x")
