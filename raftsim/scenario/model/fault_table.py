@@ -121,8 +121,8 @@ class FaultTable:
     def adds_nothing(self, fault: Fault) -> bool:
         """Return whether earlier faults with the same `report` have already cut all of this fault's links.
 
-        Such a cut is redundant, because steps always heal all links together. Isolating a server after all the others is
-        an exception, because it also separates that server from any that join later.
+        Such a cut is redundant, because steps always heal all links together. Isolating a server after all the others
+        is an exception, because it also separates that server from any that join later.
         """
         earlier = [row for row in self.of("links") if row.changes is None and row.report == fault.report]
         if fault.server:
