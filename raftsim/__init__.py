@@ -6,5 +6,5 @@ from raftsim.moved_modules import MOVED, MovedModules
 
 __version__ = "0.3.0.dev2"
 
-if __name__ == "raftsim":  # and no copy of it (bughunt/mutants/run_with_mutant.py)
+if __name__ == "raftsim":  # skip this in copies of the package (bughunt/mutants/run_with_mutant.py)
     sys.meta_path.append(MovedModules(MOVED))

@@ -1,4 +1,4 @@
-"""`python -m raftsim` is the command line."""
+"""Run the command-line interface with `python -m raftsim`."""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
-"""Documented module names from earlier releases: importing one gives the module at its new place.
+"""Keep documented import paths from earlier releases working.
 
-The same module object, so that classes are equal whichever name a program imports. raftsim itself uses new names only.
-docs/reference/compatibility.md says which names are kept.
+Importing an old name returns the same module object as the new name, so classes are identical no matter which name a
+program uses. raftsim itself only uses the new names. docs/reference/compatibility.md describes which names are
+supported.
 """
 
 from __future__ import annotations
@@ -24,7 +25,10 @@ MOVED: Final[dict[str, str]] = {  # old name: new name
 
 
 class MovedModules:
-    """An import hook for the end of `sys.meta_path`, where Python asks only for names that it finds nowhere else."""
+    """An import hook that redirects old module names to new ones.
+
+    It belongs at the end of `sys.meta_path`, so that Python only consults it for names that it can't find elsewhere.
+    """
 
     def __init__(self, moved: dict[str, str]) -> None:
         self._moved = moved
@@ -35,11 +39,11 @@ class MovedModules:
         if fullname in self._moved:
             return ModuleSpec(fullname, self)  # type: ignore[arg-type]  # importlib.abc.Loader is slow to import
         if any(old.startswith(f"{fullname}.") for old in self._moved):
-            return ModuleSpec(fullname, None, is_package=True)  # the old package, empty
+            return ModuleSpec(fullname, None, is_package=True)  # an empty stand-in for the old package
         return None
 
     def create_module(self, _spec: ModuleSpec) -> None:
-        """Python's own way: `exec_module` replaces this module."""
+        """Let Python create a default module, which `exec_module` then replaces."""
 
     def exec_module(self, module: ModuleType) -> None:
         sys.modules[module.__name__] = import_module(self._moved[module.__name__])

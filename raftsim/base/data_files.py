@@ -1,4 +1,4 @@
-"""Finds the folders `scenarios` and `docs`, which are installed with raftsim."""
+"""Locate the `scenarios` and `docs` directories that are installed with raftsim."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from pathlib import Path
 
 
 def shipped(folder: str) -> Path:
-    """The path of a folder: inside the installed package, or beside the package in a checkout."""
+    """Return the path of a bundled directory, which is inside the installed package or next to it in a checkout."""
     package = Path(__file__).parents[1]
     installed = package / "data" / folder
     return installed if installed.is_dir() else package.parent / folder

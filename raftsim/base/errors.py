@@ -1,4 +1,4 @@
-"""Errors that end a command or reject a user's action, with a message for the user."""
+"""User-facing errors that abort a command or reject an action."""
 
 from __future__ import annotations
 
@@ -6,11 +6,14 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final
 
-BAD_INPUT: Final = 2  # the exit code of wrong usage and bad files, in commands whose code 1 is a finding
+BAD_INPUT: Final = 2  # the exit code for usage errors and bad files, in commands where 1 means a problem was found
 
 
 class Failure(Exception):
-    """Ends a command with an error. `message` goes to stderr as it is, `hint` follows on a terminal only."""
+    """Raised to abort a command with an error.
+
+    `message` is printed to stderr verbatim. `hint` is printed after it, but only on a terminal.
+    """
 
     def __init__(self, message: str, hint: str = "", code: int = 1) -> None:
         super().__init__(message)
@@ -21,7 +24,10 @@ class Failure(Exception):
 
 @contextmanager
 def failing(kind: type[Exception], prefix: str = "", *, code: int = 1) -> Iterator[None]:
-    """Turn an error of this kind into the failure of the command: `<prefix>: <error>`, or the error alone."""
+    """Convert exceptions of type `kind` into a Failure.
+
+    The message is `<prefix>: <error>`, or just the error if there's no prefix.
+    """
     try:
         yield
     except kind as error:
@@ -29,4 +35,4 @@ def failing(kind: type[Exception], prefix: str = "", *, code: int = 1) -> Iterat
 
 
 class Refused(Exception):
-    """The step was refused. The message gives the reason."""
+    """Raised when a step is rejected. The message explains why."""

@@ -1,4 +1,4 @@
-"""Creates files that only their owner can read."""
+"""Create files that only their owner can read."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from contextlib import contextmanager
 
 @contextmanager
 def owner_only() -> Iterator[None]:
-    """Files that are created inside this block have secrets: only their owner can read them."""
+    """Make files created inside this block readable only by their owner. Use this for files that contain secrets."""
     before = os.umask(0o077)
     try:
         yield

@@ -1,7 +1,8 @@
-"""The differences between Linux, macOS and Windows, with a function for each.
+"""Wrappers for the differences between Linux, macOS, and Windows.
 
-Windows runs simulations and clients, but no real servers. Code that needs Unix takes its names from here, as in
-`system.SIGKILL`: on Windows they raise an OSError that names the way out. `tests/systems/` imitates both systems.
+Windows can run simulations and clients, but not live servers. Unix-only code should get its names from this module, as
+in `system.SIGKILL`. On Windows, accessing one of these names raises an OSError that explains the workaround.
+`tests/systems/` emulates both macOS and Windows.
 """
 # mypy: implicit-reexport, no-warn-unreachable
 # ruff: noqa: F401 - other modules use these imports
@@ -23,8 +24,8 @@ IS_WINDOWS: Final = sys.platform == "win32"
 NEEDS_UNIX: Final = "this needs Linux or macOS: on Windows, run raftsim in WSL 2"
 NO_SERVERS: Final = "real servers need Linux or macOS: on Windows, run raftsim in WSL 2"
 
-if sys.platform == "win32" or sys.platform == "emscripten":  # the second is Python in a browser
-    ENDING_SIGNALS: tuple[int, ...] = (2, 15)  # SIGINT and SIGTERM, without the import of `signal` in a browser
+if sys.platform == "win32" or sys.platform == "emscripten":  # emscripten is Python in a browser
+    ENDING_SIGNALS: tuple[int, ...] = (2, 15)  # SIGINT and SIGTERM, without importing `signal` in a browser
     resource: Any
 
     def __getattr__(name: str) -> Any:
@@ -41,28 +42,31 @@ else:
 
     ENDING_SIGNALS: tuple[int, ...] = (SIGINT, SIGTERM, SIGHUP)
 
-POLLIN: Final = 1  # of `poll`, on every system that has it
+POLLIN: Final = 1  # `poll` flags, which are the same on every system that has it
 POLLOUT: Final = 4
 POLLERR: Final = 8
-SIOCGIFADDR: Final = 0x8915 if IS_LINUX else 0xC0206921  # of `ioctl`: netdevice(7)
+SIOCGIFADDR: Final = 0x8915 if IS_LINUX else 0xC0206921  # `ioctl` requests; see netdevice(7)
 SIOCGIFFLAGS: Final = 0x8913 if IS_LINUX else 0xC0206911
 _PR_SET_PDEATHSIG: Final = 1
 _PARENT_POLL_S: Final = 0.1
 _PROC_PIDTBSDINFO: Final = 3  # macOS: <sys/proc_info.h>
-_BSD_INFO: Final = struct.Struct("=4xI112xQQ")  # of its `struct proc_bsdinfo`: the status, and the start in s and µs
+_BSD_INFO: Final = struct.Struct("=4xI112xQQ")  # from `struct proc_bsdinfo`: the status, and the start time (s, µs)
 _SSTOP: Final = 4  # macOS: <sys/proc.h>
 _FILES_OF_ANY_MAC: Final = 10_240
 
 
 def sync(fd: int, *, data_only: bool = False) -> None:
-    """Make a file or the names in a directory durable. `data_only`: the times of the file may be lost."""
+    """Make a file's contents or a directory's entries durable.
+
+    If `data_only` is true, the file's timestamps may be lost.
+    """
     if sys.platform == "darwin":
         try:
-            fcntl.fcntl(fd, fcntl.F_FULLFSYNC)  # `fsync` leaves the data in the cache of the disk there
+            fcntl.fcntl(fd, fcntl.F_FULLFSYNC)  # on macOS, `fsync` leaves the data in the disk's cache
         except OSError as error:
             if error.errno not in (errno.ENOTSUP, errno.EINVAL, errno.ENOTTY):
-                raise  # a second try could succeed although the data is lost
-            os.fsync(fd)  # the file system has nothing better, as those of networks
+                raise  # a retry could succeed even though the data has been lost
+            os.fsync(fd)  # some file systems, such as network mounts, don't support anything stronger
     elif sys.platform == "linux" and data_only:
         os.fdatasync(fd)
     else:
@@ -70,15 +74,18 @@ def sync(fd: int, *, data_only: bool = False) -> None:
 
 
 class ProcessInfo(NamedTuple):
-    started: int  # on Linux in clock ticks since the machine started, on macOS in microseconds since 1970
+    started: int  # clock ticks since boot on Linux, and microseconds since the Unix epoch on macOS
     is_paused: bool
     has_ended: bool
 
 
 def process_info(pid: int) -> ProcessInfo | None:
-    """None if there is no such process. macOS also knows none that has ended and waits for its parent."""
+    """Return information about a process, or None if it doesn't exist.
+
+    On macOS, this also returns None for a process that has exited but hasn't been reaped by its parent.
+    """
     if sys.platform == "darwin":
-        import ctypes  # takes milliseconds, which most commands save
+        import ctypes  # imported lazily, which saves most commands a few milliseconds
 
         info = ctypes.create_string_buffer(_BSD_INFO.size)
         if ctypes.CDLL(None).proc_pidinfo(pid, _PROC_PIDTBSDINFO, ctypes.c_uint64(0), info, len(info)) != len(info):
@@ -87,21 +94,25 @@ def process_info(pid: int) -> ProcessInfo | None:
         return ProcessInfo(seconds * 1_000_000 + microseconds, is_paused=status == _SSTOP, has_ended=False)
     try:
         with open(f"/proc/{pid}/stat", "rb") as file:
-            fields = file.read().rpartition(b")")[2].split()  # the name before them can hold any characters
+            # The process name before these fields can contain anything.
+            fields = file.read().rpartition(b")")[2].split()
     except OSError:
         return None
-    # The first thread of a killed process can end before the others: a zombie with threads still holds its files.
+    # A killed process's main thread can exit before its other threads. A zombie with threads still has its files open.
     state = fields[0]
     threads = int(fields[17])
     return ProcessInfo(int(fields[19]), is_paused=state in b"Tt", has_ended=state in b"ZX" and threads <= 1)
 
 
 def send_signal(pid: int, number: int, is_right: Callable[[], bool]) -> bool:
-    """Signal a process if `is_right()` confirms that it still has this pid. Raises ProcessLookupError.
+    """Signal a process if `is_target()` confirms that `pid` still refers to it, and return whether it was signaled.
 
-    The kernel can reuse a pid between the check and the signal. A pidfd would prevent that, but old kernels have none,
-    and the Pythons of conda and uv lack the functions for them. So Linux itself signals the owner of a file (F_SETOWN),
-    which stays the same process when its pid is reused. macOS has neither way.
+    Raises ProcessLookupError if the process doesn't exist.
+
+    The kernel can reuse a PID between the check and the signal. A pidfd would prevent that, but old kernels don't
+    support pidfds, and the conda and uv builds of Python lack the functions for them. Instead, on Linux, this makes the
+    process the owner of a pipe (F_SETOWN) and has the kernel signal the owner. Ownership stays with the original
+    process even if its PID is reused. macOS supports neither approach.
     """
     if sys.platform == "linux":
         reader, writer = os.pipe()
@@ -110,7 +121,7 @@ def send_signal(pid: int, number: int, is_right: Callable[[], bool]) -> bool:
             if right := is_right():
                 fcntl.fcntl(reader, fcntl.F_SETSIG, number)
                 fcntl.fcntl(reader, fcntl.F_SETFL, os.O_ASYNC)
-                os.write(writer, b"\n")  # now the kernel sends the signal
+                os.write(writer, b"\n")  # this makes the kernel send the signal
         finally:
             os.close(reader)
             os.close(writer)
@@ -120,19 +131,19 @@ def send_signal(pid: int, number: int, is_right: Callable[[], bool]) -> bool:
 
 
 def signal_group(leader: int, number: int) -> None:
-    """Signal a process group, unless it has ended."""
+    """Signal a process group. Do nothing if it has already exited."""
     if sys.platform != "win32":
-        with suppress(ProcessLookupError, PermissionError):  # macOS raises the second for a group of zombies
+        with suppress(ProcessLookupError, PermissionError):  # macOS raises PermissionError for a group of zombies
             os.killpg(leader, number)
 
 
 def die_with_parent() -> bool:
-    """End this process at once when its parent ends. False: not supported."""
+    """Make this process exit as soon as its parent does. Returns False if that isn't supported."""
     if sys.platform == "linux":
         import ctypes
 
         return bool(ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) == 0)
-    if not IS_WINDOWS:  # there the pid of the parent stays the same after its end
+    if not IS_WINDOWS:  # on Windows, the parent PID doesn't change when the parent exits
         Thread(target=_end_after, args=(os.getppid(),), daemon=True).start()
     return not IS_WINDOWS
 
@@ -144,8 +155,8 @@ def _end_after(parent: int) -> None:
 
 
 def run_instead(command: Sequence[str], environment: Mapping[str, str]) -> NoReturn:
-    """Replace this process by another program."""
-    if sys.platform == "win32":  # there `execve` ends this process at once, and the exit code is lost
+    """Replace this process with another program."""
+    if sys.platform == "win32":  # on Windows, `execve` exits immediately and loses the exit code
         import subprocess
 
         sys.exit(subprocess.call(command, env=environment))
@@ -153,7 +164,7 @@ def run_instead(command: Sequence[str], environment: Mapping[str, str]) -> NoRet
 
 
 def peak_memory() -> int:
-    """The most bytes that this process has had; 0 on Windows, where Python does not tell."""
+    """Return this process's peak memory usage in bytes, or 0 on Windows, where Python doesn't report it."""
     if sys.platform == "win32":
         return 0
     unit_bytes = 1 if sys.platform == "darwin" else 1024
@@ -161,20 +172,20 @@ def peak_memory() -> int:
 
 
 def raise_open_files(wanted: int) -> int:
-    """Raise the limit of open files towards `wanted`, as far as the system allows. Returns the limit."""
+    """Raise the open file limit as close to `desired` as the system allows, and return the resulting limit."""
     if sys.platform == "win32":
         return wanted
     now, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     for limit in (_within(wanted, most), _within(min(wanted, _FILES_OF_ANY_MAC), most)):
         if _within(limit, now) < limit:
-            with suppress(ValueError):  # macOS reports no upper limit, and refuses more than kern.maxfilesperproc
+            with suppress(ValueError):  # macOS reports no hard limit, but rejects anything above kern.maxfilesperproc
                 resource.setrlimit(resource.RLIMIT_NOFILE, (limit, most))
                 return limit
     return wanted if now == resource.RLIM_INFINITY else now
 
 
 def limit_to_background(file_bytes: int) -> None:
-    """Give other processes priority over this one, and limit the size of its files. Windows can do neither."""
+    """Lower this process's priority, and limit the size of the files it writes. This does nothing on Windows."""
     if sys.platform != "win32":
         os.nice(5)
         most = resource.getrlimit(resource.RLIMIT_FSIZE)[1]
@@ -182,5 +193,5 @@ def limit_to_background(file_bytes: int) -> None:
 
 
 def _within(number: int, limit: int) -> int:
-    """RLIM_INFINITY is -1 on Linux, and the largest number on macOS."""
+    """Cap `number` at a resource limit. RLIM_INFINITY is -1 on Linux and the largest possible value on macOS."""
     return number if limit < 0 else min(number, limit)

@@ -1,17 +1,20 @@
-"""The consensus protocol as a pure state machine: no I/O, no clock, and no randomness except the given generator.
+"""The Raft protocol as a pure state machine.
 
-Start with `raft.py`. Its class `Raft` passes each input to a function that takes the server's state (`state.py`). At
-the end of a turn (`end_of_turn.py`), it returns an `Output` (`output.py`). The functions are grouped by subject:
+This package does no I/O, reads no clock, and gets all of its randomness from a generator that the caller passes in.
+
+Start with `raft.py`. The `Raft` class dispatches each input to a function that operates on the server's state
+(`state.py`). At the end of a turn (`end_of_turn.py`), it returns an `Output` (`output.py`). The functions are grouped
+by topic:
 
 - `election.py`, `vote_refusals.py`, `fast_failover.py`: leader election (paper 5.2)
 - `replication.py`, `progress.py`, `commitment.py`: log replication and the commit index (5.3 and 5.4)
 - `quorum.py`: counting votes and acknowledgments
-- `membership.py`, `config.py`: membership changes (section 6)
-- `leadership_transfer.py`: handing leadership to another server
+- `membership.py`, `config.py`, `change_ops.py`: membership changes (section 6)
+- `leadership_transfer.py`: transferring leadership to another server
 - `snapshots.py`: sending and installing snapshots (section 7)
 - `reads.py`, `leases.py`: linearizable reads (section 8)
-- `disk_incarnation.py`: servers that lost their disks
+- `disk_incarnation.py`: handling servers that have lost their disks
 
-The remaining modules define the data: `messages.py`, `roles.py`, `log.py`, `pending_writes.py`,
+The remaining modules define data types: `messages.py`, `roles.py`, `log.py`, `pending_writes.py`,
 `entry_serialization.py`, `settings.py`, and `errors.py`.
 """

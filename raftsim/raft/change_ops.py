@@ -1,8 +1,8 @@
-"""The operations of a membership change."""
+"""The kinds of membership change."""
 
 from __future__ import annotations
 
-VOTER = "voter"  # add, or promote a learner
-LEARNER = "learner"  # add as a non-voter, or demote a voter
+VOTER = "voter"  # add a voter, or promote a learner
+LEARNER = "learner"  # add a non-voter, or demote a voter
 REMOVE = "remove"
-MOVE = "move"  # change the address of a member
+MOVE = "move"  # change a member's address

@@ -1,10 +1,15 @@
-"""Cluster configurations and the changes between them (dissertation chapter 4; joint consensus: 4.3).
+"""Cluster configurations and the transitions between them (dissertation chapter 4; see 4.3 for joint consensus).
 
-A change makes one valid configuration of another or raises `ConfigError`. All membership changes use these functions.
-Invariants, checked at the beginning and the end of every function: a server is a voter or a learner, not both; a vote
-belongs to one incarnation of a server (disk_incarnation.py), set when the server becomes a voter; `learners_next` are
-outgoing voters that become learners when the joint configuration is left; a simple change alters at most one voter, so
-that majorities before and after it intersect.
+All membership changes go through these functions. Each one either turns a valid configuration into another valid
+configuration or raises `ConfigError`.
+
+Every function checks these invariants on both its input and its result:
+
+- A server can't be both a voter and a learner.
+- A vote belongs to a single incarnation of a server (disk_incarnation.py), which is recorded when the server becomes a
+  voter.
+- `learners_next` contains outgoing voters that will become learners when the joint configuration ends.
+- A simple change affects at most one voter, so the old and new majorities always overlap.
 """
 
 from __future__ import annotations
@@ -16,24 +21,24 @@ from raftsim.raft.change_ops import LEARNER, MOVE, REMOVE, VOTER
 
 
 class ConfigError(ValueError):
-    """A change that would lead to an invalid configuration."""
+    """Raised when a change would produce an invalid configuration."""
 
 
 @dataclass(frozen=True, slots=True)
 class Server:
-    """A member: its Raft id, its `host:port` for peers, and the incarnation of it that has the vote."""
+    """A cluster member: its Raft ID, the `host:port` that peers connect to, and the incarnation that holds its vote."""
 
     id: str
     address: str
-    incarnation: int = 0  # 0: a founder; not used for learners
+    incarnation: int = 0  # 0 for a founder; unused for learners
 
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """A requested change: make `id` a VOTER or a LEARNER, REMOVE or MOVE it. `address`: for a new server and for MOVE.
+    """A request to make server `id` a VOTER or a LEARNER, or to REMOVE or MOVE it.
 
-    `incarnation`: the incarnation of a new voter that gets the vote. `returning`: the new learner lost its disk and is
-    to become a voter again.
+    `address` is required for a new server and for MOVE. For a new voter, `incarnation` specifies which incarnation gets
+    the vote. `returning` marks a new learner that has lost its disk and should become a voter again.
     """
 
     op: str
@@ -45,59 +50,65 @@ class Change:
 
 @dataclass(frozen=True, slots=True)
 class Config:
-    """The members of a cluster. All tuples of ids are sorted; `servers` is in order of addition."""
+    """The cluster's membership.
+
+    Every tuple of IDs is sorted. `servers` is in the order that the servers were added.
+    """
 
     voters: tuple[str, ...] = ()
-    outgoing: tuple[str, ...] = ()  # the voters being left; empty unless joint
+    outgoing: tuple[str, ...] = ()  # the old voters; empty unless the configuration is joint
     learners: tuple[str, ...] = ()
     learners_next: tuple[str, ...] = ()
     auto_leave: bool = False
     servers: tuple[Server, ...] = ()
-    returning: tuple[str, ...] = ()  # learners that lost their disks, and become voters again when they have caught up
+    returning: tuple[str, ...] = ()  # Learners that lost their disks and will become voters again once they catch up.
 
     @property
     def joint(self) -> bool:
         return bool(self.outgoing)
 
     def is_voter(self, id: str) -> bool:
-        """Whether `id` has a vote in either half."""
+        """Return whether `id` is a voter in either half of the configuration."""
         return id in self.voters or id in self.outgoing
 
     def has_vote(self, id: str, incarnation: int) -> bool:
-        """Whether this incarnation of `id` has a vote."""
+        """Return whether the given incarnation of `id` has a vote."""
         return self.is_voter(id) and self.incarnation(id) == incarnation
 
     def incarnation(self, id: str) -> int:
-        """The incarnation of member `id` that has the vote, if it has one."""
+        """Return the incarnation that holds the vote of member `id`. Only meaningful for voters."""
         return next((server.incarnation for server in self.servers if server.id == id), 0)
 
     @property
     def size(self) -> int:
-        """The approximate size in bytes, for limits."""
+        """The approximate size in bytes, used to enforce limits."""
         return sum(3 * len(server.id) + len(server.address) + 16 for server in self.servers)
 
     def members(self) -> tuple[str, ...]:
-        """The ids of all servers that receive the log, in order of addition."""
+        """Return the IDs of all servers that receive the log, in the order they were added."""
         return tuple([server.id for server in self.servers])
 
     def address(self, id: str) -> str | None:
-        """The address of member `id`, or None."""
+        """Return the address of member `id`, or None if there's no such member."""
         return next((server.address for server in self.servers if server.id == id), None)
 
 
 def of(*ids: str) -> Config:
-    """A configuration of voters whose addresses are their ids: raft protocol 2, and most tests."""
+    """Build a configuration of voters whose addresses equal their IDs, as in Raft protocol 2 and most tests."""
     return initial(Server(id, id) for id in ids)
 
 
 def initial(servers: Iterable[Server]) -> Config:
-    """The first configuration of a cluster: every server is a voter."""
+    """Build a cluster's initial configuration, in which every server is a voter."""
     members = tuple(servers)
     return check(Config(voters=tuple(sorted(server.id for server in members)), servers=members))
 
 
 def simple(config: Config, changes: Iterable[Change]) -> Config:
-    """Apply `changes` at once. Raises ConfigError when more than one voter would change, or none would remain."""
+    """Apply `changes` in a single step, without joint consensus.
+
+    Raises ConfigError if more than one voter would change, or if no voters would remain.
+    """
     if check(config).joint:
         raise ConfigError("a joint configuration must be left before a simple change")
     after = _apply(config, changes)
@@ -107,7 +118,10 @@ def simple(config: Config, changes: Iterable[Change]) -> Config:
 
 
 def enter_joint(config: Config, changes: Iterable[Change], *, auto_leave: bool = True) -> Config:
-    """Begin a change of any size: decisions need a majority of the old voters and one of the new."""
+    """Start a change of any size by entering a joint configuration.
+
+    In a joint configuration, decisions require a majority of the old voters and a majority of the new voters.
+    """
     if check(config).joint:
         raise ConfigError("the configuration is joint already")
     if not config.voters:
@@ -117,7 +131,7 @@ def enter_joint(config: Config, changes: Iterable[Change], *, auto_leave: bool =
 
 
 def leave_joint(config: Config) -> Config:
-    """End a joint configuration: the outgoing voters lose their votes, and `learners_next` become learners."""
+    """Leave a joint configuration. Outgoing voters lose their votes, and `learners_next` become learners."""
     if not check(config).joint:
         raise ConfigError("the configuration is not joint")
     learners = tuple(sorted({*config.learners, *config.learners_next}))
@@ -133,7 +147,7 @@ def leave_joint(config: Config) -> Config:
 
 
 def check(config: Config) -> Config:
-    """Return `config`, or raise ConfigError if it breaks an invariant of this module."""
+    """Return `config` if it satisfies this module's invariants, and raise ConfigError otherwise."""
     voters = set(config.voters)
     outgoing = set(config.outgoing)
     learners = set(config.learners)
@@ -176,7 +190,7 @@ def _apply(config: Config, changes: Iterable[Change]) -> Config:
             learners_next.discard(change.id)
         elif change.op == LEARNER:
             voters.discard(change.id)
-            # An outgoing voter keeps its vote in the old half until the joint configuration is left.
+            # An outgoing voter keeps its vote in the old half until the joint configuration ends.
             if change.id in config.outgoing:
                 learners_next.add(change.id)
             else:

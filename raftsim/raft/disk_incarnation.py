@@ -1,38 +1,44 @@
-"""The incarnation of a server's disk: it tells a server that lost its disk from the voter that it was (B44).
+"""Disk incarnations, which distinguish a server that has lost its disk from the voter it used to be (B44).
 
-A server whose disk was wiped may have voted and acknowledged entries before, and has forgotten it. So a vote does not
-belong to the id of a server, but to one incarnation of its disk. Every new disk draws a random number, every reply
-carries it, and the configuration names the incarnation that has the vote. Replies of another incarnation count in no
-election, commit or read: to Raft it is a different server at the same address. Two membership changes give it the vote
-(`membership.replace_wiped_voters`): the first demotes the lost voter, which needs a quorum without it, the second
-promotes the new server when it has caught up. If a majority is wiped, no leader can be elected, and an operator must
-decide to go on with the remaining data (peers.json).
+A server whose disk was wiped has no record of the votes it cast or the entries it acknowledged. A vote therefore
+belongs to one incarnation of a server's disk, not to the server's ID. Every new disk is assigned a random number, every
+reply carries that number, and the configuration records which incarnation holds the vote. Replies from any other
+incarnation don't count toward elections, commits, or reads. As far as Raft is concerned, they come from a different
+server at the same address.
 
-The old vote cannot simply become valid again when the server has caught up: a vote of the lost disk, in a higher term,
-may still be on its way to a candidate, and the server could vote again in that term.
+It takes two membership changes to give the new incarnation a vote (`membership.replace_wiped_voters`). The first
+demotes the lost voter, which requires a quorum without it. The second promotes the new server once it has caught up. If
+a majority of the servers are wiped, no leader can be elected, and an operator must decide whether to continue with the
+remaining data (peers.json).
 
-The first configuration is made before its servers have met, so it cannot name their incarnations. It gives the votes to
-founders, whose incarnation is 0. A first server whose disk was empty may be new, or it may have lost its disk:
+It isn't safe to simply reinstate the old vote once the server has caught up. A vote that the lost disk cast in a higher
+term may still be in flight to a candidate, and the server could then vote a second time in that term.
 
-ASKING: it sends its incarnation to all other first servers, and has no vote.
-    It changes to FOUNDER when each of them has confirmed that it knows this incarnation.
-    It changes to REPLACED when a configuration takes the founder's vote away.
-FOUNDER: it has the founder's vote for ever.
-REPLACED: it was wiped, or it met one of the others too late. Its incarnation must not change any more.
-    It changes to RETURNED when the leader gives a vote to this incarnation.
-    It changes to ASKING if the configuration without its vote is removed from the log before it is committed.
-RETURNED: it has a vote of its own.
+The initial configuration is created before its servers have contacted each other, so it can't list their incarnations.
+Instead, it assigns the votes to *founders*, whose incarnation is 0. An initial server that starts with an empty disk
+may be new, or it may have lost its disk. It moves through these states:
 
-A server that has heard of a term records no new incarnations, and so confirms none.
+ASKING: The server sends its incarnation to all the other initial servers. It has no vote.
+    It moves to FOUNDER once all of them have confirmed that they know this incarnation.
+    It moves to REPLACED if a configuration revokes the founder's vote.
+FOUNDER: The server holds the founder's vote. This state is final.
+REPLACED: The server was wiped, or it reached one of the others too late. Its incarnation must no longer change.
+    It moves to RETURNED when the leader gives this incarnation a vote.
+    It moves back to ASKING if the configuration that revoked the vote is removed from the log before it commits.
+RETURNED: The server has a vote under its own incarnation.
 
-- A wiped server cannot become a founder while one of the first servers remembers a term. A vote or an acknowledgement
-  had an effect only together with another server, which had a term on its disk by then. That server does not know the
-  new incarnation and refuses it. The refused server takes over the term, and refuses others from then on.
-- If all first servers of a cluster that has grown are wiped at once, they can bootstrap a new cluster. It gets a new
-  ID (server/cluster_id.py), so that the old and the new one never mix.
-- A confirmation names the incarnation that it is for. A late one from before a wipe has no effect.
-- A new cluster has no leader before all its first servers have met. While one of them is missing, the others cannot
-  know whether it starts for the first time or was wiped. (Nomad's `bootstrap_expect` waits for all as well.)
+Once a server has seen a term, it stops recording new incarnations, and so it never confirms them.
+
+- A wiped server can't become a founder as long as any initial server still has a term. Its earlier votes and
+  acknowledgments could only have taken effect together with another server, which had a term on disk by then. That
+  server doesn't know the new incarnation and rejects it. The rejected server adopts the term, and from then on it also
+  rejects new incarnations.
+- If a cluster has grown and all of its initial servers are wiped at the same time, they can bootstrap a new cluster.
+  The new cluster gets a new ID (server/cluster_id.py), so it never mixes with the old one.
+- A confirmation specifies the incarnation that it applies to. A delayed confirmation from before a wipe has no effect.
+- A new cluster can't elect a leader until all of its initial servers have contacted each other. While a server is
+  missing, the others can't know whether it's starting for the first time or was wiped. (Nomad's `bootstrap_expect` also
+  waits for every server.)
 """
 
 from __future__ import annotations
@@ -61,7 +67,10 @@ def _state(raft: RaftState) -> str:
 
 
 def ask_incarnation(raft: RaftState, now: float) -> None:
-    """Ask the first servers that have not confirmed this incarnation yet. To be called at the founding's deadline."""
+    """Request confirmation from the initial servers that haven't confirmed this incarnation yet.
+
+    Call this when `raft.founding.deadline` is reached.
+    """
     founding = raft.founding
     settings = raft.settings
     state = _state(raft)
@@ -98,7 +107,7 @@ def on_incarnation_check(raft: RaftState, message: IncarnationCheck, now: float)
 
 
 def _record_answer(raft: RaftState, message: IncarnationCheck, now: float) -> None:
-    """Note whether one of the first servers confirms this incarnation or refuses it."""
+    """Record whether an initial server has confirmed or rejected this incarnation."""
     founding = raft.founding
     other = message.src
     asking = _state(raft) == ASKING
@@ -112,13 +121,13 @@ def _record_answer(raft: RaftState, message: IncarnationCheck, now: float) -> No
             raft.events.append(DiskLost(other))
         founding.refused.add(other)
         if asking and message.term > raft.term:
-            # From now on this server refuses new incarnations, too. A replaced one has a leader, which it must not
-            # depose by a higher term.
+            # Adopting the term makes this server reject new incarnations as well. A REPLACED server skips this step
+            # because it has a leader, and a higher term would depose that leader.
             raft.follow(message.term, None)
 
 
 def _send(raft: RaftState, other: str, *, answer: bool) -> None:
-    # After the sync: a crash must not undo that this server knows an incarnation or has heard of a term.
+    # Wait for the sync, so that a crash can't erase the incarnation or the term that this message reports.
     founding = raft.founding
     check = IncarnationCheck(
         term=raft.term,

@@ -1,7 +1,7 @@
-"""The end of a turn: collects the results of all the turn's inputs in one `Output` (output.py).
+"""Collect the results of all inputs in a turn into a single `Output` (output.py).
 
-This is how requests are batched: however many proposals, reads and replies came in during a turn, there is one write,
-one round for all reads, and as few Appends as the limits allow.
+This is where requests are batched. No matter how many proposals, reads, and replies arrive during a turn, they share
+one disk write, one heartbeat round for all the reads, and as few Appends as the limits allow.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ def drain(raft: RaftState, now: float) -> Output | None:
         write=_write(raft, now) if unwritten else None,
         send=raft.outbox,
         send_after_sync=raft.messages_after_sync,
-        sync_seq=raft.durable.last_seq,  # read after `_write`, which advances it
+        sync_seq=raft.durable.last_seq,  # must be read after `_write`, which advances it
         restore=raft.restore,
         apply=apply,
         chunks=raft.chunks,
@@ -45,23 +45,26 @@ def drain(raft: RaftState, now: float) -> Output | None:
 
 
 def has_output(raft: RaftState) -> bool:
-    """Whether the inputs since the last turn need a new one. If not, `drain` would return None."""
+    """Return whether the inputs since the last turn call for another turn. If not, `drain` would return None."""
     return raft.entries_to_send or bool(raft.new_reads) or _produced(raft) or _unwritten(raft)
 
 
 def _produced(raft: RaftState) -> bool:
-    """Whether there is output besides a write. Entries to apply need no check: a Committed event comes with them."""
+    """Return whether there's any output other than a write.
+
+    There's no need to check for entries to apply, because they always come with a Committed event.
+    """
     return bool(
         raft.messages_after_sync or raft.events or raft.outbox or raft.ready_reads or raft.chunks or raft.restore
     )
 
 
 def _unwritten(raft: RaftState) -> bool:
-    """Whether there is anything to write: entries, a chunk of a snapshot, or another vote record than the last one."""
+    """Return whether there's anything to write: entries, a snapshot chunk, or a change to the hard state."""
     return (
         raft.unwritten_from is not None
         or raft.chunk_received is not None
-        or (raft.hard is not raft.durable.written and raft.hard != raft.durable.written)  # nearly always the same one
+        or (raft.hard is not raft.durable.written and raft.hard != raft.durable.written)  # usually identical
     )
 
 

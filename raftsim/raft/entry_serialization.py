@@ -1,7 +1,8 @@
-"""Converts entries, configurations and snapshot metadata to plain tuples and back, for the disk and the network.
+"""Convert entries, configurations, and snapshot metadata to and from plain tuples, for the disk and the network.
 
-`*_from_plain` check all input and raise ProtocolViolation if it is malformed. Fields that were added later (founders,
-incarnations, returning members) are left out if they are empty: old logs stay readable, and every value has one form.
+The `*_from_plain` functions validate their input and raise ProtocolViolation if it's malformed. Fields that were added
+in later releases (founder flags, incarnations, and returning members) are omitted when empty. This keeps old logs
+readable and gives every value exactly one encoding.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ def entry_to_plain(entry: Entry) -> Plain:
 
 
 def entry_from_plain(plain: object) -> Entry:
-    # By type and length, not by patterns: a restart reads a million of these.
+    # Check types and lengths directly. Pattern matching is too slow when a restart reads a million entries.
     if type(plain) is tuple and len(plain) == 3:
         term, kind, data = plain
         if type(term) is int and term >= 0 and type(kind) is int:

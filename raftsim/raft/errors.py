@@ -1,14 +1,17 @@
-"""The exceptions of the protocol. They carry reasons as data; http/ and cli/ make messages of them."""
+"""Protocol exceptions. They carry their reasons as data, which http/ and cli/ turn into messages."""
 
 from __future__ import annotations
 
 
 class RaftError(Exception):
-    """Base class of the exceptions of the protocol."""
+    """Base class for protocol exceptions."""
 
 
 class NotLeader(RaftError):
-    """The request needs a leader. `leader` is the id of the leader that this server follows, or None."""
+    """Raised when a request that only the leader can handle reaches another server.
+
+    `leader` is the ID of the leader that this server follows, or None if it doesn't know of one.
+    """
 
     def __init__(self, leader: str | None) -> None:
         super().__init__(f"not the leader (known leader: {leader})")
@@ -16,7 +19,7 @@ class NotLeader(RaftError):
 
 
 class Busy(RaftError):
-    """The request was refused, because a limit is reached. `limit` names the setting."""
+    """Raised when a request is rejected because a limit has been reached. `limit` is the name of the setting."""
 
     def __init__(self, limit: str) -> None:
         super().__init__(f"busy: {limit} reached")
@@ -24,9 +27,9 @@ class Busy(RaftError):
 
 
 class Rejected(RaftError):
-    """The request was refused, because it cannot begin in this state.
+    """Raised when a request can't start in the server's current state.
 
-    `reason` is one of the constants below; `detail` is a text for the operator.
+    `reason` is one of the constants below. `detail` is a message for the operator.
     """
 
     def __init__(self, reason: str, detail: str = "") -> None:
@@ -35,18 +38,22 @@ class Rejected(RaftError):
         self.detail = detail
 
 
-CHANGE_IN_FLIGHT = "change in flight"  # an earlier configuration is not committed yet
-NO_OWN_COMMIT = "no commit in this term"  # needed before single-server changes (dissertation 4.1, corrected in 2015)
-NO_REPLY_YET = "no reply yet"  # the new configuration needs a server that is silent
-TRANSFER_IN_PROGRESS = "transfer in progress"  # a leadership transfer is running
-NO_TARGET = "no target"  # there is no voter to transfer leadership to
+CHANGE_IN_FLIGHT = "change in flight"  # an earlier configuration isn't committed yet
+# Single-server changes require a commit in the current term (dissertation 4.1, as corrected in 2015).
+NO_OWN_COMMIT = "no commit in this term"
+NO_REPLY_YET = "no reply yet"  # the new configuration depends on a server that isn't responding
+TRANSFER_IN_PROGRESS = "transfer in progress"  # a leadership transfer is underway
+NO_TARGET = "no target"  # there's no voter to transfer leadership to
 NOT_A_VOTER = "not a voter"
-LAGGING = "lagging"  # a server becomes a voter only after it has caught up (dissertation 4.2.1)
-INVALID_CHANGE = "invalid change"  # config.py refuses the configuration
+LAGGING = "lagging"  # a server must catch up before it can become a voter (dissertation 4.2.1)
+INVALID_CHANGE = "invalid change"  # config.py rejected the configuration
 
 
 class EntriesLost(RaftError):
-    """This server's log lacks entries that it acknowledged to `leader`, up to `index`. It must stop and not vote."""
+    """Raised when this server's log is missing entries up to `index` that it acknowledged to `leader`.
+
+    The server must stop, and must not vote.
+    """
 
     def __init__(self, leader: str, index: int, last_index: int) -> None:
         super().__init__(
@@ -56,4 +63,7 @@ class EntriesLost(RaftError):
 
 
 class ProtocolViolation(RaftError):
-    """A peer sent a message that no correct peer sends. Its connection is closed; this server goes on."""
+    """Raised when a peer sends a message that no correct peer would send.
+
+    The connection to that peer is closed, and this server keeps running.
+    """

@@ -1,13 +1,13 @@
 """Fast failover: start an election early when the leader's process has exited.
 
-A follower learns of the exit when its connection to the leader breaks and a new one is refused. It then doesn't wait
-for its election timeout. This is safe because an election is safe at any time, and pre-vote protects a leader that only
-this follower has lost.
+A follower detects the exit when its connection to the leader breaks and a new connection is refused. It then campaigns
+without waiting for its election timeout. This is safe because an election is safe at any time. If only this follower
+has lost contact with the leader, pre-vote keeps it from causing a disruption.
 
-All followers learn of the exit at about the same time. If a message takes longer than their short random delays, they
-all campaign at once. Randomness can't break that tie without knowing the network delay, so the pre-vote breaks it: a
-server that grants a pre-vote leaves the election to the sender (`yield_to`). If the vote still splits, the delay before
-the next attempt doubles each time, until the ordinary election timeout comes first.
+All followers detect the exit at about the same time. If a message takes longer than their short random delays, they all
+campaign simultaneously. Randomness can't break that tie without knowing the network delay, so the pre-vote breaks it
+instead: a server that grants a pre-vote yields the election to the sender (`yield_to`). If the vote still splits, the
+retry delay doubles with each attempt until it exceeds the regular election timeout.
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ from raftsim.raft.messages import Vote
 from raftsim.raft.roles import FOLLOWER, PRE_CANDIDATE
 from raftsim.raft.state import RaftState
 
-MAX_DOUBLINGS: Final = 30  # of the retry delay, which by then exceeds any election timeout
+MAX_DOUBLINGS: Final = 30  # by this point, the retry delay exceeds any election timeout
 
 
 def on_leader_exit(raft: RaftState, now: float) -> None:
-    """Forget the leader and schedule an early election."""
+    """Clear the leader and schedule an early election."""
     raft.become(FOLLOWER, leader=None)
     raft.leader_ended = True
     raft.failover_attempts = 0
@@ -30,16 +30,16 @@ def on_leader_exit(raft: RaftState, now: float) -> None:
 
 
 def count_attempt(raft: RaftState) -> None:
-    """Record that this server starts an election, so that the next retry waits longer."""
+    """Record that this server is starting an election, so that the next retry waits longer."""
     if raft.leader_ended and raft.failover_attempts <= MAX_DOUBLINGS:
         raft.failover_attempts += 1
 
 
 def retry_early(raft: RaftState, now: float) -> None:
-    """Schedule another early election after a split vote, or after a voter hadn't noticed the leader's exit yet.
+    """Schedule another early election after a split vote, or when a voter hasn't detected the leader's exit yet.
 
-    If another candidate has won, this server usually hears from it first. Otherwise pre-vote protects the winner as
-    soon as its followers hear from it.
+    If another candidate has won, this server usually hears from it before retrying. If it doesn't, pre-vote protects
+    the winner as soon as the other followers have heard from it.
     """
     if not raft.leader_ended:
         return
@@ -49,10 +49,10 @@ def retry_early(raft: RaftState, now: float) -> None:
 
 
 def yield_to(raft: RaftState, request: Vote) -> None:
-    """Leave the election to the server whose pre-vote `request` this server has just granted.
+    """Yield the election to the server whose pre-vote `request` was just granted.
 
-    Of two pre-candidates whose requests cross, exactly one yields: the one with the older log, or else with the higher
-    ID. The ordinary election timeout still applies, in case the other server doesn't win.
+    When two pre-candidates' requests cross, exactly one of them yields: the one with the older log or, if the logs are
+    equal, the one with the higher ID. The regular election timeout still applies, in case the other server doesn't win.
     """
     if not raft.leader_ended:
         return

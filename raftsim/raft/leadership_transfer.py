@@ -1,7 +1,10 @@
 """Leadership transfer (dissertation 3.10).
 
-Invariants: during a transfer the leader appends nothing to its log, so that the target can catch up; a transfer
-succeeds or fails within an election timeout; the target is a voter.
+Invariants:
+
+- The leader doesn't append to its log during a transfer, so that the target can catch up.
+- A transfer either succeeds or fails within an election timeout.
+- The target is a voter.
 """
 
 from __future__ import annotations
@@ -20,7 +23,10 @@ from raftsim.raft.state import RaftState
 
 
 def begin_transfer(raft: RaftState, target: str | None, now: float) -> str:
-    """Start a transfer to `target`, or to the voter with the highest match index if it is None. Returns the target."""
+    """Start a transfer to `target`, and return the target.
+
+    If `target` is None, choose the voter with the highest match index.
+    """
     if raft.role != LEADER:
         raise NotLeader(raft.leader)
     if raft.transfer_target is not None:
@@ -39,15 +45,16 @@ def begin_transfer(raft: RaftState, target: str | None, now: float) -> str:
 
 
 def _best_target(raft: RaftState, voters: list[str]) -> str:
-    """Return the voter with the highest match index. The latest contact breaks ties, then the highest ID."""
+    """Return the voter with the highest match index. Ties go to the most recent contact, then to the highest ID."""
     return max(voters, key=lambda id: (raft.progress[id].match, raft.progress[id].contact, id))
 
 
 def send_timeout_now(raft: RaftState, now: float) -> None:
-    """Send a TimeoutNow if the target holds the whole log. Every heartbeat repeats it, because it may get lost.
+    """Send TimeoutNow if the target has the entire log.
 
-    After the deadline nothing is sent: the transfer is given up in this turn, and the log may grow again. Nothing is
-    sent before a pending membership change is committed either, because the next leader couldn't roll it back.
+    The message can be lost, so it's resent with every heartbeat. It isn't sent after the deadline, because the transfer
+    is aborted in this turn and the log may then grow again. It also isn't sent while a pending membership change might
+    need a rollback, because the next leader couldn't roll that change back.
     """
     target = raft.transfer_target
     if target is None or now >= raft.transfer_deadline or membership.may_need_rollback(raft):
@@ -59,11 +66,11 @@ def send_timeout_now(raft: RaftState, now: float) -> None:
 
 
 def expire_transfer(raft: RaftState, now: float) -> None:
-    """Give up after an election timeout. Otherwise proposals would be refused for ever (B21)."""
+    """Abort the transfer after an election timeout. Otherwise, proposals would be rejected indefinitely (B21)."""
     if raft.transfer_target is not None and now >= raft.transfer_deadline:
         raft.transfer_target = None
         if raft.ready:
-            membership.on_commit(raft, now)  # leaves a joint configuration that was committed during the transfer
+            membership.on_commit(raft, now)  # leave any joint configuration that committed during the transfer
 
 
 def on_timeout_now(raft: RaftState, message: TimeoutNow, now: float) -> None:

@@ -1,17 +1,18 @@
-"""Leases: reads without a round, while no other leader can have been elected (dissertation 6.4.1).
+"""Leader leases, which serve reads without a heartbeat round while no other leader can exist (dissertation 6.4.1).
 
-A server that hears a leader votes for no other server during the next election_timeout_min_s of its own clock. With
-leases, neither a lost connection nor a restart ends that earlier (`vote_is_leased`). A quorum that answered a round
-heard the leader after the round began, so the lease counts from that beginning, not from the replies (B68). Every
-other quorum has a server in common with this one, so no other leader is elected until the lease ends. The leader
-measures the lease with its own clock, which may be slower than the others: the lease is shorter by the bound
-max_clock_drift.
+After hearing from a leader, a server won't vote for anyone else for election_timeout_min_s, as measured by its own
+clock. With leases enabled, neither a lost connection nor a restart cuts that period short (`vote_is_leased`). A quorum
+that replied to a round heard from the leader after the round started, so the lease is measured from the start of the
+round, not from the replies (B68). Every other quorum overlaps this one, so no other leader can be elected until the
+lease expires. The leader measures the lease with its own clock, which may run slower than the other servers' clocks, so
+the lease is shortened to allow for max_clock_drift.
 
-A vote request of a leadership transfer ignores the lease. So a leader that has sent a TimeoutNow has no lease for the
-rest of its term (B22), even if the transfer failed: the message may still be on its way.
+Vote requests that result from a leadership transfer override the lease. Once a leader has sent TimeoutNow, it therefore
+has no lease for the rest of its term (B22). This holds even if the transfer fails, because the message may still be in
+flight.
 
-A process that is suspended after it checked its lease does no harm. The lease is checked after the read came in, and
-the read returns everything that was committed at that time, however late its response is sent.
+It's harmless for the process to be paused after it checks the lease. The check happens after the read arrives, and the
+read returns everything that was committed at that time, no matter how late the response is sent.
 """
 
 from __future__ import annotations
@@ -22,7 +23,8 @@ from raftsim.raft.state import RaftState
 
 
 def holds_lease(raft: RaftState, now: float) -> bool:
-    """Whether no other leader can have been elected by `now`, and this one knows all committed entries (B66)."""
+    """Return whether no other leader can have been elected by `now`, and this leader's commit index is current (B66).
+    """
     if not raft.settings.lease_reads or not raft.ready or raft.sent_timeout_now:
         return False
     proven = {id: progress.confirmed_contact for id, progress in voting_followers(raft.progress).items()}
@@ -33,5 +35,8 @@ def holds_lease(raft: RaftState, now: float) -> bool:
 
 
 def vote_is_leased(raft: RaftState, now: float) -> bool:
-    """Whether a lease may depend on this server's vote. After a restart it may: the last leader was forgotten."""
+    """Return whether a lease might depend on this server withholding its vote.
+
+    Right after a restart, the server must assume so, because it has no record of its last contact with a leader.
+    """
     return now < max(raft.leader_contact, raft.started) + raft.settings.election_timeout_min_s

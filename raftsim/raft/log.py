@@ -1,8 +1,8 @@
-"""The log (paper 5.3 and 5.4.1), and the rest of a server's durable state: vote record and snapshot metadata.
+"""The log (paper 5.3 and 5.4.1) and the rest of a server's durable state: the hard state and snapshot metadata.
 
-In a `Log`, entries up to `base_index` are compacted (section 7), and `base_term` is the term of the last of them. The
-entry at index i is `entries[i - base_index - 1]`, and the last entry is at `last_index`. Terms never decrease from one
-entry to the next.
+In a `Log`, entries up to `base_index` have been compacted (section 7), and `base_term` is the term of the last
+compacted entry. The entry at index i is `entries[i - base_index - 1]`, and the last entry is at `last_index`. Terms
+never decrease from one entry to the next.
 """
 
 from __future__ import annotations
@@ -13,14 +13,15 @@ from typing import Final
 
 from raftsim.raft.config import Config
 
-NOOP: Final = 0  # the first entry of a leader's term, with which older entries are committed (paper section 8)
-COMMAND: Final = 1  # data: bytes for the state machine
-CONFIG: Final = 2  # data: the Config that servers use from this entry on
-RESTORE_STEP: Final = 3  # data: a part of the state that an operator restores; the protocol treats it as a command
+NOOP: Final = 0  # a leader's first entry in its term; committing it also commits older entries (paper section 8)
+COMMAND: Final = 1  # the data is a state machine command, as bytes
+CONFIG: Final = 2  # the data is the Config that servers use from this entry onward
+RESTORE_STEP: Final = 3  # the data is one piece of an operator's restore; the protocol treats it as a command
 
-CONFIG_SIZE: Final = 1024  # the least size of a configuration for limits in bytes
+CONFIG_SIZE: Final = 1024  # a configuration counts as at least this many bytes toward size limits
 
-INCARNATIONS: Final = 1 << 48  # incarnations are random numbers from 1 to this, so that two are practically never equal
+# Incarnations are random numbers from 1 to this value, which makes a collision practically impossible.
+INCARNATIONS: Final = 1 << 48
 
 
 class Log:
@@ -35,19 +36,22 @@ class Log:
         return self._entries[-1].term if self._entries else self.base_term
 
     def term_at(self, index: int) -> int | None:
-        """The term of the entry at `index`, `base_index` included. None below the base and after the end of the log."""
+        """Return the term of the entry at `index`, or None if `index` is below `base_index` or past the end."""
         place = index - self.base_index
         if place == 0:
             return self.base_term
         return self._entries[place - 1].term if 0 < place <= len(self._entries) else None
 
     def slice(self, lo: int, hi: int) -> list[Entry]:
-        """The entries with lo < index <= hi; lo is not below the base."""
+        """Return the entries with lo < index <= hi. `lo` must not be below `base_index`."""
         assert self.base_index <= lo, (self.base_index, lo)
         return self._entries[lo - self.base_index : hi - self.base_index]
 
     def batch(self, lo: int, max_entries: int, max_bytes: int) -> tuple[list[Entry], int]:
-        """The entries after `lo` within both limits, but at least one if there is any, and their size in bytes."""
+        """Return the entries after `lo` that fit within both limits, along with their total size in bytes.
+
+        If there are any entries after `lo`, the batch includes at least one, even if it exceeds `max_bytes`.
+        """
         batch = self.slice(lo, lo + max_entries)
         total = 0
         for count, entry in enumerate(batch):
@@ -58,7 +62,7 @@ class Log:
         return batch, total
 
     def count_back(self, index: int, max_entries: int, max_bytes: int) -> int:
-        """How many of the last entries up to `index` are within both limits."""
+        """Return how many entries fit within both limits, counting backward from `index`."""
         lo = max(self.base_index, index - max_entries)
         total = 0
         for count, entry in enumerate(reversed(self.slice(lo, max(lo, index)))):
@@ -72,33 +76,37 @@ class Log:
         self.last_index += len(entries)
 
     def truncate(self, index: int) -> None:
-        """Remove the entry at `index` and all after it."""
+        """Remove the entry at `index` and every entry after it."""
         assert self.base_index < index <= self.last_index + 1, (index, self.base_index, self.last_index)
         del self._entries[index - self.base_index - 1 :]
         self.last_index = index - 1
 
     def compact(self, index: int) -> None:
-        """Remove the entries up to `index`, and keep the term of the last one."""
+        """Remove all entries up to `index`, keeping only the term of the last one."""
         term = self.term_at(index)
         assert term is not None, (index, self.base_index, self.last_index)
         del self._entries[: index - self.base_index]
         self.base_index, self.base_term = index, term
 
     def is_up_to_date(self, last_index: int, last_term: int) -> bool:
-        """Whether a log with this last entry is at least as up to date as this one (paper 5.4.1)."""
+        """Return whether a log with the given last entry is at least as up to date as this log (paper 5.4.1)."""
         return (last_term, last_index) >= (self.last_term, self.last_index)
 
     def first_conflict(self, first_index: int, entries: list[Entry]) -> int | None:
-        """The first index at which `entries`, from `first_index` on, differ from this log or extend it, or None."""
+        """Return the first index at which `entries` differ from this log or extend it, or None if they all match.
+
+        `first_index` is the index of `entries[0]`.
+        """
         for place, entry in enumerate(entries):
             if self.term_at(first_index + place) != entry.term:
                 return first_index + place
         return None
 
     def agreement_hint(self, index: int, term: int) -> tuple[int, int]:
-        """The highest (index, term) at or below `index` with a term of at most `term`: logs cannot agree above it.
+        """Return the highest (index, term) at or below `index` whose term is at most `term`.
 
-        The terms of compacted entries are not known, so the search ends at the base or, below it, at `index`.
+        The two logs can't match above that point. The terms of compacted entries are unknown, so the search stops at
+        `base_index`, or at `index` if that's lower.
         """
         index = min(index, self.last_index)
         while index > self.base_index:
@@ -111,7 +119,7 @@ class Log:
 
 @dataclass(slots=True)
 class Entry:
-    """A log entry. Its position in the log is its index. It is never changed."""
+    """A log entry, which must never be modified. Its index is its position in the log."""
 
     term: int
     kind: int
@@ -119,22 +127,23 @@ class Entry:
 
     @property
     def size(self) -> int:
-        """The approximate size in bytes, for limits."""
+        """The approximate size in bytes, used to enforce limits."""
         data = self.data
         return len(data) if isinstance(data, bytes) else max(CONFIG_SIZE, data.size)
 
 
 def size_of(entries: list[Entry]) -> int:
-    """The sum of their sizes. Most need no call: a start adds up the whole log."""
-    # This inlines `Entry.size` for speed.
+    """Return the total size of `entries` in bytes."""
+    # This inlines the common case of `Entry.size` for speed, because startup adds up the entire log.
     return sum([len(data) if isinstance(data := entry.data, bytes) else entry.size for entry in entries])
 
 
 @dataclass(frozen=True, slots=True)
 class HardState:
-    """The current term and the vote in it. They are one record, because two writes can be torn apart (B02).
+    """The current term and the vote cast in that term.
 
-    `founder`: this server is a founder of its cluster (disk_incarnation.py).
+    They're stored as a single record because a crash between two separate writes would leave them inconsistent (B02).
+    `founder` is true if this server is a founder of its cluster (disk_incarnation.py).
     """
 
     term: int = 0
@@ -144,7 +153,7 @@ class HardState:
 
 @dataclass(frozen=True, slots=True)
 class SnapshotMeta:
-    """The log position that a snapshot covers, and the configuration in force there (paper section 7)."""
+    """The last log position that a snapshot covers, and the configuration in effect at that point (paper section 7)."""
 
     index: int
     term: int
@@ -154,10 +163,10 @@ class SnapshotMeta:
 
 @dataclass(slots=True)
 class Restored:
-    """The data on the disk when a server starts: vote record, newest snapshot, and the entries after the log's base.
+    """The data read from disk at startup: the hard state, the latest snapshot, and the entries after `base_index`.
 
-    `incarnation` is the random number of this disk (disk_incarnation.py). A disk without a number (0) counts as a
-    founder's.
+    `incarnation` is the random number that identifies this disk (disk_incarnation.py). A disk without one (0) is
+    treated as a founder's disk.
     """
 
     hard: HardState = field(default_factory=HardState)
@@ -169,8 +178,8 @@ class Restored:
 
 
 def bootstrapped(config: Config) -> Restored:
-    """The data of each first server of a cluster: the first configuration at index 1, in term 0.
+    """Return the starting data for an initial server: the initial configuration at index 1, in term 0.
 
-    So the log is the only source of the membership from the beginning, and no other can contradict it after a restart.
+    This makes the log the only source of membership from the start, so nothing can contradict it after a restart.
     """
     return Restored(HardState(), [Entry(0, CONFIG, config)])

@@ -1,8 +1,8 @@
-"""The messages between servers (paper Figure 2; pre-vote: dissertation 9.6).
+"""The messages that servers exchange (paper Figure 2; see dissertation 9.6 for pre-vote).
 
-`round` is a number that the leader counts up and followers echo, for check-quorum and read index. A reply confirms
-only reads up to the round that it carries, so a late reply never confirms a newer read. `incarnation` identifies the
-disk of the sender (disk_incarnation.py).
+`round` is a counter that the leader increments and followers echo back. It's used for check-quorum and read index. A
+reply only confirms reads up to the round that it carries, so a delayed reply can never confirm a newer read.
+`incarnation` identifies the sender's disk (disk_incarnation.py).
 """
 
 from __future__ import annotations
@@ -14,7 +14,10 @@ from raftsim.raft.log import Entry, SnapshotMeta
 
 @dataclass(slots=True)
 class Vote:
-    """RequestVote: a candidate asks for a vote in `term`. `pre`: a pre-vote, which the voter does not record."""
+    """RequestVote: a candidate's request for a vote in `term`.
+
+    If `pre` is set, this is a pre-vote, which the voter doesn't record.
+    """
 
     term: int
     src: str
@@ -22,14 +25,15 @@ class Vote:
     last_index: int
     last_term: int
     pre: bool = False
-    force: bool = False  # the leader asked for this election (leadership transfer): stickiness does not apply
+    force: bool = False  # the leader requested this election (leadership transfer), so stickiness doesn't apply
 
 
 @dataclass(slots=True)
 class VoteReply:
-    """Grants or refuses a vote. `term` is the requested one in a grant, and the voter's own in a refusal.
+    """The reply to a Vote.
 
-    In a refusal, `reason` is one of the values in vote_refusals.py.
+    If the vote is granted, `term` is the requested term. If it's rejected, `term` is the voter's own term, and `reason`
+    is one of the values in vote_refusals.py.
     """
 
     term: int
@@ -43,10 +47,10 @@ class VoteReply:
 
 @dataclass(slots=True)
 class Append:
-    """AppendEntries: the entries after (prev_index, prev_term). Without entries it is a heartbeat.
+    """AppendEntries: the entries that follow (prev_index, prev_term). An Append with no entries is a heartbeat.
 
-    `lost_by`: the follower refuses prev_index, although it has acknowledged it. This is the incarnation of the disk
-    that acknowledged it; None if there is no such loss.
+    `lost_by` is set when the follower rejects prev_index after having acknowledged it. It holds the incarnation of the
+    disk that sent the acknowledgment. Otherwise, it's None.
     """
 
     term: int
@@ -62,10 +66,13 @@ class Append:
 
 @dataclass(slots=True)
 class AppendReply:
-    """Accepts or rejects an Append. `ok`: the follower's log matches up to `index`.
+    """The reply to an Append.
 
-    Not `ok`: `index` is the rejected prev_index, and the logs can only agree at or below (hint_index, hint_term). By
-    the rejected index a leader recognises a late rejection, which would otherwise move its next index back.
+    If `ok` is true, the follower's log matches the leader's up to `index`.
+
+    If `ok` is false, `index` is the rejected prev_index, and the logs can only match at or below (hint_index,
+    hint_term). The leader uses the rejected index to recognize a stale rejection, which would otherwise move its next
+    index backward.
     """
 
     term: int
@@ -81,7 +88,7 @@ class AppendReply:
 
 @dataclass(slots=True)
 class Install:
-    """InstallSnapshot: bytes of the snapshot `meta` from `offset` on. `last`: they are the last ones."""
+    """InstallSnapshot: a chunk of the snapshot `meta`, starting at `offset`. `last` marks the final chunk."""
 
     term: int
     src: str
@@ -95,7 +102,11 @@ class Install:
 
 @dataclass(slots=True)
 class InstallReply:
-    """The follower has the bytes before `offset` of the snapshot at `index`. `done`: it needs no more of them."""
+    """The reply to an Install.
+
+    The follower has every byte before `offset` of the snapshot at `index`. If `done` is true, it doesn't need any more
+    chunks.
+    """
 
     term: int
     src: str
@@ -109,7 +120,7 @@ class InstallReply:
 
 @dataclass(slots=True)
 class TimeoutNow:
-    """A leader asks the target of a leadership transfer to start an election at once (dissertation 3.10)."""
+    """A leader's request that the transfer target start an election immediately (dissertation 3.10)."""
 
     term: int
     src: str
@@ -118,10 +129,10 @@ class TimeoutNow:
 
 @dataclass(slots=True)
 class IncarnationCheck:
-    """One of the first servers tells its `incarnation` and asks for confirmation, or answers (disk_incarnation.py).
+    """An initial server's request to confirm its `incarnation`, or the reply to that request (disk_incarnation.py).
 
-    `knows` is the incarnation of the receiver that the sender has recorded, 0 for none. `begun`: the sender has heard
-    of a term, so it records no new incarnations.
+    `knows` is the incarnation that the sender has recorded for the receiver, or 0 if there is none. `begun` means that
+    the sender has seen a term, so it no longer records new incarnations.
     """
 
     term: int

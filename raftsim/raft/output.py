@@ -1,9 +1,12 @@
-"""The output of a turn: everything that the driver (class Node) has to do for Raft.
+"""The output of a turn: everything that the driver (the Node class) must do on Raft's behalf.
 
-The driver writes each `write` to the disk, in order of `seq`, and calls `Raft.persisted` when it is durable. It sends
-the messages in `send` at once, and those in `send_after_sync` when the write numbered `sync_seq` is durable. It
-restores the snapshot in `restore`, then applies the entries in `apply`, in order. It reads each of `chunks` from its
-snapshots and passes the bytes to `Raft.chunk`. It calls `Raft.tick` at `Raft.deadline`.
+The driver must:
+
+- Write each `write` to disk in `seq` order, and call `Raft.persisted` once it's durable.
+- Send the messages in `send` immediately, and the messages in `send_after_sync` once write `sync_seq` is durable.
+- Restore the snapshot in `restore`, and then apply the entries in `apply`, in order.
+- Read each of the `chunks` from its snapshots, and pass the bytes to `Raft.chunk`.
+- Call `Raft.tick` at `Raft.deadline`.
 """
 
 from __future__ import annotations
@@ -17,22 +20,25 @@ from raftsim.raft.messages import Message
 
 @dataclass(slots=True)
 class Output:
-    """The output of one turn. The module docstring says how to handle it."""
+    """The output of one turn. See the module docstring for how to handle it."""
 
     write: Write | None
     send: list[Message]
     send_after_sync: list[Message]
     sync_seq: int
-    restore: SnapshotMeta | None  # restore the state machine from it before applying entries
-    apply: tuple[int, int] | None  # (lo, hi]: indexes to apply, in order
+    restore: SnapshotMeta | None  # restore the state machine from this snapshot before applying entries
+    apply: tuple[int, int] | None  # the range of indexes (lo, hi] to apply, in order
     chunks: list[ChunkWanted]
-    reads: list[tuple[int, int]]  # (read id, index): answer once applied >= index
+    reads: list[tuple[int, int]]  # (read ID, index): serve the read once applied >= index
     events: list[Event]
 
 
 @dataclass(slots=True)
 class Chunk:
-    """Bytes of a snapshot that a leader sends. After the `last` ones it is complete and becomes the newest snapshot."""
+    """Part of a snapshot received from the leader.
+
+    After the `last` chunk, the snapshot is complete and becomes the server's latest snapshot.
+    """
 
     meta: SnapshotMeta
     offset: int
@@ -42,7 +48,7 @@ class Chunk:
 
 @dataclass(slots=True)
 class ChunkWanted:
-    """A request to read the snapshot at `index` from `offset` on and to pass the bytes to `Raft.chunk`."""
+    """A request to read the snapshot at `index`, starting at `offset`, and pass the bytes to `Raft.chunk`."""
 
     follower: str
     index: int
@@ -51,18 +57,18 @@ class ChunkWanted:
 
 @dataclass(slots=True)
 class Write:
-    """One atomic record for the disk. `entries` replace the log from `first_index` on."""
+    """A single atomic disk record. `entries` replace the log from `first_index` onward."""
 
     seq: int
-    hard: HardState | None  # None: unchanged
-    first_index: int = 0  # index of entries[0]; 0 without entries
+    hard: HardState | None  # None if unchanged
+    first_index: int = 0  # the index of entries[0], or 0 if there are no entries
     entries: list[Entry] = field(default_factory=list)
     chunk: Chunk | None = None
 
 
 @dataclass(slots=True)
 class RoleChanged:
-    """This server is now `role` in `term`, and follows `leader`."""
+    """This server now has `role` in `term`, and its leader is `leader`."""
 
     role: str
     term: int
@@ -71,7 +77,10 @@ class RoleChanged:
 
 @dataclass(slots=True)
 class ConfigChanged:
-    """This server now uses `config`, the configuration at `index`: it is new, or the one after it was removed."""
+    """This server now uses `config`, the configuration at `index`.
+
+    Either the configuration is new, or a later configuration was removed from the log.
+    """
 
     index: int
     config: Config
@@ -79,7 +88,7 @@ class ConfigChanged:
 
 @dataclass(slots=True)
 class Committed:
-    """The commit index rose to `index` while this server was `role` in `term`."""
+    """The commit index advanced to `index` while this server had `role` in `term`."""
 
     index: int
     role: str
@@ -88,14 +97,14 @@ class Committed:
 
 @dataclass(slots=True)
 class DiskLost:
-    """This server's disk was wiped, as `witness` told it: it has no vote until it has caught up (B44)."""
+    """This server learned from `witness` that its disk was wiped. It has no vote until it catches up (B44)."""
 
     witness: str
 
 
 @dataclass(slots=True)
 class RolledBack:
-    """This leader has appended the last committed configuration again, at `rollback_index`.
+    """This leader has reappended the last committed configuration at `rollback_index`.
 
     The configuration at `change_index` had no quorum without `missing_voters`.
     """

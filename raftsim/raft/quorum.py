@@ -1,7 +1,7 @@
-"""Quorums: counts votes and acknowledgments (paper sections 5 and 6; dissertation 4.3).
+"""Count votes and acknowledgments to determine quorums (paper sections 5 and 6; dissertation 4.3).
 
-A joint configuration needs a majority of the new voters and one of the old voters. So the committed index is the
-lower one of both halves, and a candidate must win both.
+A joint configuration requires a majority of the new voters and a majority of the old voters. The committed index is
+therefore the lower of the two halves' indexes, and a candidate must win in both halves.
 """
 
 from __future__ import annotations
@@ -16,10 +16,11 @@ Number = TypeVar("Number", int, float)
 def committed_index(
     voters: Collection[str], outgoing: Collection[str] | None, acks: dict[str, Number]
 ) -> Number | None:
-    """The highest index that a majority of `voters` (and of `outgoing`, if any) has acknowledged.
+    """Return the highest index acknowledged by a majority of `voters`, and also by a majority of `outgoing` if given.
 
-    `acks` maps a server to its acknowledged index; a missing server counts as 0. None if there are no voters. Reads use
-    the function with rounds instead of indexes, check-quorum and leases with times.
+    `acks` maps each server to the index that it has acknowledged, and a missing server counts as 0. Returns None if
+    there are no voters. Reads call this function with round numbers instead of indexes. Check-quorum and leases call it
+    with times.
     """
     incoming = _majority_ack(voters, acks) if voters else None
     leaving = _majority_ack(outgoing, acks) if outgoing else None
@@ -29,15 +30,19 @@ def committed_index(
 
 
 def can_be_majority(voters: Collection[str], followers: int) -> bool:
-    """Whether a leader and so many followers can be a majority of `voters`, if all of them are voters.
+    """Return whether the leader plus this many followers could be a majority of `voters`, assuming they all vote.
 
-    Most replies of followers complete no majority. This check finds that faster than `committed_index`.
+    Most follower replies don't complete a majority, and this check detects that faster than `committed_index`.
     """
     return followers >= len(voters) // 2
 
 
 def vote_result(voters: Collection[str], outgoing: Collection[str] | None, votes: dict[str, bool]) -> VoteResult:
-    """The result of an election so far. `votes`: True for a granted vote, False for a refusal. No voters: won."""
+    """Return the result of an election so far.
+
+    `votes` maps each voter that has replied to True if it granted the vote, or False if it rejected it. An election
+    with no voters counts as won.
+    """
     results = (_majority_vote(voters, votes), _majority_vote(outgoing or (), votes))
     if "lost" in results:
         return "lost"

@@ -1,4 +1,4 @@
-"""The roles of a server (paper 5.1; dissertation 9.6). These strings also appear in traces and in the status."""
+"""Server roles (paper 5.1; dissertation 9.6). These strings also appear in traces and in the server status."""
 
 from __future__ import annotations
 

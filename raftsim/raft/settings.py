@@ -1,4 +1,4 @@
-"""The timeouts and limits of the protocol, with their defaults."""
+"""Protocol timeouts and limits, and their defaults."""
 
 from __future__ import annotations
 
@@ -7,19 +7,22 @@ from dataclasses import dataclass, fields, replace
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """Times are seconds of one monotonic clock. Raises ValueError when they contradict each other."""
+    """Protocol settings. All times are in seconds, measured on a single monotonic clock.
+
+    Raises ValueError if the settings are invalid or contradict each other.
+    """
 
     election_timeout_min_s: float = 0.5
     election_timeout_max_s: float = 1.0
     heartbeat_interval_s: float = 0.1
-    commit_delay_s: float = 0.02  # how long followers wait for a new commit index if no Append with entries carries it
+    commit_delay_s: float = 0.02  # max delay before followers get a new commit index, if there are no entries to send
     pre_vote: bool = True
     check_quorum: bool = True
-    fast_failover: bool = True  # start an election soon after the leader's process has ended (with pre_vote only)
+    fast_failover: bool = True  # start an election soon after the leader's process exits (requires pre_vote)
     failover_delay_max_s: float = 0.05
-    stickiness: bool = True  # refuse to vote while the leader is heard (dissertation 4.2.3)
-    lease_reads: bool = False  # answer reads without a heartbeat round while a lease lasts (leases.py)
-    max_clock_drift: float = 0.01  # a server's clock may run faster than another's by this fraction
+    stickiness: bool = True  # reject vote requests while in contact with the leader (dissertation 4.2.3)
+    lease_reads: bool = False  # serve reads without a heartbeat round while holding a lease (leases.py)
+    max_clock_drift: float = 0.01  # one server's clock may run faster than another's by up to this fraction
     max_append_entries: int = 1024
     max_append_bytes: int = 1 << 20
     max_inflight_appends: int = 64
@@ -39,7 +42,10 @@ class Settings:
             self._check_leases()
 
     def _check_leases(self) -> None:
-        """A lease is safe only if voters that hear a leader elect no other."""
+        """Check that the other settings allow leases.
+
+        A lease is only safe if voters that are in contact with a leader won't elect another one.
+        """
         if not self.stickiness:
             raise ValueError("lease_reads needs stickiness: without it a new leader may be elected during a lease")
         if self.fast_failover:
@@ -52,11 +58,14 @@ class Settings:
 
     @property
     def lease_s(self) -> float:
-        """How long a lease lasts. By the slowest clock it still ends before an election timeout by the fastest."""
+        """The duration of a lease.
+
+        Even on the slowest clock, a lease expires before an election timeout can elapse on the fastest clock.
+        """
         return self.election_timeout_min_s / (1 + self.max_clock_drift)
 
     def scaled(self, factor: float) -> Settings:
-        """These settings with every time multiplied by `factor`: Nomad's `raft_multiplier`."""
+        """Return a copy with every duration multiplied by `factor`, like Nomad's `raft_multiplier`."""
         names = [setting.name for setting in fields(self) if setting.name.endswith("_s")]
         times = {name: getattr(self, name) * factor for name in names}
         return replace(self, **times)

@@ -1,9 +1,14 @@
-"""Snapshots in the protocol: sending one to a follower, installing it, and compacting the log (paper section 7).
+"""Send snapshots to followers, install them, and compact the log (paper section 7).
 
-Snapshots travel in chunks, as in Figure 13. A server removes only log entries that a durable snapshot covers. It
-accepts chunks in order, of one snapshot from one leader (B51). Installing a snapshot never lowers the commit index
-(B46). Entries after the snapshot are kept only if the log has the same term at its index, otherwise they may contradict
-it (B47).
+Snapshots are sent in chunks, as in Figure 13.
+
+Invariants:
+
+- A server only removes log entries that are covered by a durable snapshot.
+- A follower only accepts chunks in order, and they must all belong to one snapshot from one leader (B51).
+- Installing a snapshot never lowers the commit index (B46).
+- Entries after the snapshot are only kept if the log has the same term at the snapshot's index. Otherwise, they might
+  contradict the snapshot (B47).
 """
 
 from __future__ import annotations
@@ -16,14 +21,14 @@ from raftsim.raft.progress import SNAPSHOT, Progress
 from raftsim.raft.roles import LEADER
 from raftsim.raft.state import RaftState
 
-# the leader's side
+# Leader side
 
 
 def send_snapshot(raft: RaftState, follower: str, progress: Progress, now: float) -> None:
-    """Send the newest snapshot, one chunk at a time, to a follower that needs entries which are compacted."""
+    """Send the latest snapshot, one chunk at a time, to a follower that needs compacted entries."""
     assert raft.snapshot is not None, "a compacted log has a snapshot"
-    lost = now - progress.chunk_asked > raft.settings.election_timeout_min_s  # the chunk or the reply to it
-    if progress.state != SNAPSHOT or (lost and progress.offset == 0):  # it has no bytes yet, so it gets the newest
+    lost = now - progress.chunk_asked > raft.settings.election_timeout_min_s  # either the chunk or its reply
+    if progress.state != SNAPSHOT or (lost and progress.offset == 0):  # nothing received yet, so use the latest one
         progress.begin_snapshot(raft.snapshot)
         _want_chunk(raft, follower, progress, now)
     elif lost:
@@ -36,7 +41,10 @@ def _want_chunk(raft: RaftState, follower: str, progress: Progress, now: float) 
 
 
 def send_chunk(raft: RaftState, wanted: ChunkWanted, data: bytes | None, *, last: bool, now: float) -> None:
-    """Send the chunk that was read from the disk. If it is None, that snapshot was deleted: send the newest."""
+    """Send a chunk that has been read from disk.
+
+    If `data` is None, the snapshot has been deleted, so start over with the latest snapshot.
+    """
     progress = raft.progress.get(wanted.follower)
     if progress is None or progress.state != SNAPSHOT or raft.snapshot is None:
         return
@@ -46,20 +54,20 @@ def send_chunk(raft: RaftState, wanted: ChunkWanted, data: bytes | None, *, last
         progress.begin_snapshot(raft.snapshot)
         _want_chunk(raft, wanted.follower, progress, now)
     else:
-        # A newer snapshot does not interrupt this one. Otherwise a slow follower would never finish any (B52).
+        # Don't switch to a newer snapshot partway through, or a slow follower might never finish one (B52).
         assert progress.snapshot is not None
         install = Install(raft.term, raft.id, wanted.follower, progress.snapshot, wanted.offset, data, last, raft.round)
         raft.send(install)
 
 
 def send_next_chunk(raft: RaftState, message: InstallReply, progress: Progress, now: float) -> None:
-    """Read the next chunk for a follower that has confirmed the bytes before `message.offset`."""
+    """Request the next chunk for a follower that has acknowledged the bytes before `message.offset`."""
     if progress.state == SNAPSHOT and progress.snapshot_index == message.index and progress.offset != message.offset:
         progress.offset = message.offset
         _want_chunk(raft, message.src, progress, now)
 
 
-# the follower's side
+# Follower side
 
 
 def on_install(raft: RaftState, message: Install, now: float) -> None:
@@ -86,13 +94,16 @@ def _take_chunk(raft: RaftState, message: Install) -> None:
     if raft.incoming is None or raft.incoming[0] != source:
         raft.incoming = (source, 0)
     if message.offset != raft.incoming[1] or raft.chunk_received or raft.installing:
-        return  # not the next chunk: the reply names the offset that is
+        return  # this isn't the next chunk; the reply reports the expected offset
     raft.incoming = (source, message.offset + len(message.data))
     raft.chunk_received = Chunk(message.meta, message.offset, message.data, message.last)
 
 
 def _has_all_chunks(raft: RaftState, meta: SnapshotMeta) -> bool:
-    """Whether all chunks have arrived. The last one may still be on its way to the disk; the reply waits for that."""
+    """Return whether all chunks have arrived.
+
+    The last chunk may not be on disk yet, but the reply isn't sent until it is.
+    """
     chunk = raft.chunk_received
     if chunk is not None and chunk.last and chunk.meta == meta:
         return True
@@ -100,11 +111,11 @@ def _has_all_chunks(raft: RaftState, meta: SnapshotMeta) -> bool:
 
 
 def install_snapshot(raft: RaftState, meta: SnapshotMeta) -> None:
-    """Replace the log and the state up to `meta.index` by a received snapshot, which is complete and durable."""
+    """Replace the log and state up to `meta.index` with a received snapshot, which must be complete and durable."""
     raft.incoming = None
     if meta.index <= raft.commit:
         if raft.snapshot is None or meta.index > raft.snapshot.index:
-            raft.snapshot = meta  # the newest on this disk; the commit index has passed it meanwhile
+            raft.snapshot = meta  # still the latest snapshot on this disk, though the commit index has passed it
         return
     before = raft.config_index, raft.config
     later = []
@@ -127,11 +138,14 @@ def install_snapshot(raft: RaftState, meta: SnapshotMeta) -> None:
     raft.events.append(Committed(meta.index, raft.role, raft.term))
 
 
-# every server
+# All servers
 
 
 def compact(raft: RaftState, meta: SnapshotMeta, trailing: int) -> None:
-    """This server's own snapshot `meta` is durable: remove the entries that it covers, except the last `trailing`."""
+    """Remove the entries covered by `meta`, except for the last `trailing`.
+
+    `meta` describes a snapshot that this server took itself, and that snapshot must be durable.
+    """
     assert meta.index <= raft.commit, (meta.index, raft.commit)
     if raft.snapshot is not None and meta.index <= raft.snapshot.index:
         return
@@ -139,4 +153,4 @@ def compact(raft: RaftState, meta: SnapshotMeta, trailing: int) -> None:
     keep_from = max(raft.log.base_index, meta.index - trailing)
     if keep_from > raft.log.base_index:
         raft.log.compact(keep_from)
-        raft.entries_to_send = raft.role == LEADER  # some follower may now need the snapshot
+        raft.entries_to_send = raft.role == LEADER  # a follower may now need the snapshot

@@ -1,8 +1,8 @@
-"""The reasons for refusing a vote, as sent in `VoteReply.reason`.
+"""The reasons for rejecting a vote request, as sent in `VoteReply.reason`.
 
-These strings are frozen protocol values, not messages. They travel between servers of different releases, are stored in
-traces, and appear in the server status. Servers and tools compare them, so never reword one. To show different text to
-users, map from these constants.
+These strings are frozen protocol values, not messages. They're exchanged between servers running different releases,
+stored in traces, and included in the server status. Servers and tools compare them, so never reword one. To show users
+different text, map these constants to that text.
 """
 
 from __future__ import annotations
