@@ -21,8 +21,8 @@ from typing import Any, Final, NamedTuple, NoReturn
 
 IS_LINUX: Final = sys.platform == "linux"
 IS_WINDOWS: Final = sys.platform == "win32"
-NEEDS_UNIX: Final = "this needs Linux or macOS: on Windows, run raftsim in WSL 2"
-NO_SERVERS: Final = "real servers need Linux or macOS: on Windows, run raftsim in WSL 2"
+NEEDS_UNIX: Final = "this feature requires Linux or macOS; on Windows, run raftsim in WSL 2"
+NO_SERVERS: Final = "live servers require Linux or macOS; on Windows, run raftsim in WSL 2"
 
 if sys.platform == "win32" or sys.platform == "emscripten":  # emscripten is Python in a browser
     ENDING_SIGNALS: tuple[int, ...] = (2, 15)  # SIGINT and SIGTERM, without importing `signal` in a browser

@@ -36,5 +36,5 @@ def lookalike(text: str) -> str:
     if found is None:
         return ""
     if found["space"]:
-        return f"there is a special space, U+{ord(found[0]):04X}: write a plain one"
-    return f"{found[0]} is a typographic quote: write \" or '"
+        return f"found a special space character (U+{ord(found[0]):04X}); use a regular space instead"
+    return f"{found[0]} is a typographic quote; use \" or ' instead"

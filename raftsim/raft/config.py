@@ -110,10 +110,10 @@ def simple(config: Config, changes: Iterable[Change]) -> Config:
     Raises ConfigError if more than one voter would change, or if no voters would remain.
     """
     if check(config).joint:
-        raise ConfigError("a joint configuration must be left before a simple change")
+        raise ConfigError("can't apply a simple change to a joint configuration")
     after = _apply(config, changes)
     if len(set(config.voters) ^ set(after.voters)) > 1:
-        raise ConfigError("more than one voter changes: this needs joint consensus")
+        raise ConfigError("changing more than one voter requires joint consensus")
     return check(after)
 
 
@@ -123,9 +123,9 @@ def enter_joint(config: Config, changes: Iterable[Change], *, auto_leave: bool =
     In a joint configuration, decisions require a majority of the old voters and a majority of the new voters.
     """
     if check(config).joint:
-        raise ConfigError("the configuration is joint already")
+        raise ConfigError("the configuration is already joint")
     if not config.voters:
-        raise ConfigError("a configuration without voters cannot become joint")
+        raise ConfigError("can't enter joint consensus from a configuration with no voters")
     entering = replace(config, outgoing=config.voters, auto_leave=auto_leave)
     return check(_apply(entering, changes))
 
@@ -154,20 +154,20 @@ def check(config: Config) -> Config:
     learners_next = set(config.learners_next)
     ids = [server.id for server in config.servers]
     if voters & learners:
-        raise ConfigError(f"both voter and learner: {sorted(voters & learners)}")
+        raise ConfigError(f"a server can't be both a voter and a learner: {sorted(voters & learners)}")
     if outgoing & learners:
-        raise ConfigError(f"both outgoing voter and learner: {sorted(outgoing & learners)}")
+        raise ConfigError(f"a server can't be both an outgoing voter and a learner: {sorted(outgoing & learners)}")
     if not learners_next <= outgoing or learners_next & voters:
-        raise ConfigError("only a voter that is leaving can be a learner next")
+        raise ConfigError("learners_next can only contain voters that are leaving")
     if not outgoing and (learners_next or config.auto_leave):
-        raise ConfigError("learners_next and auto_leave belong to a joint configuration")
+        raise ConfigError("learners_next and auto_leave are only valid in a joint configuration")
     if not set(config.returning) <= learners | learners_next:
-        raise ConfigError("only a learner can be returning")
+        raise ConfigError("only learners can be marked as returning")
     if len(set(ids)) != len(ids) or set(ids) != voters | outgoing | learners:
-        raise ConfigError("the servers are not exactly the members")
+        raise ConfigError("the server list doesn't match the voters and learners")
     groups = (config.voters, config.outgoing, config.learners, config.learners_next, config.returning)
     if any(list(group) != sorted(set(group)) for group in groups):
-        raise ConfigError("ids are not sorted, or not unique")
+        raise ConfigError("IDs must be sorted and unique")
     return config
 
 
@@ -199,19 +199,19 @@ def _apply(config: Config, changes: Iterable[Change]) -> Config:
                 returning.add(change.id)
         elif change.op == MOVE:
             if change.id not in servers or not change.address:
-                raise ConfigError(f"no member {change.id!r} that could be moved, or no address")
+                raise ConfigError(f"can't move {change.id!r}: either it isn't a member or the new address is missing")
             servers[change.id] = replace(servers[change.id], address=change.address)
             continue
         else:
-            raise ConfigError(f"unknown change {change.op!r}")
+            raise ConfigError(f"unknown change type {change.op!r}")
         if change.op != REMOVE:
             server = servers.setdefault(change.id, Server(change.id, change.address))
             if not server.address:
-                raise ConfigError(f"no address for the new server {change.id!r}")
+                raise ConfigError(f"new server {change.id!r} has no address")
             if change.op == VOTER and not had_vote:
                 servers[change.id] = replace(server, incarnation=change.incarnation)
     if not voters:
-        raise ConfigError("no voter would remain")
+        raise ConfigError("no voters would remain")
     stay = voters | learners | set(config.outgoing)
     return replace(
         config,

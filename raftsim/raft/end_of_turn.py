@@ -19,8 +19,8 @@ def drain(raft: RaftState, now: float) -> Output | None:
             reads.begin_round(raft, now)
         if asked or raft.entries_to_send:
             replication.broadcast(raft, now, heartbeat=asked)
-    unwritten = _unwritten(raft)
-    if not (unwritten or _produced(raft)):
+    unwritten = _needs_write(raft)
+    if not (unwritten or _has_other_output(raft)):
         return None
     apply = (raft.applying, raft.commit) if raft.commit > raft.applying else None
     output = Output(
@@ -46,10 +46,10 @@ def drain(raft: RaftState, now: float) -> Output | None:
 
 def has_output(raft: RaftState) -> bool:
     """Return whether the inputs since the last turn call for another turn. If not, `drain` would return None."""
-    return raft.entries_to_send or bool(raft.new_reads) or _produced(raft) or _unwritten(raft)
+    return raft.entries_to_send or bool(raft.new_reads) or _has_other_output(raft) or _needs_write(raft)
 
 
-def _produced(raft: RaftState) -> bool:
+def _has_other_output(raft: RaftState) -> bool:
     """Return whether there's any output other than a write.
 
     There's no need to check for entries to apply, because they always come with a Committed event.
@@ -59,7 +59,7 @@ def _produced(raft: RaftState) -> bool:
     )
 
 
-def _unwritten(raft: RaftState) -> bool:
+def _needs_write(raft: RaftState) -> bool:
     """Return whether there's anything to write: entries, a snapshot chunk, or a change to the hard state."""
     return (
         raft.unwritten_from is not None

@@ -31,7 +31,7 @@ def entry_from_plain(plain: object) -> Entry:
                 return Entry(term, kind, data)
             if kind == CONFIG:
                 return Entry(term, CONFIG, config_from_plain(data))
-    raise ProtocolViolation("not an entry")
+    raise ProtocolViolation("malformed log entry")
 
 
 def config_to_plain(config: Config) -> Plain:
@@ -50,8 +50,8 @@ def config_from_plain(plain: object) -> Config:
             try:
                 return check(Config(*groups, auto_leave, members, *map(_ids, returning)))
             except ConfigError as error:
-                raise ProtocolViolation(f"not a configuration: {error}") from None
-    raise ProtocolViolation("not a configuration")
+                raise ProtocolViolation(f"malformed configuration: {error}") from None
+    raise ProtocolViolation("malformed configuration")
 
 
 def meta_to_plain(meta: SnapshotMeta) -> Plain:
@@ -64,7 +64,7 @@ def meta_from_plain(plain: object) -> SnapshotMeta:
             0 <= config_index <= index and index > 0 and term >= 0
         ):
             return SnapshotMeta(index, term, config_from_plain(config), config_index)
-    raise ProtocolViolation("not a snapshot")
+    raise ProtocolViolation("malformed snapshot metadata")
 
 
 def hard_to_plain(hard: HardState) -> Plain:
@@ -77,7 +77,7 @@ def hard_from_plain(plain: object) -> HardState:
             return HardState(term, vote)
         case (int(term), str() | None as vote, True) if term >= 0:
             return HardState(term, vote, founder=True)
-    raise ProtocolViolation("not a vote record")
+    raise ProtocolViolation("malformed hard state (term and vote)")
 
 
 def _server_to_plain(server: Server) -> Plain:
@@ -92,10 +92,10 @@ def _server_from_plain(plain: object) -> Server:
             return Server(id, address)
         case (str(id), str(address), int(incarnation)) if 0 < incarnation <= INCARNATIONS:
             return Server(id, address, incarnation)
-    raise ProtocolViolation("not a member")
+    raise ProtocolViolation("malformed cluster member")
 
 
 def _ids(plain: object) -> tuple[str, ...]:
     if isinstance(plain, tuple) and all(isinstance(id, str) for id in plain):
         return plain
-    raise ProtocolViolation("not a list of ids")
+    raise ProtocolViolation("malformed list of IDs")

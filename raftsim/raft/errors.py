@@ -57,8 +57,8 @@ class EntriesLost(RaftError):
 
     def __init__(self, leader: str, index: int, last_index: int) -> None:
         super().__init__(
-            f"the log ends at index {last_index}, but the leader {leader} has this server's acknowledgement of all "
-            f"entries up to index {index}"
+            f"the log ends at index {last_index}, but this server acknowledged entries up to index {index} to leader "
+            f"{leader}"
         )
 
 

@@ -34,7 +34,7 @@ def begin_transfer(raft: RaftState, target: str | None, now: float) -> str:
     voters = [id for id in raft.config.voters if id in raft.progress and not raft.progress[id].lost_disk]
     if target is None:
         if not voters:
-            raise Rejected(NO_TARGET, "there is no other voter")
+            raise Rejected(NO_TARGET, "there are no other voters")
         target = _best_target(raft, voters)
     elif target not in voters:
         raise Rejected(NOT_A_VOTER, target)

@@ -23,14 +23,16 @@ from raftsim.raft.state import RaftState
 
 
 def holds_lease(raft: RaftState, now: float) -> bool:
-    """Return whether no other leader can have been elected by `now`, and this leader's commit index is current (B66).
+    """Return whether this leader holds a valid lease at `now`.
+
+    If it does, no other leader can have been elected, and this leader knows about every committed entry (B66).
     """
     if not raft.settings.lease_reads or not raft.ready or raft.sent_timeout_now:
         return False
     proven = {id: progress.confirmed_contact for id, progress in voting_followers(raft.progress).items()}
     proven[raft.id] = now
     began = committed_index(raft.config.voters, raft.config.outgoing, proven)
-    assert began is not None, "a leader has voters"
+    assert began is not None, "a leader must have voters"
     return now < began + raft.settings.lease_s
 
 

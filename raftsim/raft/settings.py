@@ -47,13 +47,18 @@ class Settings:
         A lease is only safe if voters that are in contact with a leader won't elect another one.
         """
         if not self.stickiness:
-            raise ValueError("lease_reads needs stickiness: without it a new leader may be elected during a lease")
+            raise ValueError(
+                "lease_reads requires stickiness, because otherwise a new leader could be elected during a lease"
+            )
         if self.fast_failover:
-            raise ValueError("lease_reads and fast_failover exclude each other: a lease must end before an election")
+            raise ValueError(
+                "lease_reads can't be combined with fast_failover, because a lease must expire before an election "
+                "starts"
+            )
         if self.heartbeat_interval_s >= self.lease_s:
             raise ValueError(
-                f"with max_clock_drift {self.max_clock_drift:g} a lease is {self.lease_s:g} s,"
-                f" which must be more than heartbeat_interval_s"
+                f"with max_clock_drift {self.max_clock_drift:g}, a lease lasts {self.lease_s:g} s, but it must last "
+                "longer than heartbeat_interval_s"
             )
 
     @property

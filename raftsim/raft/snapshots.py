@@ -26,7 +26,7 @@ from raftsim.raft.state import RaftState
 
 def send_snapshot(raft: RaftState, follower: str, progress: Progress, now: float) -> None:
     """Send the latest snapshot, one chunk at a time, to a follower that needs compacted entries."""
-    assert raft.snapshot is not None, "a compacted log has a snapshot"
+    assert raft.snapshot is not None, "a compacted log must have a snapshot"
     lost = now - progress.chunk_asked > raft.settings.election_timeout_min_s  # either the chunk or its reply
     if progress.state != SNAPSHOT or (lost and progress.offset == 0):  # nothing received yet, so use the latest one
         progress.begin_snapshot(raft.snapshot)

@@ -148,11 +148,11 @@ def test_leases_and_their_bound(tmp_path: Path) -> None:
         (SERVER | {"tls": {"http": True}}, "a.json:1: tls.http needs tls.cert_file and tls.key_file"),
         (
             SERVER | {"raftsim": {"lease_reads": True}},
-            "raftsim.lease_reads and raftsim.fast_failover exclude each other",
+            "raftsim.lease_reads can't be combined with raftsim.fast_failover",
         ),
         (
             SERVER | {"raftsim": {"lease_reads": True, "fast_failover": False, "max_clock_drift": 9}},
-            "with raftsim.max_clock_drift 9 a lease is 0.05 s, which must be more than raftsim.heartbeat_interval",
+            "with raftsim.max_clock_drift 9, a lease lasts 0.05 s, but it must last longer than raftsim.heartbeat_interval",
         ),
         (
             SERVER | {"raftsim": {"dead_after": "2s"}},

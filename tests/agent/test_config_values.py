@@ -82,7 +82,7 @@ def test_the_error_of_a_wrong_key_does_not_repeat_it(tmp_path: Path, encrypt: st
         ([], "not JSON: expected a key, got ["),
         ("{", "not JSON: "),
         ("[" * 100_000, "not JSON: "),
-        ('{"a":' * 100_000, "not JSON: more than 20 blocks within each other"),
+        ('{"a":' * 100_000, "not JSON: blocks can't be nested more than 20 levels deep"),
         ('"\udc80"'.encode("utf-8", "surrogatepass").decode("latin-1"), "not HCL: "),
     ],
 )

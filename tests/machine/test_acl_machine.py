@@ -190,7 +190,7 @@ def test_an_operators_restore_sets_all_indexes() -> None:
 def test_a_damaged_state_is_refused_and_changes_nothing(harm: Any) -> None:
     made = filled()
     before = state(made)
-    with pytest.raises(ValueError, match="state of access"):
+    with pytest.raises(ValueError, match="ACL state"):
         at_once(made.restore([harm(before)]))
     assert state(made) == before
 
@@ -231,7 +231,7 @@ def test_a_state_with_two_tokens_of_one_secret_is_refused() -> None:
         for number in (1, 2)
     ]
     table = Table(3, 3, 0, {}, {token.accessor: token for token in twins})
-    with pytest.raises(ValueError, match="two tokens with one secret"):
+    with pytest.raises(ValueError, match="two tokens have the same secret"):
         at_once(machine().restore([*pack_table(table), state(standard_machine())]))
 
 

@@ -115,7 +115,7 @@ FIELDS = astuple(AutopilotConfig())
     ],
 )
 def test_invalid_commands_are_refused(command: bytes) -> None:
-    with pytest.raises(InvalidRequest, match="no configuration of the autopilot"):
+    with pytest.raises(InvalidRequest, match="malformed autopilot configuration"):
         WithAutopilot(Variables()).check_command(AUTOPILOT.prefix + command)
 
 
@@ -150,5 +150,5 @@ def test_both_configurations_are_in_one_snapshot() -> None:
     ],
 )
 def test_invalid_configurations_are_refused(fields: tuple[object, ...]) -> None:
-    with pytest.raises(InvalidRequest, match="no configuration of the scheduler"):
+    with pytest.raises(InvalidRequest, match="malformed scheduler configuration"):
         WithAutopilot(standard_machine()).check_command(SCHEDULER.prefix + msgpack.packb((None, fields)))

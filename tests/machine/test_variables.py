@@ -196,7 +196,7 @@ def test_invalid_commands_are_refused(command: bytes) -> None:
 
 @pytest.mark.parametrize("items", [{"k": 1}, {"k": "v", b"k": "v"}])
 def test_a_refusal_names_wrong_items(items: dict[object, object]) -> None:
-    with pytest.raises(InvalidRequest, match="items map strings to strings"):
+    with pytest.raises(InvalidRequest, match="items must map strings to strings"):
         Variables().check_command(msgpack.packb(("put", "default", "a", items, None, 1)))
 
 

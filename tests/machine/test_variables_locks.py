@@ -147,19 +147,19 @@ def test_machines_with_locks_are_recognised() -> None:
     [
         (acquire(ttl_ns=MIN_TTL_NS - 1), "TTL must be between"),
         (acquire(ttl_ns=MAX_TTL_NS + 1), "TTL must be between"),
-        (acquire(""), "not a command"),
-        (acquire("x" * 129), "not a command"),
+        (acquire(""), "invalid command"),
+        (acquire("x" * 129), "invalid command"),
         (acquire(path="a.b"), "invalid path"),
-        (acquire_command("default", "a", None, 7, "one", MIN_TTL_NS, -1), "not a command"),
-        (acquire_command("default", "a", None, -1, "one", MIN_TTL_NS, 0), "not a command"),
-        (acquire_command("default", "a", {"k": 1}, 7, "one", MIN_TTL_NS, 0), "items map"),  # type: ignore[dict-item]
-        (acquire().replace(msgpack.packb("default"), msgpack.packb(None)), "not a command"),
-        (put_locked_command("default", "a", K, -1, 7, "one"), "not a command"),
-        (put_locked_command("default", "a", K, None, 7, ""), "not a command"),
+        (acquire_command("default", "a", None, 7, "one", MIN_TTL_NS, -1), "invalid command"),
+        (acquire_command("default", "a", None, -1, "one", MIN_TTL_NS, 0), "invalid command"),
+        (acquire_command("default", "a", {"k": 1}, 7, "one", MIN_TTL_NS, 0), "items must map"),  # type: ignore[dict-item]
+        (acquire().replace(msgpack.packb("default"), msgpack.packb(None)), "invalid command"),
+        (put_locked_command("default", "a", K, -1, 7, "one"), "invalid command"),
+        (put_locked_command("default", "a", K, None, 7, ""), "invalid command"),
         (put_locked_command("default", "a", {"k": "x" * 65536}, None, 7, "one"), "limited to 64KiB"),
-        (release(""), "not a command"),
+        (release(""), "invalid command"),
         (release_command("*", "a", 7, "one"), "can not target wildcard"),
-        (expire_command("default", "a", 7, Lease("one", 1, 0, 0)), "not a command"),
+        (expire_command("default", "a", 7, Lease("one", 1, 0, 0)), "invalid command"),
     ],
 )
 def test_invalid_lock_commands_are_refused(command: bytes, complaint: str) -> None:

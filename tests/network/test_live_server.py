@@ -221,7 +221,7 @@ async def test_a_server_on_an_older_copy_of_its_data_stops(tmp_path: Path, ports
     await eventually(lambda: cluster.failures, "the leader tells of the loss")
     ((failed, reason),) = cluster.failures
     assert failed == follower
-    assert "has this server's acknowledgement of all entries up to index" in reason
+    assert "but this server acknowledged entries up to index" in reason
     await cluster.stop(follower)
     with pytest.raises(StorageError, match="the log ends at index") as caught:
         cluster.make(follower)

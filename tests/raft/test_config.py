@@ -57,12 +57,12 @@ BAD = [
     (ABC, [add("d"), add("e")], "more than one voter"),
     (ABC, [add("d"), remove("a")], "more than one voter"),
     (ABC, [remove("a"), remove("b")], "more than one voter"),
-    (of("a"), [remove("a")], "no voter would remain"),
-    (of("a"), [listen("a")], "no voter would remain"),
-    (ABC, [Change(VOTER, "d")], "no address for the new server 'd'"),
-    (ABC, [Change(LEARNER, "d")], "no address for the new server 'd'"),
-    (ABC, [Change("promote", "a")], "unknown change 'promote'"),
-    (JOINT, [remove("c")], "must be left"),
+    (of("a"), [remove("a")], "no voters would remain"),
+    (of("a"), [listen("a")], "no voters would remain"),
+    (ABC, [Change(VOTER, "d")], "new server 'd' has no address"),
+    (ABC, [Change(LEARNER, "d")], "new server 'd' has no address"),
+    (ABC, [Change("promote", "a")], "unknown change type 'promote'"),
+    (JOINT, [remove("c")], "can't apply a simple change"),
 ]
 
 
@@ -95,11 +95,11 @@ def test_a_demotion_may_be_taken_back_in_the_same_change() -> None:
 
 
 def test_joint_changes_that_are_refused() -> None:
-    with pytest.raises(ConfigError, match="joint already"):
+    with pytest.raises(ConfigError, match="already joint"):
         enter_joint(JOINT, [add("e")])
-    with pytest.raises(ConfigError, match="without voters"):
+    with pytest.raises(ConfigError, match="with no voters"):
         enter_joint(Config(), [add("a")])
-    with pytest.raises(ConfigError, match="no voter would remain"):
+    with pytest.raises(ConfigError, match="no voters would remain"):
         enter_joint(ABC, [remove("a"), remove("b"), remove("c")])
     with pytest.raises(ConfigError, match="not joint"):
         leave_joint(ABC)

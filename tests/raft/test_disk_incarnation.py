@@ -244,7 +244,7 @@ def test_a_change_that_would_need_the_lost_vote_is_refused() -> None:
     world.restart(wiped)
     world.run(0.5)
     refused = change(world, **{other: REMOVE})
-    told = f"{world.ids[wiped]} lost its data and cannot agree until it has caught up"
+    told = f"the new quorum depends on {world.ids[wiped]}, which lost data and must catch up first"
     assert (refused.reason, refused.detail) == (LAGGING, told)
     assert world.run_until(lambda: given_back(world, wiped), 60)
     assert change(world, **{other: REMOVE}).kind == OK

@@ -364,9 +364,12 @@ def test_who_says_that_the_leader_told_it_to_stand_is_believed() -> None:
 # settings that contradict each other
 
 CONTRADICTIONS: list[tuple[dict[str, Any], str]] = [
-    ({"stickiness": False}, "lease_reads needs stickiness"),
-    ({"fast_failover": True}, "lease_reads and fast_failover exclude each other"),
-    ({"max_clock_drift": 4.0}, "with max_clock_drift 4 a lease is 0.1 s, which must be more than heartbeat_interval_s"),
+    ({"stickiness": False}, "lease_reads requires stickiness"),
+    ({"fast_failover": True}, "lease_reads can't be combined with fast_failover"),
+    (
+        {"max_clock_drift": 4.0},
+        "with max_clock_drift 4, a lease lasts 0.1 s, but it must last longer than heartbeat_interval_s",
+    ),
     ({"max_clock_drift": 0.0}, "max_clock_drift must be positive, got 0"),
 ]
 

@@ -39,7 +39,7 @@ def beats(cluster: Cluster, seconds: float) -> None:
 def test_a_stranger_gets_no_vote() -> None:
     _, leader = settled("a", "b", "c")
     refusal = rejected(leader, add("d"))
-    assert (refusal.reason, refusal.detail) == (LAGGING, "d is not a non-voter yet")
+    assert (refusal.reason, refusal.detail) == (LAGGING, "d must be added as a non-voter first")
 
 
 def test_a_non_voter_that_has_caught_up_gets_its_vote() -> None:
@@ -69,7 +69,7 @@ def test_a_non_voter_that_falls_silent_gets_no_vote() -> None:
     beats(cluster, 1.5 * SETTINGS.election_timeout_max_s)
     refusal = rejected(leader, add("d"))
     assert refusal.reason == LAGGING
-    assert "was last heard 1." in refusal.detail
+    assert "last contact was 1." in refusal.detail
     cluster.down.clear()
     beats(cluster, 3 * SETTINGS.heartbeat_interval_s)
     change(leader, add("d"))
@@ -181,7 +181,7 @@ def test_a_leader_does_not_give_up_its_quorum_for_a_silent_server() -> None:
     beats(cluster, 1.5 * SETTINGS.election_timeout_max_s)
     refusal = rejected(leader, remove("b"))
     assert refusal.reason == NO_REPLY_YET
-    assert refusal.detail == "c does not answer, and the new configuration has no quorum without it"
+    assert refusal.detail == "no response from c, so the new configuration would have no quorum"
     change(leader, remove("c"))
     assert leader.raft.config.voters == ("a", "b")
 

@@ -203,7 +203,7 @@ def test_what_no_correct_peer_sends_is_a_violation_and_changes_no_log(message: M
 
 def test_a_second_leader_of_the_term_is_a_violation() -> None:
     leader = Cluster("a", "b", "c").elect("a")
-    with pytest.raises(ProtocolViolation, match="leads in term 1 as well"):
+    with pytest.raises(ProtocolViolation, match="also claims to be the leader in term 1"):
         leader.receive(Append(1, "b", "a", 1, 0))
     assert leader.raft.role == LEADER
 

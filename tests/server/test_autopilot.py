@@ -217,4 +217,4 @@ def test_a_change_that_the_core_refuses_is_reported_and_the_next_is_tried() -> N
     view = station.node.autopilot.view()
     assert view is not None
     (wish,) = view["wishes"]
-    assert wish["held_back"].startswith("d is 0 entries behind and was last heard 0.")
+    assert wish["held_back"].startswith("d is 0 entries behind, and its last contact was 0.")

@@ -160,7 +160,7 @@ def test_the_core_refuses_a_vote_to_a_lagging_server() -> None:
     host.node.raft.progress[world.ids["n4"]].catch_up.goal = 1 << 40  # the round never ends
     world.run(2 * EVERY_S)
     assert voters(world) == {"n1", "n2", "n3"}
-    assert "entries behind and was last heard" in seen(world)["wishes"][0]["held_back"]
+    assert "entries behind, and its last contact was" in seen(world)["wishes"][0]["held_back"]
 
 
 # clean-up

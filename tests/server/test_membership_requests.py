@@ -248,28 +248,28 @@ def test_a_member_with_an_endless_name_is_refused() -> None:
     station = leader_of_three()
     (outcome,) = station.ask(ChangeMembership(((LEARNER, "d" * (1 << 20), "host:4"),)))
     assert (outcome.kind, outcome.reason) == (REFUSED, INVALID)
-    assert "ids and addresses of members would have 3145" in outcome.detail
+    assert "member IDs and addresses would take up 3145" in outcome.detail
 
 
 def test_one_that_lags_gets_no_vote_and_the_reason_is_told() -> None:
     station = leader_of_three()
     assert station.ask(ChangeMembership(((VOTER, "d", "host:4"),))) == [
-        Outcome(REFUSED, reason=LAGGING, detail="d is not a non-voter yet")
+        Outcome(REFUSED, reason=LAGGING, detail="d must be added as a non-voter first")
     ]
     station.ask(LISTEN)
     station.sync()
     acknowledge(station)
     assert station.ask(PROMOTE) == [
-        Outcome(REFUSED, reason=LAGGING, detail="d is 3 entries behind and was last heard 0.000 s ago")
+        Outcome(REFUSED, reason=LAGGING, detail="d is 3 entries behind, and its last contact was 0.000 s ago")
     ]
 
 
 BAD = [
-    (((LEARNER, "d", ""),), "no address for the new server 'd'"),
-    ((("raise", "b", ""),), "unknown change 'raise'"),
-    (((REMOVE, "a", ""), (REMOVE, "b", ""), (REMOVE, "c", "")), "no voter would remain"),
-    (((REMOVE, "z", ""),), "it changes nothing"),
-    ((), "it changes nothing"),
+    (((LEARNER, "d", ""),), "new server 'd' has no address"),
+    ((("raise", "b", ""),), "unknown change type 'raise'"),
+    (((REMOVE, "a", ""), (REMOVE, "b", ""), (REMOVE, "c", "")), "no voters would remain"),
+    (((REMOVE, "z", ""),), "the change has no effect"),
+    ((), "the change has no effect"),
 ]
 
 

@@ -109,7 +109,9 @@ def test_a_non_voter_cannot_lead() -> None:
 
 def test_a_single_server_cannot_transfer_leadership() -> None:
     station = leader_of(of("a"))
-    assert station.ask(TransferLeadership()) == [Outcome(REFUSED, reason=NOT_A_VOTER, detail="there is no other voter")]
+    assert station.ask(TransferLeadership()) == [
+        Outcome(REFUSED, reason=NOT_A_VOTER, detail="there are no other voters")
+    ]
 
 
 def test_the_answer_names_ids_and_addresses() -> None:

@@ -282,8 +282,8 @@ def test_a_server_on_an_older_copy_of_its_disk_is_stopped_by_the_leader(form: Fo
     world.restart(name)
     assert world.run_until(bench.down(name), 0.45), "before it can start an election"
     reason = world.hosts[name].halted
-    assert "the log ends at index 14, but the leader" in reason
-    assert "acknowledgement of all entries up to index 18" in reason
+    assert "the log ends at index 14, but this server" in reason
+    assert "acknowledged entries up to index 18 to leader" in reason
     assert "comes back without a vote" in reason
     for leader_is_up in (True, False):
         if not leader_is_up:

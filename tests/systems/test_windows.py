@@ -64,7 +64,7 @@ print(raftsim.base.system.IS_WINDOWS)
 )
 def test_commands_that_need_unix_name_wsl(line: str, code: int) -> None:
     output = raftsim(line, code)
-    assert "Linux or macOS: on Windows, run raftsim in WSL 2\n" in output
+    assert "Linux or macOS; on Windows, run raftsim in WSL 2\n" in output
     assert "Traceback" not in output
 
 

@@ -178,7 +178,7 @@ def test_a_fourth_server_is_added_promoted_demoted_and_takes_a_place(home: Path,
     told = why(waiting["http_address"])
     assert "belongs to no cluster yet" in told
     assert "n4.global" not in members(address)
-    assert "is not a non-voter yet" in peers(address, "promote-peer", f"-peer-id={waiting['id']}").stderr
+    assert "must be added as a non-voter first" in peers(address, "promote-peer", f"-peer-id={waiting['id']}").stderr
 
     advice = started[1] if raft_protocol == 2 else told.splitlines()[0]  # both must work
     add = advice.partition(": raftsim ")[2].split()

@@ -228,7 +228,7 @@ def test_a_failed_redaction_leaves_the_file_unchanged(here: Path) -> None:
     data = archive(b"another program's")
     (here / "it.snap").write_bytes(data)
     code, _, error = run("operator", "snapshot", "redact", "it.snap")
-    assert (code, error.startswith("Failed to redact snapshot: not a state of ")) == (1, True)
+    assert (code, error.startswith("Failed to redact snapshot: not a raftsim state ")) == (1, True)
     assert [path.read_bytes() for path in here.iterdir()] == [data]
 
 
@@ -241,7 +241,7 @@ def test_an_archive_of_another_program(here: Path) -> None:
     assert "State  1      17 B\n" in out
     code, out, error = run("operator", "snapshot", "state", "it.snap")
     assert (code, out) == (1, "")
-    assert error.startswith("Failed to read archive file: not a state of ")
+    assert error.startswith("Failed to read archive file: not a raftsim state ")
 
 
 @pytest.mark.slow

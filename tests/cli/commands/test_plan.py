@@ -74,7 +74,7 @@ def test_refused_steps_have_the_answer_of_the_cluster(mine: str, tmp_path: Path,
     assert main(["plan", mine, "-do=add n4; stop n4; promote n4; stop n3", "-seeds=1", f"-report={report}"]) == 1
     first = capsys.readouterr().out.splitlines()[0]
     assert first.startswith("Not possible at step 3 (promote n4): promote n4 via n1 was refused: 500 refused")
-    assert "entries behind" in first
+    assert "behind, and its last contact was" in first
     planned, failure = json.loads(report.with_suffix(".json").read_text())["plan"]
     assert [step["status"] for step in planned["steps"]] == ["1 may fail"] * 3 + ["refused", "not reached"]
     assert failure["steps"][-1]["status"] == "refused"

@@ -43,7 +43,7 @@ PARSER_ONLY = (
     "must be greater than",
     "must not exceed",
     "must be shorter",
-    "exclude each other",
+    "can't be combined with fast_failover",
     "is assigned to a zone",
     "expected a number",
     "expected a follower number",

@@ -53,7 +53,7 @@ def test_random_selectors_skip_removed_servers() -> None:
             "change: {n1: remove, n2: remove, n3: remove}",
             VIOLATED,
             EXPECTATION,
-            "was refused: 400 nothing was done: no voter would remain",
+            "was refused: 400 nothing was done: no voters would remain",
         ),
         ("transfer: dead", VIOLATED, LIVENESS, "via n1 was not done within 10 s"),
         ("transfer: n1\n    via: dead", VIOLATED, EXPECTATION, "via n2 was refused: connection refused"),
@@ -210,7 +210,7 @@ def test_servers_of_another_protocol_join() -> None:
 def test_a_server_that_is_no_member_waits_for_a_change() -> None:
     start, end = "  - join: {ids: [n4], member: false}\n  - run: 2s\n", "  - promote: n4\n    retry: 2s\n"
     assert ends(f"{start}  - change: {{n4: non-voter}}\n{end}").verdict == PASS
-    assert "is not a non-voter yet" in ends(start + end).reason
+    assert "must be added as a non-voter first" in ends(start + end).reason
     with pytest.raises(BadScenario, match="can't be combined with 'member: false'"):
         parse(HEAD + "  - join: {count: 1, member: false, voter: true}\n", "x")
 

@@ -54,5 +54,5 @@ def test_no_secret_is_left_and_the_rest_is(new_secret: Callable[[], str]) -> Non
 
 
 def test_a_state_that_is_not_our_own(new_secret: Callable[[], str]) -> None:
-    with pytest.raises(ValueError, match="not a"):
+    with pytest.raises(ValueError, match="not a raftsim state"):
         b"".join(redacted(iter([b"another program's"]), new_secret))
