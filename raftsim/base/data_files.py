@@ -5,8 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 
-def shipped(folder: str) -> Path:
+def shipped(name: str) -> Path:
     """Return the path of a bundled directory, which is inside the installed package or next to it in a checkout."""
     package = Path(__file__).parents[1]
-    installed = package / "data" / folder
-    return installed if installed.is_dir() else package.parent / folder
+    installed = package / "data" / name
+    return installed if installed.is_dir() else package.parent / name

@@ -10,8 +10,8 @@ from contextlib import contextmanager
 @contextmanager
 def owner_only() -> Iterator[None]:
     """Make files created inside this block readable only by their owner. Use this for files that contain secrets."""
-    before = os.umask(0o077)
+    old_umask = os.umask(0o077)
     try:
         yield
     finally:
-        os.umask(before)
+        os.umask(old_umask)

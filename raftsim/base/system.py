@@ -104,7 +104,7 @@ def process_info(pid: int) -> ProcessInfo | None:
     return ProcessInfo(int(fields[19]), is_paused=state in b"Tt", has_ended=state in b"ZX" and threads <= 1)
 
 
-def send_signal(pid: int, number: int, is_right: Callable[[], bool]) -> bool:
+def send_signal(pid: int, number: int, is_target: Callable[[], bool]) -> bool:
     """Signal a process if `is_target()` confirms that `pid` still refers to it, and return whether it was signaled.
 
     Raises ProcessLookupError if the process doesn't exist.
@@ -118,16 +118,16 @@ def send_signal(pid: int, number: int, is_right: Callable[[], bool]) -> bool:
         reader, writer = os.pipe()
         try:
             fcntl.fcntl(reader, fcntl.F_SETOWN, pid)
-            if right := is_right():
+            if confirmed := is_target():
                 fcntl.fcntl(reader, fcntl.F_SETSIG, number)
                 fcntl.fcntl(reader, fcntl.F_SETFL, os.O_ASYNC)
                 os.write(writer, b"\n")  # this makes the kernel send the signal
         finally:
             os.close(reader)
             os.close(writer)
-    elif right := is_right():
+    elif confirmed := is_target():
         os.kill(pid, number)
-    return right
+    return confirmed
 
 
 def signal_group(leader: int, number: int) -> None:
@@ -171,25 +171,25 @@ def peak_memory() -> int:
     return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * unit_bytes
 
 
-def raise_open_files(wanted: int) -> int:
+def raise_open_files(desired: int) -> int:
     """Raise the open file limit as close to `desired` as the system allows, and return the resulting limit."""
     if sys.platform == "win32":
-        return wanted
-    now, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    for limit in (_within(wanted, most), _within(min(wanted, _FILES_OF_ANY_MAC), most)):
-        if _within(limit, now) < limit:
+        return desired
+    soft_limit, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    for limit in (_within(desired, hard_limit), _within(min(desired, _FILES_OF_ANY_MAC), hard_limit)):
+        if _within(limit, soft_limit) < limit:
             with suppress(ValueError):  # macOS reports no hard limit, but rejects anything above kern.maxfilesperproc
-                resource.setrlimit(resource.RLIMIT_NOFILE, (limit, most))
+                resource.setrlimit(resource.RLIMIT_NOFILE, (limit, hard_limit))
                 return limit
-    return wanted if now == resource.RLIM_INFINITY else now
+    return desired if soft_limit == resource.RLIM_INFINITY else soft_limit
 
 
 def limit_to_background(file_bytes: int) -> None:
     """Lower this process's priority, and limit the size of the files it writes. This does nothing on Windows."""
     if sys.platform != "win32":
         os.nice(5)
-        most = resource.getrlimit(resource.RLIMIT_FSIZE)[1]
-        resource.setrlimit(resource.RLIMIT_FSIZE, (_within(file_bytes, most), most))
+        hard_limit = resource.getrlimit(resource.RLIMIT_FSIZE)[1]
+        resource.setrlimit(resource.RLIMIT_FSIZE, (_within(file_bytes, hard_limit), hard_limit))
 
 
 def _within(number: int, limit: int) -> int:

@@ -32,9 +32,9 @@ def lookalike(text: str) -> str:
 
     Returns an empty string if there isn't one.
     """
-    found = _LOOKALIKE.search(text)
-    if found is None:
+    match = _LOOKALIKE.search(text)
+    if match is None:
         return ""
-    if found["space"]:
-        return f"found a special space character (U+{ord(found[0]):04X}); use a regular space instead"
-    return f"{found[0]} is a typographic quote; use \" or ' instead"
+    if match["space"]:
+        return f"found a special space character (U+{ord(match[0]):04X}); use a regular space instead"
+    return f"{match[0]} is a typographic quote; use \" or ' instead"

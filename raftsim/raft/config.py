@@ -111,10 +111,10 @@ def simple(config: Config, changes: Iterable[Change]) -> Config:
     """
     if check(config).joint:
         raise ConfigError("can't apply a simple change to a joint configuration")
-    after = _apply(config, changes)
-    if len(set(config.voters) ^ set(after.voters)) > 1:
+    new_config = _apply(config, changes)
+    if len(set(config.voters) ^ set(new_config.voters)) > 1:
         raise ConfigError("changing more than one voter requires joint consensus")
-    return check(after)
+    return check(new_config)
 
 
 def enter_joint(config: Config, changes: Iterable[Change], *, auto_leave: bool = True) -> Config:
@@ -126,8 +126,8 @@ def enter_joint(config: Config, changes: Iterable[Change], *, auto_leave: bool =
         raise ConfigError("the configuration is already joint")
     if not config.voters:
         raise ConfigError("can't enter joint consensus from a configuration with no voters")
-    entering = replace(config, outgoing=config.voters, auto_leave=auto_leave)
-    return check(_apply(entering, changes))
+    joint = replace(config, outgoing=config.voters, auto_leave=auto_leave)
+    return check(_apply(joint, changes))
 
 
 def leave_joint(config: Config) -> Config:
@@ -135,12 +135,12 @@ def leave_joint(config: Config) -> Config:
     if not check(config).joint:
         raise ConfigError("the configuration is not joint")
     learners = tuple(sorted({*config.learners, *config.learners_next}))
-    stay = {*config.voters, *learners}
+    remaining = {*config.voters, *learners}
     return check(
         Config(
             voters=config.voters,
             learners=learners,
-            servers=tuple(server for server in config.servers if server.id in stay),
+            servers=tuple(server for server in config.servers if server.id in remaining),
             returning=tuple(id for id in config.returning if id in learners),
         )
     )
@@ -212,12 +212,12 @@ def _apply(config: Config, changes: Iterable[Change]) -> Config:
                 servers[change.id] = replace(server, incarnation=change.incarnation)
     if not voters:
         raise ConfigError("no voters would remain")
-    stay = voters | learners | set(config.outgoing)
+    remaining = voters | learners | set(config.outgoing)
     return replace(
         config,
         voters=tuple(sorted(voters)),
         learners=tuple(sorted(learners)),
         learners_next=tuple(sorted(learners_next)),
-        servers=tuple(server for server in servers.values() if server.id in stay),
+        servers=tuple(server for server in servers.values() if server.id in remaining),
         returning=tuple(sorted(returning)),
     )

@@ -83,9 +83,9 @@ def ask_incarnation(raft: RaftState, now: float) -> None:
     else:
         interval_s = settings.election_timeout_max_s if founding.refused else settings.heartbeat_interval_s
         founding.deadline = now + interval_s
-        for other in founding.asks:
-            if other not in founding.confirmed_by:
-                _send(raft, other, answer=False)
+        for peer in founding.asks:
+            if peer not in founding.confirmed_by:
+                _send(raft, peer, answer=False)
 
 
 def _become_founder(raft: RaftState, now: float) -> None:
@@ -97,44 +97,44 @@ def _become_founder(raft: RaftState, now: float) -> None:
 
 def on_incarnation_check(raft: RaftState, message: IncarnationCheck, now: float) -> None:
     founding = raft.founding
-    other = message.src
-    if raft.term == 0 and raft.config.is_voter(other):
-        founding.met[other] = message.incarnation
-    if other in founding.asks and _state(raft) in (ASKING, REPLACED):
+    peer = message.src
+    if raft.term == 0 and raft.config.is_voter(peer):
+        founding.met[peer] = message.incarnation
+    if peer in founding.asks and _state(raft) in (ASKING, REPLACED):
         _record_answer(raft, message, now)
     if not message.answer:
-        _send(raft, other, answer=True)
+        _send(raft, peer, answer=True)
 
 
 def _record_answer(raft: RaftState, message: IncarnationCheck, now: float) -> None:
     """Record whether an initial server has confirmed or rejected this incarnation."""
     founding = raft.founding
-    other = message.src
+    peer = message.src
     asking = _state(raft) == ASKING
     if message.knows == founding.own:
-        founding.confirmed_by.add(other)
-        founding.refused.discard(other)
+        founding.confirmed_by.add(peer)
+        founding.refused.discard(peer)
         if asking and founding.all_confirmed:
             _become_founder(raft, now)
-    elif message.begun and other not in founding.confirmed_by:
+    elif message.begun and peer not in founding.confirmed_by:
         if not founding.refused:
-            raft.events.append(DiskLost(other))
-        founding.refused.add(other)
+            raft.events.append(DiskLost(peer))
+        founding.refused.add(peer)
         if asking and message.term > raft.term:
             # Adopting the term makes this server reject new incarnations as well. A REPLACED server skips this step
             # because it has a leader, and a higher term would depose that leader.
             raft.follow(message.term, None)
 
 
-def _send(raft: RaftState, other: str, *, answer: bool) -> None:
+def _send(raft: RaftState, peer: str, *, answer: bool) -> None:
     # Wait for the sync, so that a crash can't erase the incarnation or the term that this message reports.
     founding = raft.founding
     check = IncarnationCheck(
         term=raft.term,
         src=raft.id,
-        dst=other,
+        dst=peer,
         incarnation=founding.own,
-        knows=founding.met.get(other, 0),
+        knows=founding.met.get(peer, 0),
         begun=raft.term > 0,
         answer=answer,
     )

@@ -14,17 +14,17 @@ from raftsim.raft.state import RaftState
 
 def drain(raft: RaftState, now: float) -> Output | None:
     if raft.role == LEADER:
-        asked = bool(raft.new_reads) and not reads.by_lease(raft, now)
-        if asked:
+        needs_round = bool(raft.new_reads) and not reads.by_lease(raft, now)
+        if needs_round:
             reads.begin_round(raft, now)
-        if asked or raft.entries_to_send:
-            replication.broadcast(raft, now, heartbeat=asked)
-    unwritten = _needs_write(raft)
-    if not (unwritten or _has_other_output(raft)):
+        if needs_round or raft.entries_to_send:
+            replication.broadcast(raft, now, heartbeat=needs_round)
+    needs_write = _needs_write(raft)
+    if not (needs_write or _has_other_output(raft)):
         return None
     apply = (raft.applying, raft.commit) if raft.commit > raft.applying else None
     output = Output(
-        write=_write(raft, now) if unwritten else None,
+        write=_write(raft, now) if needs_write else None,
         send=raft.outbox,
         send_after_sync=raft.messages_after_sync,
         sync_seq=raft.durable.last_seq,  # must be read after `_write`, which advances it
@@ -70,13 +70,13 @@ def _needs_write(raft: RaftState) -> bool:
 
 def _write(raft: RaftState, now: float) -> Write:
     hard = raft.hard if raft.hard is not raft.durable.written else None
-    first = raft.unwritten_from
+    first_index = raft.unwritten_from
     chunk = raft.chunk_received
     seq = raft.durable.begin(raft.hard, raft.log.last_index, now)
     write = Write(seq, hard, chunk=chunk)
-    if first is not None:
-        write.first_index = first
-        write.entries = raft.log.slice(first - 1, raft.log.last_index)
+    if first_index is not None:
+        write.first_index = first_index
+        write.entries = raft.log.slice(first_index - 1, raft.log.last_index)
     if chunk is not None and chunk.last:
         raft.installing = (seq, chunk.meta)
     raft.unwritten_from = raft.chunk_received = None

@@ -29,11 +29,11 @@ def holds_lease(raft: RaftState, now: float) -> bool:
     """
     if not raft.settings.lease_reads or not raft.ready or raft.sent_timeout_now:
         return False
-    proven = {id: progress.confirmed_contact for id, progress in voting_followers(raft.progress).items()}
-    proven[raft.id] = now
-    began = committed_index(raft.config.voters, raft.config.outgoing, proven)
-    assert began is not None, "a leader must have voters"
-    return now < began + raft.settings.lease_s
+    contacts = {id: progress.confirmed_contact for id, progress in voting_followers(raft.progress).items()}
+    contacts[raft.id] = now
+    lease_start = committed_index(raft.config.voters, raft.config.outgoing, contacts)
+    assert lease_start is not None, "a leader must have voters"
+    return now < lease_start + raft.settings.lease_s
 
 
 def vote_is_leased(raft: RaftState, now: float) -> bool:

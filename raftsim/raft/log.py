@@ -37,10 +37,10 @@ class Log:
 
     def term_at(self, index: int) -> int | None:
         """Return the term of the entry at `index`, or None if `index` is below `base_index` or past the end."""
-        place = index - self.base_index
-        if place == 0:
+        offset = index - self.base_index
+        if offset == 0:
             return self.base_term
-        return self._entries[place - 1].term if 0 < place <= len(self._entries) else None
+        return self._entries[offset - 1].term if 0 < offset <= len(self._entries) else None
 
     def slice(self, lo: int, hi: int) -> list[Entry]:
         """Return the entries with lo < index <= hi. `lo` must not be below `base_index`."""
@@ -97,9 +97,9 @@ class Log:
 
         `first_index` is the index of `entries[0]`.
         """
-        for place, entry in enumerate(entries):
-            if self.term_at(first_index + place) != entry.term:
-                return first_index + place
+        for offset, entry in enumerate(entries):
+            if self.term_at(first_index + offset) != entry.term:
+                return first_index + offset
         return None
 
     def agreement_hint(self, index: int, term: int) -> tuple[int, int]:

@@ -58,7 +58,7 @@ def _majority_ack(voters: Collection[str], acks: dict[str, Number]) -> Number:
 def _majority_vote(voters: Collection[str], votes: dict[str, bool]) -> VoteResult:
     needed = len(voters) // 2 + 1
     granted = sum(1 for voter in voters if votes.get(voter) is True)
-    refused = sum(1 for voter in voters if votes.get(voter) is False)
+    rejected = sum(1 for voter in voters if votes.get(voter) is False)
     if not voters or granted >= needed:
         return "won"
-    return "lost" if len(voters) - refused < needed else "pending"
+    return "lost" if len(voters) - rejected < needed else "pending"

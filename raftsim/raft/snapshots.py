@@ -40,23 +40,25 @@ def _want_chunk(raft: RaftState, follower: str, progress: Progress, now: float) 
     raft.chunks.append(ChunkWanted(follower, progress.snapshot_index, progress.offset))
 
 
-def send_chunk(raft: RaftState, wanted: ChunkWanted, data: bytes | None, *, last: bool, now: float) -> None:
+def send_chunk(raft: RaftState, request: ChunkWanted, data: bytes | None, *, last: bool, now: float) -> None:
     """Send a chunk that has been read from disk.
 
     If `data` is None, the snapshot has been deleted, so start over with the latest snapshot.
     """
-    progress = raft.progress.get(wanted.follower)
+    progress = raft.progress.get(request.follower)
     if progress is None or progress.state != SNAPSHOT or raft.snapshot is None:
         return
-    if (progress.snapshot_index, progress.offset) != (wanted.index, wanted.offset):
+    if (progress.snapshot_index, progress.offset) != (request.index, request.offset):
         return
     if data is None:
         progress.begin_snapshot(raft.snapshot)
-        _want_chunk(raft, wanted.follower, progress, now)
+        _want_chunk(raft, request.follower, progress, now)
     else:
         # Don't switch to a newer snapshot partway through, or a slow follower might never finish one (B52).
         assert progress.snapshot is not None
-        install = Install(raft.term, raft.id, wanted.follower, progress.snapshot, wanted.offset, data, last, raft.round)
+        install = Install(
+            raft.term, raft.id, request.follower, progress.snapshot, request.offset, data, last, raft.round
+        )
         raft.send(install)
 
 
@@ -117,10 +119,10 @@ def install_snapshot(raft: RaftState, meta: SnapshotMeta) -> None:
         if raft.snapshot is None or meta.index > raft.snapshot.index:
             raft.snapshot = meta  # still the latest snapshot on this disk, though the commit index has passed it
         return
-    before = raft.config_index, raft.config
-    later = []
+    old_config = raft.config_index, raft.config
+    later_configs = []
     if raft.log.term_at(meta.index) == meta.term:
-        later = [(index, config) for index, config in raft.configs if index > meta.index]
+        later_configs = [(index, config) for index, config in raft.configs if index > meta.index]
         raft.log.compact(meta.index)
         raft.durable.index = max(raft.durable.index, meta.index)
     else:
@@ -128,10 +130,10 @@ def install_snapshot(raft: RaftState, meta: SnapshotMeta) -> None:
         raft.durable.cut(meta.index)
         raft.durable.index = meta.index
     if raft.unwritten_from is not None:
-        unwritten = max(raft.unwritten_from, meta.index + 1)
-        raft.unwritten_from = unwritten if unwritten <= raft.log.last_index else None
-    raft.configs = [(meta.config_index, meta.config), *later]
-    if (raft.config_index, raft.config) != before:
+        first_unwritten = max(raft.unwritten_from, meta.index + 1)
+        raft.unwritten_from = first_unwritten if first_unwritten <= raft.log.last_index else None
+    raft.configs = [(meta.config_index, meta.config), *later_configs]
+    if (raft.config_index, raft.config) != old_config:
         raft.events.append(ConfigChanged(raft.config_index, raft.config))
     raft.snapshot = raft.restore = meta
     raft.commit = raft.applying = meta.index
