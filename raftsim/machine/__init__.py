@@ -1,10 +1,11 @@
-"""The replicated state machine: implement the protocol `Machine` to bring your own.
+"""The replicated state machine. To use a custom one, implement the `Machine` protocol.
 
-An agent imports its machine by the configuration key `raftsim.machine`, a `package.module:factory`.
+An agent imports its state machine from the `raftsim.machine` configuration key, which has the form
+`package.module:factory`.
 
-`base.py` defines the interface, and `standard.py` builds the default machine: Nomad's variables (`variable*.py`) with
-client sessions (`session*.py`) around them. Every server wraps its machine in the ACL state (`acl_*.py`) and the
-replicated configurations (`*_config.py`). `locks.py` is a small example of a custom machine.
+`base.py` defines the interface. `standard.py` builds the default state machine, which is Nomad's variables
+(`variable*.py`) wrapped in client sessions (`session*.py`). Every server also wraps its state machine in the ACL state
+(`acl_*.py`) and the replicated configurations (`*_config.py`). `locks.py` is a small example of a custom state machine.
 """
 
 from raftsim.machine.base import Change, InvalidRequest, Listener, Machine, UnreadableState, at_once

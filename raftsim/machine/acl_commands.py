@@ -1,9 +1,11 @@
-"""The commands that change ACL tokens and policies. The proposing server fills in IDs, secrets, and times.
+"""Commands that change ACL tokens and policies. The proposing server fills in IDs, secrets, and timestamps.
 
-A command is PREFIX and a MessagePack tuple: its kind, then the fields in `_FIELDS`, in that order.
+A command consists of PREFIX followed by a MessagePack tuple. The tuple holds the command's kind and then its fields, in
+the order given in `_FIELDS`.
 
-Releases with peer protocol 7 made tokens with "create-token", and changed roles without a condition. Their logs
-contain such commands, and servers still propose them until all members know the new ones (server/rolling_upgrades.py).
+Releases that use peer protocol 7 create tokens with "create-token" and change roles unconditionally. Their logs contain
+those commands, and servers keep proposing them until every member supports the newer commands
+(server/rolling_upgrades.py).
 """
 
 from __future__ import annotations
@@ -27,15 +29,15 @@ DELETE: Final = "delete-tokens"
 PUT_POLICY: Final = "put-policy"
 DELETE_POLICIES: Final = "delete-policies"
 IF_UNCHANGED: Final = "if-unchanged"
-SINCE: Final = {ADD: 8, IF_UNCHANGED: 8}  # the first peer protocol with this kind of command, if it is not the oldest
+SINCE: Final = {ADD: 8, IF_UNCHANGED: 8}  # the peer protocol that introduced each kind, if it isn't the oldest one
 
-MAX_NAME_CHARS: Final = 256  # of a token; of a policy's description, too
+MAX_NAME_CHARS: Final = 256  # applies to token names and policy descriptions
 MAX_POLICIES_OF_TOKEN: Final = 64
 _POLICY_NAME: Final = re.compile(r"[a-zA-Z0-9-]{1,128}")
 _UUID: Final = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}")
 _MAX_INT64: Final = (1 << 63) - 1
 
-Names = tuple[Any, ...]  # from a command, not checked yet
+Names = tuple[Any, ...]  # names from a command that haven't been validated yet
 
 _SECRET: Final = "Secret"
 _TOKEN: Final[Mapping[str, type]] = {
@@ -49,7 +51,7 @@ _TOKEN: Final[Mapping[str, type]] = {
     "Expires": int,
     "TTL": int,
 }
-_FIELDS: Final[Mapping[str, Mapping[str, type]]] = {  # of each kind of command: names and types
+_FIELDS: Final[Mapping[str, Mapping[str, type]]] = {  # field names and types for each kind of command
     BOOTSTRAP: {"ResetIndex": int, "Accessor": str, _SECRET: str, "Time": int},
     CREATE: _TOKEN,
     ADD: _TOKEN,
@@ -62,48 +64,51 @@ _FIELDS: Final[Mapping[str, Mapping[str, type]]] = {  # of each kind of command:
 
 
 def bootstrap_command(reset_index: int, accessor: str, secret: str, now_ns: int) -> bytes:
-    """Make the first management token; or another one, if `reset_index` is the index at which the last one was made."""
+    """Build a command that creates the first management token.
+
+    To create another bootstrap token, set `reset_index` to the index at which the previous one was created.
+    """
     return _command(BOOTSTRAP, reset_index, accessor, secret, now_ns)
 
 
 def add_command(token: Token) -> bytes:
-    """Make `token`, with new indexes."""
+    """Build a command that creates `token` and assigns it new indexes."""
     return _command(ADD, *astuple(token)[:-2])
 
 
 def create_command(token: Token) -> bytes:
-    """As `add_command`. This also removes all tokens that have expired by its `create_ns`, the proposer's clock."""
+    """Like `add_command`, but also remove every token that had expired by `token.create_ns` on the proposer's clock."""
     return _command(CREATE, *astuple(token)[:-2])
 
 
 def update_command(accessor: str, name: str, type: str, policies: Sequence[str], is_global: bool) -> bytes:
-    """Change a token. `is_global` must stay the same."""
+    """Build a command that updates a token. `is_global` must not change."""
     return _command(UPDATE, accessor, name, type, tuple(policies), is_global)
 
 
 def delete_command(accessors: Sequence[str]) -> bytes:
-    """Remove all of these tokens, or none if one of them does not exist."""
+    """Build a command that deletes the given tokens. If any of them doesn't exist, none are deleted."""
     return _command(DELETE, tuple(accessors))
 
 
 def put_policy_command(name: str, description: str, text: str, rules: Rules) -> bytes:
-    """Make or replace a policy. `rules` are those in `text`, parsed."""
+    """Build a command that creates or replaces a policy. `rules` is the parsed form of `text`."""
     return _command(PUT_POLICY, name, description, text, rules)
 
 
 def delete_policies_command(names: Sequence[str]) -> bytes:
-    """Remove policies. It is no error if one of them does not exist."""
+    """Build a command that deletes policies. Policies that don't exist are ignored."""
     return _command(DELETE_POLICIES, tuple(names))
 
 
 def if_unchanged_command(policies_index: int, command: bytes) -> bytes:
-    """`command`, a change of policies, on the condition that none has changed since `policies_index`."""
+    """Wrap a policy command so that it only applies if no policy has changed since `policies_index`."""
     change, *fields = decode(command)
     return _command(IF_UNCHANGED, policies_index, change, tuple(fields))
 
 
 def decode(data: bytes) -> tuple[Any, ...]:
-    """The command in `data`, with all checks that need no state. Raises InvalidRequest."""
+    """Decode a command and run every check that doesn't depend on the state. Raises InvalidRequest."""
     try:
         command = msgpack.unpackb(data[len(PREFIX) :], use_list=False)
     except (ValueError, msgpack.UnpackException):
@@ -115,14 +120,14 @@ def decode(data: bytes) -> tuple[Any, ...]:
 
 
 def describe(data: bytes) -> dict[str, Any]:
-    """The command in `data` with its fields by name, without secrets. Raises InvalidRequest."""
+    """Decode a command into a dict of named fields, omitting secrets. Raises InvalidRequest."""
     kind, *fields = decode(data)
     named = dict(zip(_FIELDS[kind], fields, strict=True))
     return {"Kind": kind, **{name: value for name, value in named.items() if name != _SECRET}}
 
 
 def is_uuid(text: str) -> bool:
-    """Whether `text` has the form of an accessor or a secret."""
+    """Return whether `text` is formatted like an accessor ID or a secret ID."""
     return _UUID.fullmatch(text) is not None
 
 
@@ -173,7 +178,7 @@ def _command(*parts: Any) -> bytes:
     return PREFIX + packed
 
 
-_CHECKS: Final[Mapping[str, Callable[..., bool]]] = {  # called after the types are checked
+_CHECKS: Final[Mapping[str, Callable[..., bool]]] = {  # these run after the types have been checked
     BOOTSTRAP: _is_bootstrap,
     CREATE: _is_creation,
     ADD: _is_creation,

@@ -1,7 +1,7 @@
-"""The tokens and policies of a cluster, as a machine around another one (see also machine/replicated_config.py).
+"""A state machine that stores ACL tokens and policies and wraps another one (see also machine/replicated_config.py).
 
-The HTTP API checks each request against this state. A machine has no clock: the caller of a query must check the expiry
-time, and the leader removes expired tokens (server/token_expiry.py).
+The HTTP API checks every request against this state. State machines don't have a clock, so whoever queries a token must
+check its expiration time. The leader removes expired tokens (server/token_expiry.py).
 """
 
 from __future__ import annotations
@@ -19,39 +19,44 @@ from raftsim.machine.base import Change, Listener, Machine, Slices
 
 MAX_TOKENS: Final = 16_384
 MAX_POLICIES: Final = 1_024
-ANONYMOUS: Final = "anonymous"  # the policy for requests without a token
-TOKENS: Final = "ACLToken"  # topics of the events
+ANONYMOUS: Final = "anonymous"  # the policy for requests that have no token
+TOKENS: Final = "ACLToken"  # event topics
 POLICIES: Final = "ACLPolicy"
 ROLES: Final = "ACLRole"
 
-# Results of commands.
+# Command results.
 OK: Final = "ok"
-DONE: Final = "done"  # there was a bootstrap already, at "index"
-WRONG_RESET: Final = "wrong reset"  # the last bootstrap was at "index", not at the one in the command
-MISSING: Final = "missing"  # the tokens in "missing" do not exist
-TOGGLED: Final = "toggled"  # a token cannot become global, or stop being so
-TAKEN: Final = "taken"  # another token has this accessor or this secret
-FULL: Final = "full"  # MAX_TOKENS or MAX_POLICIES is reached
+DONE: Final = "done"  # the ACL system was already bootstrapped, at "index"
+WRONG_RESET: Final = "wrong reset"  # the last bootstrap was at "index", not at the command's reset index
+MISSING: Final = "missing"  # the tokens listed in "missing" don't exist
+TOGGLED: Final = "toggled"  # a token can't be switched between global and local
+TAKEN: Final = "taken"  # another token has the same accessor or secret
+FULL: Final = "full"  # MAX_TOKENS or MAX_POLICIES has been reached
 CHANGED: Final = "changed"  # a policy or role has changed since the index in the command
 
 
 class WithAcl:
-    """A `Machine`.
+    """A `Machine` that adds ACL tokens and policies to an inner state machine.
 
-    `apply` of one of `commands` returns {"result": one of the above, "index": of the entry, or of the last bootstrap},
-    with "token": its view, if a token was made or changed. Queries are those of the inner machine, and
+    For an ACL command (acl_commands.py), `apply` returns {"result", "index"}. "result" is one of the constants above.
+    "index" is the index of the entry, or of the last bootstrap. If a token was created or updated, "token" holds its
+    view.
 
-    ("acl", digest of a secret, or "") -> {"token": its view or None, "policies": {name: rules}, "missing": names of
-    policies that do not exist, "changed": the index of the last change of any token or policy, "index"}: the policies
-    of the token with that secret, and of its roles; without such a token, the policy `anonymous`.
-    ("acl-bootstrap",) -> {"index": at which the last bootstrap token was made, 0: never}
-    ("acl-token", accessor) -> {"token": its view or None, "index"}, ("acl-tokens",) -> {"tokens": views, "index"}
-    If a token in an answer refers to roles, it also has {"roles": the names of those that exist, by id}. With all
-    tokens come the names of all roles.
-    ("acl-policy", name) -> {"policy": its view or None, "rules": those parsed from its text, or None, "index"}
+    The following queries are supported, in addition to the inner state machine's:
+
+    ("acl", digest of a secret or "") -> {"token", "policies", "missing", "changed", "index"}
+        "token" is the view of the token with that secret, or None. "policies" maps names to rules for the policies of
+        the token and its roles, or for the `anonymous` policy if there's no such token. "missing" lists the names of
+        policies that don't exist. "changed" is the index of the last change to any token or policy.
+    ("acl-bootstrap",) -> {"index": where the last bootstrap token was created, or 0 if there hasn't been one}
+    ("acl-token", accessor) -> {"token": view or None, "index"}
+    ("acl-tokens",) -> {"tokens": views, "index", "roles": the names of all roles, by ID}
+    ("acl-policy", name) -> {"policy": view or None, "rules": parsed rules or None, "index"}
     ("acl-policies",) -> {"policies": views, "index"}
 
-    A view contains the secret. An "index" is that of the last change of the objects in the answer.
+    If a single token in a response refers to roles, the response also includes "roles", which maps the ID of each
+    existing role to its name. A token's view includes its secret. "index" is the index of the last change to the
+    objects in the response.
     """
 
     def __init__(self, machine: Machine) -> None:
@@ -60,14 +65,15 @@ class WithAcl:
         self._set_table(Table(), {})
 
     def listen(self, listener: Listener) -> None:
-        """See `EventSource`: report changes of tokens and policies. Changes of the inner machine are not included.
+        """Report token and policy changes to `listener` (see `EventSource`).
 
-        The payload is {"ACLToken": its view, without the secret}, {"ACLPolicy": its view} or {"ACLRole": a Role}.
+        Changes to the inner state machine aren't included. The payload is {"ACLToken": view without the secret},
+        {"ACLPolicy": view}, or {"ACLRole": Role}.
         """
         self._listener = listener
 
     def _set_table(self, table: Table, accessors: dict[str, str]) -> None:
-        """`accessors`: see `_accessors_of`."""
+        """Replace the table. `accessors` must be the result of `_accessors_of(table)`."""
         self._table = table
         self._accessors = accessors
 
@@ -77,7 +83,7 @@ class WithAcl:
         return acl_commands.SINCE.get(acl_commands.decode(data)[0])
 
     def lives(self) -> list[tuple[str, int, int]]:
-        """The accessor of each token that expires, and when it was made and expires, in nanoseconds since 1970."""
+        """Return (accessor, creation time, expiration time) for each expiring token, in Unix nanoseconds."""
         tokens = self._table.tokens.values()
         return [(token.accessor, token.create_ns, token.expires_ns) for token in tokens if token.expires_ns]
 
@@ -117,7 +123,7 @@ class WithAcl:
         return self._machine.query(query)
 
     def snapshot(self) -> Iterator[bytes]:
-        # Copying the table is enough: records never change.
+        # A shallow copy is enough, because records are immutable.
         table = self._table
         copy = replace(table, policies=dict(table.policies), tokens=dict(table.tokens))
         return chain(acl_records.pack_table(copy), self._machine.snapshot())
@@ -126,11 +132,14 @@ class WithAcl:
         table, rest = yield from acl_records.unpack_table(state)
         accessors = yield from _accessors_of(table)
         yield from self._machine.restore(rest)
-        self._set_table(table, accessors)  # in the same slice as the inner machine replaced its state
+        self._set_table(table, accessors)  # in the same slice in which the inner state machine replaced its state
         self._report_restore()
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
-        """All tokens and policies get `index` as their indexes. Present tokens that are not in the state are gone."""
+        """Restore an operator's snapshot, setting the indexes of every token and policy to `index`.
+
+        Existing tokens that aren't in the snapshot are deleted.
+        """
         table, rest = yield from acl_records.unpack_table(state)
         policies = {
             name: replace(policy, create_index=index, modify_index=index) for name, policy in table.policies.items()
@@ -166,7 +175,7 @@ class WithAcl:
         }
         return permissions | _roles(names, table)
 
-    # commands
+    # Commands
 
     def _bootstrap(self, index: int, reset_index: int, accessor: str, secret: str, now_ns: int) -> dict[str, Any]:
         last = self._table.bootstrap_index
@@ -179,7 +188,7 @@ class WithAcl:
         return self._store_token(index, replace(token, create_index=index, modify_index=index))
 
     def _create(self, index: int, *fields: Any) -> dict[str, Any]:
-        """As `_add`, after removing the tokens that have expired by the clock of the server that proposed this."""
+        """Like `_add`, but first remove the tokens that have expired according to the proposing server's clock."""
         now_ns = fields[6]
         for accessor, _, expires_ns in self.lives():
             if expires_ns <= now_ns:
@@ -238,7 +247,7 @@ class WithAcl:
         return _APPLY[change](self, index, *fields)
 
     def _exists(self, accessor: str, secret: str) -> bool:
-        """Whether another token has this accessor or this secret."""
+        """Return whether an existing token has this accessor or this secret."""
         return accessor in self._table.tokens or digest(secret) in self._accessors
 
     def _store_token(self, index: int, token: Token) -> dict[str, Any]:
@@ -276,13 +285,13 @@ class WithAcl:
 
 
 def _accessors_of(table: Table) -> Slices[dict[str, str]]:
-    """The accessors by the digests of the secrets."""
+    """Return a mapping from each secret's digest to its token's accessor."""
     pairs = yield from in_slices(lambda token: (digest(token.secret), token.accessor), list(table.tokens.values()))
     return dict(pairs)
 
 
 def _roles(names: Iterable[str], table: Table) -> dict[str, Any]:
-    """The part of an answer about the roles among `names`, the policies of its tokens."""
+    """Return the "roles" part of a response, given a token's policy names. It's empty if the token has no roles."""
     linked = [name for name in names if is_object(name)]
     return {"roles": role_names(linked, table.policies)} if linked else {}
 

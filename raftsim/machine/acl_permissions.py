@@ -1,13 +1,16 @@
-"""Decides what a token may do. A management token may do anything. Other tokens get the union of their policies.
+"""Decide what a token is allowed to do.
 
-If several policies have a rule for the same thing, their permissions add up, and a `deny` removes all of them. For a
-variable only the rule with the closest namespace and path counts: an equal one, else the one with the most characters
-besides the stars. A `deny` for it gives no permission, and removes none that another policy gives to the same path,
-as in Nomad. In policies that earlier releases stored, it removes them all: an upgrade must not open a closed
-variable.
+A management token can do anything. Any other token gets the union of its policies. If several policies have a rule for
+the same resource, their permissions are combined, and a `deny` overrides all of them.
 
-No path of a variable begins with a slash, and policies with such paths are refused. Raftsim 0.1.0 accepted them. In a
-stored policy `/app/*` therefore means `app/*`, so that a `deny` protects the variables that it names.
+For a variable, only the rule with the closest namespace and path applies. That's an exact match if there is one, and
+otherwise the rule with the most non-wildcard characters. As in Nomad, a `deny` in that rule grants nothing, but it
+doesn't revoke what another policy grants on the same path. In policies stored by earlier releases, `deny` does revoke
+everything, because an upgrade must not expose a protected variable.
+
+Variable paths never start with a slash, and new policies that contain such paths are rejected. However, raftsim 0.1.0
+accepted them. In a stored policy, `/app/*` is therefore treated as `app/*`, so that a `deny` protects the variables it
+was meant to.
 """
 
 from __future__ import annotations
@@ -24,10 +27,12 @@ _SLASH: Final = "/"
 
 @dataclass(frozen=True, slots=True)
 class Access:
-    """`accessor` is the token's, "" without a token. `policies` are the rules of each policy, by its name.
+    """The permissions of a request's token.
 
-    `expires_ns`: when the token expires, in nanoseconds since 1970; 0: never. `missing`: names of its policies that do
-    not exist yet. `as_of`: the index of the last change of tokens and policies that these rights include.
+    `accessor` is the token's accessor ID, or "" if there's no token. `policies` maps each policy's name to its rules.
+    `expires_ns` is the token's expiration time in Unix nanoseconds, or 0 if it never expires. `missing` lists the
+    token's policies that don't exist yet. `as_of` is the index of the last token or policy change that these
+    permissions reflect.
     """
 
     management: bool = False
@@ -47,7 +52,10 @@ class Access:
         return self._level("operator", level)
 
     def operator_capability(self, capability: str) -> bool:
-        """The operator policy `write` implies `snapshot-save`. Nothing implies another capability."""
+        """Return whether the token has an operator capability.
+
+        The `write` operator policy implies `snapshot-save`. Any other capability must be granted explicitly.
+        """
         given = [word for rules in self.policies.values() for word in rules["operator_capabilities"]]
         if self.management or (capability == SNAPSHOT_SAVE and DENY not in given and self.operator(WRITE)):
             return True
@@ -55,14 +63,14 @@ class Access:
         return capability in given and DENY not in given and not denied
 
     def variable(self, namespace: str, path: str, capability: str) -> bool:
-        """`read` implies `list`."""
+        """Return whether the token has `capability` on a variable. `read` implies `list`."""
         if self.management:
             return True
         given = self._closest(namespace, path)
         return DENY not in given and (capability in given or (capability == LIST and READ in given))
 
     def any_variable(self, namespace: str) -> bool:
-        """Whether the token has any rule for variables of the namespace; `*`: of any namespace."""
+        """Return whether the token has any variable rule for `namespace`. Pass `*` to check every namespace."""
         return self.management or any(
             (namespace == _STAR or _matches(glob, namespace)) and DENY not in words
             for rules in self.policies.values()
@@ -99,7 +107,7 @@ EVERYTHING: Final = Access(management=True)
 
 
 def _matches(glob: str, text: str) -> bool:
-    """Whether `text` matches `glob`. Finds each part from left to right, without backtracking."""
+    """Return whether `text` matches `glob`. Parts are matched from left to right, without backtracking."""
     head, *parts = glob.split(_STAR)
     if not parts:
         return glob == text

@@ -1,15 +1,16 @@
-"""Parses and validates the rules of an ACL policy.
+"""Parse and validate the rules in an ACL policy.
 
-The server that receives a policy parses it once, and replicates the result:
+The server that receives a policy parses it once and replicates the result, which has this form:
 
     {"agent": level, "node": level, "operator": level, "operator_capabilities": [...],
      "variables": [[namespace, path, [capability, ...]], ...]}
 
-A level is "", "read", "write" or "deny". In a namespace or path, `*` matches any text. A path with the capability
-`deny` has none here; earlier releases stored `deny` itself, which means more (see acl_permissions.py).
+A level is "", "read", "write", or "deny". In a namespace or path, `*` matches any string. A path with the `deny`
+capability is stored with an empty capability list. Earlier releases stored `deny` itself, which has a stronger effect
+(see acl_permissions.py).
 
-A new policy must be valid for Nomad, too (its acl/policy.go), also in the parts that have no effect here. Policies
-that are stored already are never judged again: 0.1.0 accepted more of them (see acl_permissions.py).
+A new policy must also be valid in Nomad (see Nomad's acl/policy.go), including the parts that have no effect in
+raftsim. Stored policies are never revalidated, because 0.1.0 was more permissive (see acl_permissions.py).
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from typing import Any, Final, NamedTuple
 from raftsim.machine.hcl import Block, SyntaxProblem, parse_hcl
 
 MAX_RULES_BYTES: Final = 64 << 10
-MAX_DEPTH: Final = 16  # of blocks and lists; a path in JSON with a list around each block has 10
+MAX_DEPTH: Final = 16  # nesting of blocks and lists; in JSON, a path with a list around each block is 10 levels deep
 
 
 Rules = dict[str, Any]
@@ -43,10 +44,13 @@ _MAX_PATH_CHARS: Final = 256
 
 
 class _Kind(NamedTuple):
-    """The valid values of a block.
+    """The valid values for one kind of block.
 
-    `capabilities` None: it has no such key. `name`: the form of its label, None for a block without one. `level`: the
-    key `policy` is required. `json`: its key in JSON. `implied`: the capabilities that each policy stands for.
+    - `json` is the block's key in JSON output.
+    - `capabilities` is None if the block has no such key.
+    - `name` is the pattern for the block's label, or None if it has no label.
+    - `level` is true if the `policy` key is required.
+    - `implied` maps each policy to the capabilities that it stands for.
     """
 
     json: str
@@ -120,11 +124,11 @@ _KINDS: Final = {
 
 
 class InvalidRules(ValueError):
-    """The rules are invalid. The message says why."""
+    """Raised when a policy's rules are invalid. The message explains why."""
 
 
 def read_rules(text: str) -> Rules:
-    """The rules in `text`, HCL or JSON. Raises InvalidRules."""
+    """Parse and validate the rules in `text`, which can be HCL or JSON. Raises InvalidRules."""
     rules: Rules = {"agent": "", "node": "", "operator": "", "operator_capabilities": [], "variables": []}
     if not text:
         return rules
@@ -148,14 +152,14 @@ def read_rules(text: str) -> Rules:
 
 
 def parse_rules(text: str) -> Block:
-    """Raises SyntaxProblem."""
+    """Parse `text` into blocks without validating them. Raises SyntaxProblem."""
     if len(text.encode()) > MAX_RULES_BYTES:
         raise SyntaxProblem(f"the rules are longer than {MAX_RULES_BYTES} bytes")
     return parse_hcl(text, MAX_DEPTH)
 
 
 def rules_json(text: str) -> dict[str, Any] | None:
-    """The rules in `text` as Nomad shows them parsed, or None if they are not valid in this version."""
+    """Return the rules in `text` in Nomad's parsed JSON form, or None if they aren't valid in this version."""
     shown: dict[str, Any] = {"ExtraKeysHCL": None, "Raw": text, **{kind.json: None for kind in _KINDS.values()}}
     try:
         for key, value in parse_rules(text) if text else ():
@@ -188,7 +192,7 @@ def _block_json(key: str, block: Block) -> dict[str, Any]:
 
 
 def is_rules(plain: Any) -> bool:
-    """Whether `plain` has the form of a result of `read_rules`, of this or any earlier version."""
+    """Return whether `plain` has the structure of a `read_rules` result from this or any earlier version."""
     if type(plain) is not dict or plain.keys() != {"agent", "node", "operator", "operator_capabilities", "variables"}:
         return False
     levels = all(plain[name] in LEVELS for name in ("agent", "node", "operator"))
@@ -211,7 +215,7 @@ def _are(words: Any, known: tuple[str, ...]) -> bool:
 
 
 def _read(rules: Rules, key: str, block: Block) -> None:
-    """Check a block, and add its rules that have an effect."""
+    """Validate a block, and add any of its rules that have an effect to `rules`."""
     kind = _KINDS[key]
     if kind.name is None:
         level, words = _permissions(key, block, kind)
@@ -235,7 +239,7 @@ def _read(rules: Rules, key: str, block: Block) -> None:
 
 
 def _permissions(where: str, block: Block, kind: _Kind) -> tuple[str, list[str]]:
-    """The policy and the capabilities in a block. Raises InvalidRules for any other key."""
+    """Return a block's policy and capabilities. Raises InvalidRules if it has any other key."""
     level = ""
     words = []
     for name, value in block:
@@ -253,9 +257,10 @@ def _permissions(where: str, block: Block, kind: _Kind) -> tuple[str, list[str]]
 
 
 def _variables(namespace: str, block: Block) -> Iterator[tuple[str, list[str]]]:
-    """The paths of variables in the block of a namespace, with their capabilities.
+    """Yield each variable path in a namespace block, along with its capabilities.
 
-    A path without capabilities is valid: its variables are closed, whatever a wider rule allows. So does `deny`.
+    A path with no capabilities is valid. Like `deny`, it blocks access to the matching variables, regardless of what a
+    broader rule allows.
     """
     where = f'namespace "{namespace}"'
     for variables in _blocks_named("variables", block):
@@ -300,7 +305,7 @@ def _words(where: str, value: Any, known: tuple[str, ...]) -> list[str]:
 
 
 def _blocks(where: str, value: Any) -> list[Block]:
-    """`value` as a list of blocks: JSON may have several where HCL has one."""
+    """Return `value` as a list of blocks. JSON can have a list of blocks where HCL has a single one."""
     blocks = [value] if isinstance(value, Block) else value
     if not isinstance(blocks, list) or not all(isinstance(block, Block) for block in blocks):
         raise InvalidRules(f"{where} must be a block")

@@ -1,9 +1,11 @@
-"""The records of tokens and policies, and their format in snapshots.
+"""Token and policy records, and their snapshot format.
 
-The format is a sequence of frames: PREFIX, a length, and MessagePack objects. The objects are a header (format, the
-indexes of `Table`, number of policies), then every policy and every token as a tuple of its fields, sorted by name and
-by accessor. The state of the inner machine follows the last frame. Equal states give equal bytes. Without any change
-of access control there is no frame.
+The format is a sequence of frames, each consisting of PREFIX, a length, and MessagePack objects. The first object is a
+header with the format version, the `Table` indexes, and the number of policies. It's followed by every policy, sorted
+by name, and then every token, sorted by accessor. Each record is a tuple of its fields. The inner state machine's state
+comes after the last frame.
+
+Equal states produce identical bytes. If the ACL state has never changed, there are no frames.
 """
 
 from __future__ import annotations
@@ -22,8 +24,8 @@ from raftsim.machine.base import Slices, take_bytes
 S = TypeVar("S")
 T = TypeVar("T")
 
-SLICE: Final = 256  # records
-PREFIX: Final = b"\xc1acl"  # no MessagePack and no command of a session begins like this
+SLICE: Final = 256  # records per slice
+PREFIX: Final = b"\xc1acl"  # neither MessagePack data nor a session command can start with this
 CLIENT: Final = "client"
 MANAGEMENT: Final = "management"
 
@@ -36,7 +38,11 @@ _HASH_BYTES: Final = 32
 
 @dataclass(frozen=True, slots=True)
 class Token:
-    """Times are nanoseconds since 1970. With `expires_ns` 0 it never expires. `ttl_ns` is 0 if no TTL was requested."""
+    """An ACL token.
+
+    Times are in Unix nanoseconds. `expires_ns` is 0 if the token never expires, and `ttl_ns` is 0 if no TTL was
+    requested.
+    """
 
     accessor: str
     secret: str
@@ -47,11 +53,11 @@ class Token:
     create_ns: int
     expires_ns: int = 0
     ttl_ns: int = 0
-    create_index: int = 0  # until it is stored
+    create_index: int = 0  # 0 until the token is stored
     modify_index: int = 0
 
     def view(self) -> dict[str, Any]:
-        """Plain data, with `hash`: 32 bytes that change with the name and the permissions of the token."""
+        """Return the token as plain data, with a 32-byte `hash` of its name and permissions."""
         view = {name: getattr(self, name) for name in self.__slots__}
         meaning = self.name, self.type, self.policies, self.is_global
         return view | {"policies": list(self.policies), "hash": _hash(meaning)}
@@ -59,7 +65,7 @@ class Token:
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """`text` is the source of the rules, `rules` the parsed form (acl_policy.py)."""
+    """An ACL policy. `text` is the source of its rules, and `rules` is the parsed form (acl_policy.py)."""
 
     name: str
     description: str
@@ -69,13 +75,16 @@ class Policy:
     modify_index: int
 
     def view(self) -> dict[str, Any]:
-        """Plain data, without the parsed rules, with `hash`."""
+        """Return the policy as plain data, with a `hash` and without the parsed rules."""
         view = {name: getattr(self, name) for name in self.__slots__ if name != "rules"}
         return view | {"hash": _hash((self.name, self.description, self.text))}
 
 
 class Views(Sequence[Any]):  # noqa: PLW1641 - a list has no hash
-    """The views of some records. Each is made when it is read, because all views of many tokens take long."""
+    """A lazy sequence of record views.
+
+    Each view is built when it's accessed, because building them all up front is slow when there are many tokens.
+    """
 
     def __init__(self, records: Sequence[Token | Policy]) -> None:
         self._records = records
@@ -93,7 +102,10 @@ class Views(Sequence[Any]):  # noqa: PLW1641 - a list has no hash
 
 @dataclass(slots=True)
 class Table:
-    """The indexes are those of the last entries that made a bootstrap token, changed tokens, and changed policies."""
+    """All tokens and policies.
+
+    The three indexes identify the last entries that created a bootstrap token, changed a token, and changed a policy.
+    """
 
     bootstrap_index: int = 0
     tokens_index: int = 0
@@ -107,12 +119,15 @@ class Table:
 
 
 def digest(secret: str) -> str:
-    """The key to look up a token. Secrets are never compared, so response times reveal nothing about them."""
+    """Return the lookup key for a token's secret.
+
+    Secrets are never compared directly, so response times don't reveal anything about them.
+    """
     return hashlib.sha256(secret.encode("utf-8", "surrogateescape")).hexdigest()
 
 
 def pack_table(table: Table) -> Iterator[bytes]:
-    """The frames of a table, none for an empty one. The table must not change until the iterator ends."""
+    """Yield a table's frames, or nothing if it's empty. The table must not change until the iterator is exhausted."""
     if table == Table():
         return
     frame = bytearray(msgpack.packb((_FORMAT, *table.indexes, len(table.policies))))
@@ -128,7 +143,10 @@ def pack_table(table: Table) -> Iterator[bytes]:
 
 
 def unpack_table(state: Iterable[bytes]) -> Slices[tuple[Table, Iterator[bytes]]]:
-    """The table, a slice for each frame, and the rest of the state. Raises ValueError if a frame is invalid."""
+    """Unpack the table, one frame per slice, and return it along with the rest of the state.
+
+    Raises ValueError if a frame is invalid.
+    """
     rest = iter(state)
     begin = len(PREFIX) + _LENGTH_BYTES
     rows: list[Any] = []
@@ -200,7 +218,7 @@ def _token(row: Any) -> Token:
 
 
 def in_slices(make: Callable[[S], T], values: Sequence[S]) -> Slices[list[T]]:
-    """What `make` returns for each value."""
+    """Call `make` on each value, working in slices, and return the results."""
     made = []
     for first in range(0, len(values), SLICE):
         if first:
@@ -210,7 +228,7 @@ def in_slices(make: Callable[[S], T], values: Sequence[S]) -> Slices[list[T]]:
 
 
 def is_row(row: Any, kinds: tuple[type, ...]) -> bool:
-    """Whether `row` is a tuple of exactly these types."""
+    """Return whether `row` is a tuple whose items have exactly these types."""
     return type(row) is tuple and tuple(map(type, row)) == kinds
 
 

@@ -1,8 +1,9 @@
 """Roles (named lists of policies), and the other objects that are stored as policies: namespaces and the root key.
 
-Such an object is a policy without rules. Its text has the content of the object, and its name the id. So the format
-of commands and snapshots is that of version 0.1.0, and servers of all versions can be in one cluster. A token refers
-to a role as to a policy, and has the policies of the role. A server of 0.1.0 gives it no rights by its roles.
+Each of these objects is stored as a policy with no rules. The policy's text holds the object's content, and its name
+holds the object's ID. This keeps the command and snapshot formats the same as in 0.1.0, so servers of any version can
+run in the same cluster. A token refers to a role in the same way as to a policy, and it inherits the role's policies.
+On a 0.1.0 server, a token's roles don't grant it any permissions.
 """
 
 from __future__ import annotations
@@ -17,9 +18,9 @@ from raftsim.machine.acl_commands import is_uuid, put_policy_command
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.acl_records import Policy
 
-_PREFIX: Final = "role-"  # of all objects, because earlier releases show no policy with such a name
-_PLAIN: Final = "policy:"  # before the name of a token's policy that looks like an object, but is none
-_NAME: Final = "Role"  # no rules can have this key, so no other policy has such a text
+_PREFIX: Final = "role-"  # used for every kind of object, because earlier releases hide policies with this prefix
+_PLAIN: Final = "policy:"  # escapes a token's policy name that would otherwise look like an object
+_NAME: Final = "Role"  # this key is invalid in rules, so a regular policy can't be mistaken for a role
 _POLICIES: Final = "Policies"
 
 
@@ -35,54 +36,54 @@ class Role:
 
 
 def policy_name(id: str) -> str:
-    """The name of the policy that stores the object with this id."""
+    """Return the name of the policy that stores the object with this ID."""
     return _PREFIX + id
 
 
 def is_object(policy: str) -> bool:
-    """Whether the policy with this name stores a role or another object."""
+    """Return whether the named policy stores a role or another object."""
     return policy.startswith(_PREFIX) and is_uuid(policy.removeprefix(_PREFIX))
 
 
 def stored_policies(names: Iterable[str]) -> list[str]:
-    """How a token refers to policies with these names, none of which is a role."""
+    """Return the policy names in the form that a token stores them. None of the names may refer to a role."""
     return [_PLAIN + name if is_object(name) else name for name in names]
 
 
 def plain_policies(names: Iterable[str]) -> list[str]:
-    """The names of a token's policies without its roles."""
+    """Return a token's policy names, excluding its roles."""
     return [_unescaped(name) for name in names if not is_object(name)]
 
 
 def _unescaped(name: str) -> str:
-    """Undo the escaping of `stored_policies`."""
+    """Undo the escaping done by `stored_policies`."""
     original = name.removeprefix(_PLAIN)
     return original if is_object(original) else name
 
 
 def role_ids(policies: Iterable[str]) -> list[str]:
-    """The ids of the roles among the policies of a token."""
+    """Return the IDs of the roles in a token's policy list."""
     return [name.removeprefix(_PREFIX) for name in policies if is_object(name)]
 
 
 def put_role_command(id: str, name: str, description: str, policies: Sequence[str]) -> bytes:
-    """The command that makes or replaces a role."""
+    """Build a command that creates or replaces a role."""
     return put_object_command(id, description, {_NAME: name, _POLICIES: list(policies)})
 
 
 def put_object_command(id: str, description: str, content: Mapping[str, Any]) -> bytes:
-    """The command that makes or replaces an object. The first key of `content` says what it is."""
+    """Build a command that creates or replaces an object. The first key in `content` identifies its kind."""
     return put_policy_command(policy_name(id), description, json.dumps(content), read_rules(""))
 
 
 def objects(views: Iterable[Mapping[str, Any]], kind: str) -> list[dict[str, Any]]:
-    """The content of each object with the key `kind` among the views of all policies, with the keys of the view."""
+    """Return the objects of the given kind among the policy views, each with its content merged into its view."""
     stored = [view for view in views if is_object(view["name"]) and view["text"].startswith(f'{{"{kind}":')]
     return [{**view, **json.loads(view["text"])} for view in stored]
 
 
 def roles(views: Iterable[Mapping[str, Any]]) -> dict[str, Role]:
-    """The roles among the views of all policies, by id."""
+    """Return the roles among the policy views, keyed by ID."""
     by_id = {}
     for view in views:
         content = _content(view["text"]) if is_object(view["name"]) else None
@@ -102,7 +103,7 @@ def roles(views: Iterable[Mapping[str, Any]]) -> dict[str, Role]:
 
 
 def with_roles(names: Iterable[str], policies: Mapping[str, Policy]) -> Iterator[str]:
-    """The names of a token's policies, and those of the policies of its roles."""
+    """Yield a token's policy names, including the policies that it inherits from its roles."""
     for name in names:
         yield name
         if is_object(name) and name in policies:
@@ -113,7 +114,7 @@ def with_roles(names: Iterable[str], policies: Mapping[str, Policy]) -> Iterator
 
 
 def role_names(names: Iterable[str], policies: Mapping[str, Policy]) -> dict[str, str]:
-    """The names of the roles among `names`, the policies of a token, by id."""
+    """Map the ID of each role in `names`, a token's policy list, to the role's name."""
     known = (name for name in dict.fromkeys(names) if is_object(name) and name in policies)
     contents = {name.removeprefix(_PREFIX): _content(policies[name].text) for name in known}
     return {id: content[0] for id, content in contents.items() if content is not None}
@@ -121,7 +122,7 @@ def role_names(names: Iterable[str], policies: Mapping[str, Policy]) -> dict[str
 
 @lru_cache(maxsize=1024)
 def _content(text: str) -> tuple[str, tuple[str, ...]] | None:
-    """The name and the policies of a role; None if the text is that of an ordinary policy."""
+    """Return a role's name and policies, or None if `text` doesn't describe a role."""
     try:
         match json.loads(text):
             case {"Role": str(name), "Policies": list(policies)}:

@@ -1,4 +1,4 @@
-"""The autopilot's configuration, as replicated state."""
+"""The autopilot configuration, stored as replicated state."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from raftsim.machine.scheduler_config import SCHEDULER
 
 @dataclass(frozen=True, slots=True)
 class AutopilotConfig:
-    """Nomad's autopilot configuration, with Nomad's defaults. The last three flags are stored and have no effect.
+    """Nomad's autopilot configuration, with Nomad's defaults. The last three flags are stored but have no effect.
 
-    `create_index` and `modify_index` are the log indexes of the entries that made it and that changed it last.
+    `create_index` and `modify_index` are the indexes of the log entries that created it and last modified it.
     """
 
     last_contact_threshold_ns: int = 200_000_000
@@ -34,12 +34,15 @@ AUTOPILOT: Final = ConfigKind("autopilot", AutopilotConfig(), _DURATIONS)
 
 
 def set_command(config: AutopilotConfig, cas: int | None) -> bytes:
-    """The command that replaces the configuration, but not its indexes. With `cas`: only if that is `modify_index`."""
+    """Build a command that replaces the configuration, except for its indexes.
+
+    If `cas` is given, the command only applies if `cas` equals the current `modify_index`.
+    """
     return AUTOPILOT.command(config, cas)
 
 
 class WithAutopilot(ReplicatedConfig[AutopilotConfig]):
-    """Every server puts this around its machine. It adds the configurations of the autopilot and of the scheduler."""
+    """Adds the autopilot and scheduler configurations to a state machine. Every server uses this wrapper."""
 
     def __init__(self, machine: Machine) -> None:
         super().__init__(AUTOPILOT, ReplicatedConfig(SCHEDULER, machine))

@@ -1,10 +1,11 @@
-"""A parser for HCL 1, the language of Nomad's policies and agent files, and for JSON with the same keys.
+"""A parser for HCL 1, the language of Nomad's policies and agent configuration files, and for equivalent JSON.
 
-A block is a list of pairs, in order. `namespace "default" { ... }` is a block within a block, as in JSON, so both forms
-give the same result. As in Nomad, JSON may have commas before a closing bracket.
+A block is an ordered list of key-value pairs. `namespace "default" { ... }` is parsed as a block nested in another
+block, as it would be written in JSON, so both forms give the same result. As in Nomad, trailing commas are allowed in
+JSON.
 
-Libraries for Python parse HCL 2, which has no quoted keys, no commas after values and no brace on a line of its own.
-They also need seconds for their first call, and a leader that waits for so long is deposed.
+The available Python libraries parse HCL 2, which doesn't allow quoted keys, commas after values, or an opening brace on
+its own line. Their first call also takes several seconds, and a leader that blocks for that long gets deposed.
 """
 
 from __future__ import annotations
@@ -25,7 +26,8 @@ _TOKEN: Final = re.compile(
     |(?P<sign>[{}\[\]=:,])""",
     re.VERBOSE | re.DOTALL,
 )
-_NO_JSON: Final = re.compile(  # what HCL has in quotes, and JSON has not; an escaped backslash begins no escape
+# String syntax that HCL has but JSON doesn't; an escaped backslash doesn't start an escape.
+_NO_JSON: Final = re.compile(
     r"""(?P<same>\\\\)
     |(?P<expression>\$\{[^{}]*\})
     |(?P<bytes>(?:\\x[0-9a-fA-F]{2}|\\[0-7]{3})+)
@@ -33,17 +35,17 @@ _NO_JSON: Final = re.compile(  # what HCL has in quotes, and JSON has not; an es
     re.VERBOSE,
 )
 _CONSTANTS: Final = {"true": True, "false": False, "null": None}
-_TYPOGRAPHIC: Final = re.compile(f'(?:"[^\\n]*?)?([{QUOTES}])')  # a quote, perhaps at the end of a text
+_TYPOGRAPHIC: Final = re.compile(f'(?:"[^\\n]*?)?([{QUOTES}])')  # a typographic quote, possibly closing a string
 _BYTE_ORDER_MARK: Final = "\ufeff"
 _END: Final = ("end", "", 0)
 
-Token = tuple[str, str, int]  # its kind, its text, its line
+Token = tuple[str, str, int]  # (kind, text, line number)
 
 
 class Block(list[tuple[str, Any]]):
-    """Keys and values in order. A value is text, a number, a bool, None, a list of these, or a Block.
+    """An ordered list of keys and values.
 
-    `lines` has the line of each key.
+    A value is a string, a number, a bool, None, a list of values, or a Block. `lines` holds each key's line number.
     """
 
     def __init__(self) -> None:
@@ -56,7 +58,7 @@ class Block(list[tuple[str, Any]]):
 
 
 class SyntaxProblem(ValueError):
-    """The text has a syntax error. `line` is None if it is at the end."""
+    """Raised for a syntax error. `line` is None if the error is at the end of the input."""
 
     def __init__(self, reason: str, line: int | None = None) -> None:
         super().__init__(f"line {line}: {reason}" if line else reason)
@@ -65,7 +67,10 @@ class SyntaxProblem(ValueError):
 
 
 def parse_hcl(text: str, max_depth: int) -> Block:
-    """The text as nested blocks. `max_depth` limits blocks and lists within each other. Raises SyntaxProblem."""
+    """Parse `text` into nested blocks. Raises SyntaxProblem.
+
+    `max_depth` limits how deeply blocks and lists can be nested.
+    """
     return _Parser(text.removeprefix(_BYTE_ORDER_MARK).replace("\r\n", "\n"), max_depth).document()
 
 
@@ -76,7 +81,7 @@ class _Parser:
         self._max_depth = max_depth
 
     def document(self) -> Block:
-        """The whole text: the keys of HCL, or an object of JSON with them."""
+        """Parse the entire input, which is either an HCL body or a JSON object."""
         if not self._is("{"):
             return self._body(depth=0, closed_by="end")
         opened = self._take()
@@ -86,7 +91,8 @@ class _Parser:
         return block
 
     def _body(self, depth: int, closed_by: str, opened: int = 0) -> Block:
-        """The block up to its closing brace, or up to the end of the text. `opened`: the line of its opening brace."""
+        """Parse a block up to its closing brace or the end of the input. `opened` is the opening brace's line number.
+        """
         if depth > self._max_depth:
             raise self._problem(f"more than {self._max_depth} blocks within each other")
         block = Block()
@@ -129,7 +135,7 @@ class _Parser:
             self._take()
             return self._list(depth + 1)
         expected = "expected a value in quotes, a number, true, false, a list or a block"
-        if kind == "word":  # it may be a secret, which no message repeats
+        if kind == "word":  # don't quote the word in the error, because it may be a secret
             raise SyntaxProblem(f"{expected}, got a word without quotes", line)
         raise self._problem(expected)
 
@@ -162,16 +168,16 @@ class _Parser:
         return text
 
     def _unescaped(self, quoted: str) -> str:
-        """The text between the quotes, with expressions as they are."""
+        """Return the contents of a quoted string, with escapes decoded and `${...}` expressions left unchanged."""
         try:
             text: str = json.loads(_NO_JSON.sub(_as_json, quoted), strict=False)
             text.encode()
-        except ValueError:  # also for half a surrogate pair, which cannot be stored
+        except ValueError:  # also raised for a lone surrogate, which can't be stored
             raise self._problem("unknown escape") from None
         return text
 
     def _number(self) -> float:
-        """The value of a number, which Go writes as 31, 037 or 0x1F."""
+        """Return the value of a number token. As in Go, 31 can also be written as 037 or 0x1F."""
         text = self._ahead[1]
         digits = text.removeprefix("-")
         if digits[:2] in ("0x", "0X"):
@@ -187,7 +193,7 @@ class _Parser:
         return self._ahead[0] == sign
 
     def _take(self) -> int:
-        """Go on to the next token, and return the line of this one."""
+        """Consume the current token and return its line number."""
         line = self._ahead[2]
         self._ahead = next(self._tokens, _END)
         return line
@@ -198,11 +204,11 @@ class _Parser:
 
 
 def _as_json(match: re.Match[str]) -> str:
-    """A part of a text in quotes as JSON has it. Raises ValueError."""
+    """Convert an HCL-only part of a quoted string to its JSON equivalent. Raises ValueError."""
     text = match[0]
     if match["same"]:
         return text
-    if match["bytes"]:  # several can be one character in UTF-8
+    if match["bytes"]:  # several bytes can form a single UTF-8 character
         codes = re.findall(r"x(..)|([0-7]{3})", text)
         text = bytes(int(sixteen, 16) if sixteen else int(eight, 8) for sixteen, eight in codes).decode()
     elif match["char"]:
@@ -211,9 +217,9 @@ def _as_json(match: re.Match[str]) -> str:
 
 
 def _lines_in(heredoc: str) -> str:
-    """The lines between the first and the last one, which have the mark, each with its end.
+    """Return the body of a heredoc: the lines between the two markers, each ending in a newline.
 
-    After `<<-`, lines lose the indentation of the last one if all of them have it.
+    With `<<-`, the closing marker's indentation is stripped from every line, provided that they all have it.
     """
     first, *lines, last = heredoc.split("\n")
     indent = last[: len(last) - len(last.lstrip())] if first.startswith("<<-") else ""
@@ -223,7 +229,7 @@ def _lines_in(heredoc: str) -> str:
 
 
 def _unexpected(text: str, at: int) -> str:
-    """The reason why no token begins here. It repeats no word, which may be a secret."""
+    """Explain why no token matches at `position`. The message never quotes a word, because it might be a secret."""
     if quote := _TYPOGRAPHIC.match(text, at):
         return lookalike(quote[1])
     if text[at] == '"':
@@ -236,7 +242,7 @@ def _unexpected(text: str, at: int) -> str:
 
 
 def _tokens(text: str) -> Iterator[Token]:
-    """The tokens of the text. The kind of a sign, such as `{`, is the sign itself."""
+    """Yield the tokens in `text`. For punctuation such as `{`, the token's kind is the character itself."""
     at = 0
     line = 1
     while at < len(text):

@@ -1,7 +1,8 @@
-"""A lock service: a small machine, as an example for your own.
+"""A small lock service that you can use as a model for your own state machine.
 
-An owner holds a lock until it releases it: a machine has no clock, so locks do not expire. Each new owner gets a higher
-token, a fencing token: a resource that remembers the highest one can refuse requests of earlier owners.
+An owner holds a lock until it releases it. Locks never expire, because state machines don't have a clock. Each new
+owner gets a higher fencing token, so a resource that tracks the highest token it has seen can reject requests from
+earlier owners.
 """
 
 from __future__ import annotations
@@ -17,13 +18,13 @@ from raftsim.machine.sessions import Sessions
 MAX_LOCKS: Final = 100_000
 MAX_NAME_CHARS: Final = 128
 
-_HEADER: Final = ("locks", 1)  # and the format
+_HEADER: Final = ("locks", 1)  # the kind of state and its format version
 _ROWS_IN_PART: Final = 1000
 
 
 class Lock(NamedTuple):
     owner: str
-    token: int  # the log index of the command that acquired it
+    token: int  # the log index of the command that acquired the lock
 
 
 def acquire_command(name: str, owner: str) -> bytes:
@@ -35,19 +36,26 @@ def release_command(name: str, owner: str) -> bytes:
 
 
 def lock_service() -> Machine:
-    """Locks, with sessions around them."""
+    """Create the lock service, wrapped in client sessions."""
     return Sessions(Locks())
 
 
 class Locks:
-    """A `Machine`.
+    """A `Machine` that stores locks.
 
-    `apply` of an acquisition returns {"held": bool, "owner": the present owner, "token": int}. If the owner acquires
-    the lock again, its token stays the same. With MAX_LOCKS locks, a new one is refused: {"held": False,
-    "owner": None, "token": 0}. A release returns {"released": bool}, False if the lock had another owner or none.
-    Queries: ("owner", name) -> {"owner": str or None, "token": int, "index": int} and
-    ("list",) -> {"locks": [[name, owner, token], ...] by name, "index": int}. The index is that of the last change
-    of any lock.
+    For an acquire command, `apply` returns {"held": bool, "owner": the current owner, "token": int}. If the owner
+    reacquires a lock, its token stays the same. Once there are MAX_LOCKS locks, new locks are rejected with {"held":
+    False, "owner": None, "token": 0}.
+
+    For a release command, `apply` returns {"released": bool}, which is False if the lock wasn't held or had a different
+    owner.
+
+    These queries are supported:
+
+    ("owner", name) -> {"owner": str or None, "token": int, "index": int}
+    ("list",) -> {"locks": [[name, owner, token], ...] sorted by name, "index": int}
+
+    "index" is the index of the last change to any lock.
     """
 
     def __init__(self) -> None:
@@ -90,7 +98,8 @@ class Locks:
         self._index, self._locks = yield from _unpack(state)
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
-        """Every lock that is held gets `index` as its token, which is higher than all earlier ones."""
+        """Restore an operator's snapshot. Every held lock gets `index` as its token, which exceeds all earlier tokens.
+        """
         _, locks = yield from _unpack(state)
         self._index = index
         self._locks = {name: Lock(lock.owner, index) for name, lock in locks.items()}
@@ -106,7 +115,7 @@ def _parts(index: int, rows: list[tuple[str, str, int]]) -> Iterator[bytes]:
 
 
 def _unpack(state: Iterable[bytes]) -> Slices[tuple[int, dict[str, Lock]]]:
-    """The last index and the locks, a slice for each part. Raises ValueError if `state` is none."""
+    """Unpack the last index and the locks, one part per slice. Raises ValueError if `state` is invalid."""
     objects = msgpack.Unpacker(use_list=False)
     plain: list[object] = []
     for part in state:
@@ -130,7 +139,7 @@ def _row(plain: object) -> tuple[str, str, int]:
 
 
 def _decode(data: bytes) -> tuple[str, str, str]:
-    """The command in `data`. Raises InvalidRequest."""
+    """Decode a command. Raises InvalidRequest."""
     try:
         command = msgpack.unpackb(data, use_list=False)
     except (ValueError, msgpack.exceptions.UnpackException):

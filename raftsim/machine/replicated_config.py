@@ -1,9 +1,11 @@
-"""Replicated configurations (autopilot_config.py, scheduler_config.py): a wrapper machine adds one to the state.
+"""A wrapper that adds a replicated configuration to a state machine (autopilot_config.py, scheduler_config.py).
 
-Commands for it have their own prefix; all others go to the inner machine unchanged. `cas` is checked when a command is
-applied, so every server has the same configuration. Snapshots contain it. A configuration that was never changed has
-its defaults on every server, as if the first log entry had set them: it needs no entry, and no bytes in a snapshot.
-Commands, queries and snapshots of a machine do all the work, so the protocol needs no entry of a new kind.
+Configuration commands have their own prefix, and all other commands are passed to the inner state machine unchanged.
+`cas` is checked when a command is applied, so every server ends up with the same configuration.
+
+The configuration is included in snapshots. Until it's first changed, it has its default values on every server, as if
+the first log entry had set them. It therefore doesn't need a log entry or any space in a snapshot. Everything is done
+through ordinary commands, queries, and snapshots, so the protocol doesn't need a new kind of entry.
 """
 
 from __future__ import annotations
@@ -19,17 +21,17 @@ from raftsim.machine.acl_records import is_row
 from raftsim.machine.base import InvalidRequest, Machine, Slices, take_bytes
 from raftsim.machine.variable_records import MAX_INT64, MAX_UINT64, is_whole
 
-# A frozen dataclass with create_index and modify_index: the log indexes at which it was made and last changed.
+# A frozen dataclass with create_index and modify_index, the log indexes at which it was created and last modified.
 C = TypeVar("C", bound=Any)
 
 _LENGTH_BYTES: Final = 2
 
 
 class ReplicatedConfig(Generic[C]):
-    """A `Machine`; `config` is the configuration in force.
+    """A `Machine` that adds one configuration to an inner state machine. `config` is the current configuration.
 
-    `apply` of a command of this kind returns {"applied": bool, "index": the new `modify_index`}. Queries are those of
-    the inner machine, and (the kind's name,) -> the fields of the configuration.
+    For a configuration command, `apply` returns {"applied": bool, "index": the resulting `modify_index`}. The query
+    `(kind.name,)` returns the configuration's fields. All other queries go to the inner state machine.
     """
 
     def __init__(self, kind: ConfigKind[C], machine: Machine) -> None:
@@ -62,19 +64,19 @@ class ReplicatedConfig(Generic[C]):
     def restore(self, state: Iterable[bytes]) -> Slices[None]:
         config, rest = self._kind.without_head(state)
         yield from self._machine.restore(rest)
-        self.config = config  # in the same slice as the inner machine replaced its state
+        self.config = config  # in the same slice in which the inner state machine replaced its state
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
-        """Both indexes of the configuration become `index`."""
+        """Restore an operator's snapshot, setting both of the configuration's indexes to `index`."""
         config, rest = self._kind.without_head(state)
         yield from self._machine.replace(index, rest)
         self.config = replace(config, create_index=index, modify_index=index)
 
 
 class ConfigKind(Generic[C]):
-    """One kind of configuration. Queries use its `name`.
+    """Describes one kind of configuration. Queries refer to it by `name`.
 
-    `signed`: its numbers that may be negative. `words`: the values of its texts.
+    `signed` lists the numeric fields that may be negative. `words` lists the values allowed in string fields.
     """
 
     def __init__(self, name: str, default: C, signed: tuple[str, ...], words: tuple[str, ...] = ()) -> None:
@@ -84,7 +86,7 @@ class ConfigKind(Generic[C]):
         self._words = words
 
     def read(self, row: Any) -> C:
-        """The configuration with these fields, which have the types of the default. Raises ValueError."""
+        """Build a configuration from a row of fields, whose types must match the default's. Raises ValueError."""
         usual = asdict(self.default)
         if not is_row(row, tuple(map(type, usual.values()))) or not all(map(self._is_valid, usual, row)):
             raise ValueError(f"not a configuration of the {self.name}")
@@ -97,16 +99,19 @@ class ConfigKind(Generic[C]):
 
     @property
     def prefix(self) -> bytes:
-        """The first bytes of its commands. No MessagePack and no command of a session begins like this."""
+        """The prefix of this kind's commands. Neither MessagePack data nor a session command can start with it."""
         return b"\xc1" + self.name.encode()
 
     def command(self, config: C, cas: int | None) -> bytes:
-        """The command that replaces all but the indexes. With `cas`: only if that is the present `modify_index`."""
+        """Build a command that replaces every field except the indexes.
+
+        If `cas` is given, the command only applies if `cas` equals the current `modify_index`.
+        """
         packed: bytes = msgpack.packb((cas, astuple(config)))
         return self.prefix + packed
 
     def decode(self, data: bytes) -> tuple[int | None, C]:
-        """The arguments of `command`, from its result. Raises InvalidRequest."""
+        """Decode the result of `command` back into its arguments. Raises InvalidRequest."""
         try:
             match msgpack.unpackb(data[len(self.prefix) :], use_list=False):
                 case (cas, tuple(fields)) if cas is None or is_whole(cas, 0, MAX_UINT64):
@@ -116,14 +121,17 @@ class ConfigKind(Generic[C]):
         raise InvalidRequest(f"not a command: no configuration of the {self.name}")
 
     def head(self, config: C) -> list[bytes]:
-        """The first bytes of a snapshot; nothing for a configuration that was never changed."""
+        """Return the bytes to prepend to a snapshot, or nothing if the configuration has never been changed."""
         if config == self.default:
             return []
         packed = msgpack.packb(astuple(config))
         return [self.prefix + len(packed).to_bytes(_LENGTH_BYTES, "big") + packed]
 
     def without_head(self, state: Iterable[bytes]) -> tuple[C, Iterator[bytes]]:
-        """The configuration, and the state of the inner machine. Raises ValueError for an incomplete configuration."""
+        """Split a snapshot into the configuration and the inner state machine's state.
+
+        Raises ValueError if the configuration is incomplete.
+        """
         rest = iter(state)
         begin = len(self.prefix) + _LENGTH_BYTES
         pieces = take_bytes(rest, begin)

@@ -1,4 +1,4 @@
-"""The configuration of Nomad's schedulers, as replicated state. raftsim has no schedulers, so it has no effect."""
+"""Nomad's scheduler configuration, stored as replicated state. It has no effect, because raftsim has no schedulers."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ ALGORITHMS: Final = ("binpack", "spread")
 
 @dataclass(frozen=True, slots=True)
 class SchedulerConfig:
-    """Has Nomad's defaults. The indexes are the log indexes of the entries that made it and that changed it last."""
+    """Nomad's scheduler configuration, with Nomad's defaults.
+
+    `create_index` and `modify_index` are the indexes of the log entries that created it and last modified it.
+    """
 
     algorithm: str = ALGORITHMS[0]
     preempt_for_system: bool = True

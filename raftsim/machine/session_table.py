@@ -1,8 +1,8 @@
-"""The table of client sessions, and its format in snapshots.
+"""The client session table and its snapshot format.
 
-The format is a sequence of MessagePack objects: a header ("sessions", format, count), then every session as a tuple
-of its fields, the least recently used first, its results by sequence number. The state of the inner machine follows.
-Equal states give equal bytes.
+The format is a sequence of MessagePack objects. A ("sessions", format, count) header is followed by every session,
+least recently used first. Each session is a tuple of its fields, with its results sorted by sequence number. The inner
+state machine's state comes next. Equal states produce identical bytes.
 """
 
 from __future__ import annotations
@@ -21,41 +21,44 @@ _KIND: Final = "sessions"
 _FORMAT: Final = 1
 _PART_BYTES: Final = 1 << 20
 
-Row = tuple[int, int, int, int, list[tuple[int, bytes]]]  # id, and the fields of a session
+Row = tuple[int, int, int, int, list[tuple[int, bytes]]]  # a session's ID, followed by its fields
 
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """Limits of the table. All servers of a cluster must have the same for ever, or the same log gives other states."""
+    """Limits on the session table.
+
+    Every server in a cluster must always use the same limits. Otherwise, the same log would produce different states.
+    """
 
     sessions: int = 1024
-    results: int = 64  # in one session
-    result_bytes: int = 64 << 10  # of these together; the newest result is kept even if it is larger
+    results: int = 64  # per session
+    result_bytes: int = 64 << 10  # total per session; the newest result is kept even if it exceeds this
 
 
 @dataclass(slots=True)
 class Session:
-    """The results of one client's last commands."""
+    """The results of one client's most recent commands."""
 
     opened_ns: int
-    used: int  # log index of its last command
-    forgotten: int = 0  # the results up to this sequence number are gone
-    results: dict[int, bytes] = field(default_factory=dict)  # packed, by sequence number
-    size: int = 0  # bytes of the results
+    used: int  # the log index of the session's last command
+    forgotten: int = 0  # results up to this sequence number have been evicted
+    results: dict[int, bytes] = field(default_factory=dict)  # packed results, by sequence number
+    size: int = 0  # total size of the results in bytes
 
     def last(self) -> int:
-        """The highest sequence number so far."""
+        """Return the highest sequence number seen so far."""
         return max(self.results, default=self.forgotten)
 
     def row(self, id: int) -> Row:
-        """A copy as plain data. Nothing in it changes later: results are bytes."""
+        """Return a copy of the session as plain data. The results are bytes, so later changes can't affect the copy."""
         return id, self.opened_ns, self.used, self.forgotten, list(self.results.items())
 
     def remember(self, sequence: int, result: bytes, limits: Limits) -> None:
         self.results[sequence] = result
         self.size += len(result)
         while len(self.results) > limits.results or (self.size > limits.result_bytes and len(self.results) > 1):
-            self.forgotten += 1  # the lowest number, if that command has arrived
+            self.forgotten += 1  # this is the lowest sequence number, provided that command has arrived
             oldest = self.results.pop(self.forgotten, None)
             if oldest is None:
                 self.forgotten = min(self.results)
@@ -64,12 +67,12 @@ class Session:
 
 
 def is_number(value: object, lowest: int = 1) -> bool:
-    """Whether `value` is a valid log index or sequence number; with `lowest` 0, a valid time."""
+    """Return whether `value` is a valid log index or sequence number. Pass `lowest=0` to check a timestamp."""
     return type(value) is int and lowest <= value <= MAX_NUMBER
 
 
 def pack_table(table: list[Row]) -> Iterator[bytes]:
-    """The table in parts of about a megabyte."""
+    """Yield the packed table in parts of about a megabyte."""
     part = bytearray(msgpack.packb((_KIND, _FORMAT, len(table))))
     for id, opened_ns, used, forgotten, results in table:
         part += msgpack.packb((id, opened_ns, used, forgotten, sorted(results)))
@@ -80,18 +83,18 @@ def pack_table(table: list[Row]) -> Iterator[bytes]:
 
 
 def pieces_of(state: Iterable[bytes]) -> Iterator[bytes]:
-    """The state in pieces of at most `_PART_BYTES`, whatever the size of its parts."""
+    """Yield the state in pieces of at most `_PART_BYTES`, regardless of how large its parts are."""
     for part in state:
         for start in range(0, len(part), _PART_BYTES):
             yield part[start : start + _PART_BYTES]
 
 
 def unpack_table(pieces: Iterator[bytes], limits: Limits) -> Slices[tuple[dict[int, Session], bytes]]:
-    """The sessions, a slice for each, and the bytes after the table in the last piece that was read.
+    """Unpack the sessions, one per slice, and return them with the leftover bytes from the last piece read.
 
-    Raises ValueError if the bytes cannot come from `pack_table`.
+    Raises ValueError if `pack_table` couldn't have produced the bytes.
     """
-    # The longest array or string in a table. A longer length in damaged bytes must not allocate memory.
+    # Cap array and string lengths at the longest that a table can contain, so a corrupt length can't allocate memory.
     reader = _Reader(pieces, longest=max(limits.results, 16))
     match reader.next():
         case (kind, version, int(count)) if kind == _KIND and version == _FORMAT and 0 <= count <= limits.sessions:
@@ -111,7 +114,7 @@ def unpack_table(pieces: Iterator[bytes], limits: Limits) -> Slices[tuple[dict[i
 
 
 class _Reader:
-    """Reads MessagePack objects from pieces of bytes, and no more pieces than it needs."""
+    """Reads MessagePack objects from pieces of bytes, without consuming more pieces than it needs."""
 
     def __init__(self, pieces: Iterator[bytes], longest: int) -> None:
         self._pieces = pieces
@@ -134,7 +137,10 @@ class _Reader:
             self._unpacker.feed(piece)
 
     def rest(self) -> bytes:
-        """The bytes after the last object that were read already. msgpack in pure Python refuses to read more."""
+        """Return the buffered bytes that follow the last object.
+
+        The size must be exact, because the pure-Python msgpack raises an error on a longer read.
+        """
         return bytes(self._unpacker.read_bytes(self._fed - self._unpacker.tell()))
 
 

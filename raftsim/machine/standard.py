@@ -1,4 +1,4 @@
-"""The default state machine of live and simulated servers."""
+"""The default state machine for live and simulated servers."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from raftsim.machine.variables import Variables
 
 
 def standard_machine() -> Machine:
-    """Nomad's variables, with sessions around them."""
+    """Create the default state machine: Nomad's variables, wrapped in client sessions."""
     variables = Variables()
     machine = Sessions(variables, apply=variables.apply_in_order)
     machine.replay = variables.replay

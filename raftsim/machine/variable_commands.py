@@ -1,16 +1,19 @@
-"""The commands that change variables and their locks: encoding, decoding, and validation.
+"""Encode, decode, and validate the commands that change variables and their locks.
 
-A command is a MessagePack tuple:
+A command is one of these MessagePack tuples:
 
     ("put", namespace, path, items, cas, time_ns)
     ("delete", namespace, path, cas)
-    ("put locked", namespace, path, items, cas, time_ns, lock id)    a put by the lock's holder
-    ("acquire", namespace, path, items, time_ns, lock id, ttl_ns, delay_ns)    items None: keep the current items
-    ("release", namespace, path, time_ns, lock id)
-    ("expire", namespace, path, time_ns, lock id, index)    a release, unless the lock was reacquired after `index`
+    ("put locked", namespace, path, items, cas, time_ns, lock ID)
+        A put by the lock holder.
+    ("acquire", namespace, path, items, time_ns, lock ID, ttl_ns, delay_ns)
+        If `items` is None, the current items are kept.
+    ("release", namespace, path, time_ns, lock ID)
+    ("expire", namespace, path, time_ns, lock ID, index)
+        Releases the lock unless it was reacquired after `index`.
 
-`cas` is None (no condition), 0 (only if the variable is absent), or the variable's expected modify index. The proposer
-puts the time into the command, because a machine has no clock.
+`cas` is None for an unconditional command, 0 if the variable must not exist, or the variable's expected modify index.
+The proposer includes the time in the command, because state machines don't have a clock.
 """
 
 from __future__ import annotations
@@ -30,29 +33,29 @@ PUT_LOCKED: Final = "put locked"
 ACQUIRE: Final = "acquire"
 RELEASE: Final = "release"
 EXPIRE: Final = "expire"
-PARTS: Final = {PUT_LOCKED: 7, ACQUIRE: 8, RELEASE: 5, EXPIRE: 6}  # of a command, by its kind
-LOCKS_SINCE: Final = 7  # the first peer protocol with locks
+PARTS: Final = {PUT_LOCKED: 7, ACQUIRE: 8, RELEASE: 5, EXPIRE: 6}  # tuple length of each kind of lock command
+LOCKS_SINCE: Final = 7  # the peer protocol that introduced locks
 
 MIN_TTL_NS: Final = 10 * 10**9
 MAX_TTL_NS: Final = 24 * 3600 * 10**9
 
-_PARTS: Final = {"put": 6, "delete": 4, **PARTS}  # of a command, by its kind
+_PARTS: Final = {"put": 6, "delete": 4, **PARTS}  # tuple length of every kind of command
 
 
 def put_command(namespace: str, path: str, items: Mapping[str, str], cas: int | None, time_ns: int) -> bytes:
-    """The command that sets the items of a variable. `time_ns` is the proposer's clock, since 1970."""
+    """Build a command that sets a variable's items. `time_ns` is the proposer's clock, in Unix nanoseconds."""
     return _pack(("put", namespace, path, dict(sorted(items.items())), cas, time_ns))
 
 
 def delete_command(namespace: str, path: str, cas: int | None) -> bytes:
-    """The command that removes a variable. It is no error if there is none."""
+    """Build a command that deletes a variable. It isn't an error if the variable doesn't exist."""
     return _pack(("delete", namespace, path, cas))
 
 
 def put_locked_command(
     namespace: str, path: str, items: Mapping[str, str], cas: int | None, time_ns: int, lock_id: str
 ) -> bytes:
-    """The command that sets the items of a locked variable. `time_ns` is the proposer's clock, since 1970."""
+    """Build a command that sets a locked variable's items. `time_ns` is the proposer's clock, in Unix nanoseconds."""
     return _pack((PUT_LOCKED, namespace, path, dict(sorted(items.items())), cas, time_ns, lock_id))
 
 
@@ -65,24 +68,27 @@ def acquire_command(
     ttl_ns: int,
     delay_ns: int,
 ) -> bytes:
-    """The command that locks a variable, and makes it if there is none. The proposer draws the id."""
+    """Build a command that locks a variable, creating it if necessary. The proposer generates the lock ID."""
     plain = None if items is None else dict(sorted(items.items()))
     return _pack((ACQUIRE, namespace, path, plain, time_ns, lock_id, ttl_ns, delay_ns))
 
 
 def release_command(namespace: str, path: str, time_ns: int, lock_id: str) -> bytes:
-    """The command of a holder that releases its lock."""
+    """Build the command that a holder sends to release its lock."""
     return _pack((RELEASE, namespace, path, time_ns, lock_id))
 
 
 def expire_command(namespace: str, path: str, time_ns: int, lease: Lease) -> bytes:
-    """The command of the leader that ends a lock which its holder did not renew in time."""
+    """Build the command that the leader proposes to release a lock that wasn't renewed in time."""
     return _pack((EXPIRE, namespace, path, time_ns, lease.id, lease.index))
 
 
 @lru_cache(maxsize=64)
 def check_command(data: bytes) -> int | None:
-    """See `Machine.check_command`. Cached like `decode_command`: the leader checks a forwarded command again."""
+    """Validate a command (see `Machine.check_command`).
+
+    This is cached like `decode_command`, because the leader validates a forwarded command a second time.
+    """
     command = decode_command(data)
     if command[0] == "put":
         _, namespace, path, items, cas, time_ns = command
@@ -105,24 +111,24 @@ def check_command(data: bytes) -> int | None:
 
 @lru_cache(maxsize=64)
 def decode_command(data: bytes) -> tuple[Any, ...]:
-    """The command in `data`, checked for its kind and its number of parts. Raises InvalidRequest.
+    """Decode a command, checking only its kind and its length. Raises InvalidRequest.
 
-    The latest results are cached: a leader decodes every write twice, and simulated servers decode the same bytes.
-    So callers must not change the items in a command.
+    Recent results are cached, because a leader decodes every write twice and simulated servers all decode the same
+    bytes. Callers must therefore not modify a command's items.
     """
     return decode_uncached(data)
 
 
 def decode_uncached(data: bytes) -> tuple[Any, ...]:
-    """Like `decode_command`, but bypass the cache, for commands that are decoded only once."""
+    """Like `decode_command`, but bypass the cache. Use this for commands that are only decoded once."""
     try:
-        command = msgpack.unpackb(data)  # options would double the time
+        command = msgpack.unpackb(data)  # passing options would make this take twice as long
         if type(command) is list and command and type(command[0]) is str and _PARTS.get(command[0]) == len(command):
             items = command[3]
             if type(items) is dict and len(items) > 1:
-                command[3] = dict(sorted(items.items()))  # as in snapshots: equal variables must give equal results
+                command[3] = dict(sorted(items.items()))  # sorted as in snapshots, so results are deterministic
             return tuple(command)
-    except TypeError:  # keys of different types have no order
+    except TypeError:  # keys of different types can't be sorted
         raise _wrong_items() from None
     except (ValueError, msgpack.exceptions.UnpackException):
         raise InvalidRequest("not a command: not msgpack") from None
@@ -130,7 +136,7 @@ def decode_uncached(data: bytes) -> tuple[Any, ...]:
 
 
 def check_lock_command(command: tuple[Any, ...]) -> None:
-    """Raise InvalidRequest unless `command`, decoded and of one of these kinds, can be applied in any state."""
+    """Raise InvalidRequest unless `command`, a decoded lock command, can be applied in any state."""
     kind, namespace, path, *rest = command
     if not type(namespace) is type(path) is str:
         raise _not_a_lock_command()

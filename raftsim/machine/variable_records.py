@@ -1,8 +1,9 @@
-"""The record of a variable, and the format of `Variables` in snapshots.
+"""The variable record, and the snapshot format of `Variables`.
 
-The format is a sequence of MessagePack objects: a header ("variables", format, last index, count), then every
-variable as a tuple of its fields, sorted by namespace and path, its items by key. Equal states give equal bytes. A
-locked variable has one more field, the lock as a tuple. Format 1 has no locks.
+The format is a sequence of MessagePack objects. A ("variables", format, last index, count) header is followed by every
+variable, sorted by namespace and path. Each variable is a tuple of its fields, with its items sorted by key. A locked
+variable has one extra field, which holds the lock as a tuple. Format 1 doesn't support locks. Equal states produce
+identical bytes.
 """
 
 from __future__ import annotations
@@ -15,25 +16,25 @@ import msgpack
 
 from raftsim.machine.base import Lease, Slices
 
-MAX_ITEMS_BYTES: Final = 64 << 10  # keys and values of one variable
+MAX_ITEMS_BYTES: Final = 64 << 10  # total size of one variable's keys and values
 MAX_UINT64: Final = (1 << 64) - 1
 MAX_INT64: Final = (1 << 63) - 1
 MAX_LOCK_ID_CHARS: Final = 128
 
 _KIND: Final = "variables"
 _FORMAT: Final = 2
-_FORMATS: Final = (1, _FORMAT)  # this version reads them
+_FORMATS: Final = (1, _FORMAT)  # the formats that this version can read
 _PART_BYTES: Final = 1 << 20
-_SLICE_BYTES: Final = 64 << 10  # unpacked in one slice: some milliseconds of work
+_SLICE_BYTES: Final = 64 << 10  # bytes to unpack per slice, which takes a few milliseconds
 
 _PAUSE: Final = object()
 
-Key = tuple[str, str]  # namespace, path
+Key = tuple[str, str]  # (namespace, path)
 
 
 @dataclass(slots=True)
 class Variable:
-    """Must not change after it was put into the machine: a snapshot in progress shares it."""
+    """A variable. Don't modify one after storing it, because a snapshot in progress may share it."""
 
     namespace: str
     path: str
@@ -64,7 +65,7 @@ class Variable:
         return view
 
     def in_order(self) -> dict[str, Any]:
-        """As `full`, with the keys in order."""
+        """Like `full`, but with the keys in sorted order."""
         view: dict[str, Any] = {"CreateIndex": self.create_index, "CreateTime": self.create_time}
         if self.items:
             view["Items"] = dict(self.items)
@@ -82,9 +83,10 @@ def _lock_view(lock: Lease) -> dict[str, Any]:
 
 
 def pack_state(index: int, count: int, variables: Iterable[Variable]) -> Iterator[bytes]:
-    """The state in parts of about a megabyte. `variables`: all of them in order. They must not change.
+    """Yield the packed state in parts of about a megabyte.
 
-    Each variable is packed by a call of its own, so that this thread never holds the GIL for a whole part.
+    `variables` must contain every variable in sorted order, and they must not be modified. Each variable is packed in a
+    separate call, so that this thread never holds the GIL for an entire part.
     """
     pack = msgpack.Packer().pack
     part = bytearray(pack((_KIND, _FORMAT, index, count)))
@@ -100,7 +102,10 @@ def pack_state(index: int, count: int, variables: Iterable[Variable]) -> Iterato
 
 
 def unpack_state(state: Iterable[bytes]) -> Slices[tuple[int, list[Variable]]]:
-    """The last index and the variables in order. Raises ValueError if the bytes cannot come from `pack_state`."""
+    """Unpack the last index and the sorted variables.
+
+    Raises ValueError if `pack_state` couldn't have produced the bytes.
+    """
     plains = _plains(state)
     while (head := next(plains, None)) is _PAUSE:
         yield
@@ -123,14 +128,14 @@ def unpack_state(state: Iterable[bytes]) -> Slices[tuple[int, list[Variable]]]:
 
 
 def count_of(state: Iterable[bytes]) -> int:
-    """The number of variables in the header. Reads no further than that. Raises ValueError."""
+    """Return the variable count from the header, without reading any further. Raises ValueError."""
     head = next((plain for plain in _plains(state) if plain is not _PAUSE), None)
     _, count = _announced(head)
     return count
 
 
 def _announced(head: Any) -> tuple[int, int]:
-    """The last index and the number of variables, from the header."""
+    """Return the last index and the variable count from the header."""
     match head:
         case (kind, int(version), int(index), int(count)) if kind == _KIND and version in _FORMATS and index > 0:
             return index, count
@@ -138,9 +143,9 @@ def _announced(head: Any) -> tuple[int, int]:
 
 
 def _plains(state: Iterable[bytes]) -> Iterator[Any]:
-    """The packed objects, with _PAUSE between two slices."""
-    # The longest values in a state, which has no extension types. A longer length in damaged bytes must not allocate
-    # memory.
+    """Yield the unpacked objects, with _PAUSE between slices."""
+    # Cap lengths at the longest values that a state can contain, so a corrupt length can't allocate memory. A state
+    # never contains extension types.
     unpacker = msgpack.Unpacker(
         use_list=False,
         max_buffer_size=4 * _PART_BYTES,
@@ -158,7 +163,8 @@ def _plains(state: Iterable[bytes]) -> Iterator[Any]:
                 unpacker.feed(part[start : start + _SLICE_BYTES])
                 yield from unpacker
                 yield _PAUSE
-        # This raises if an object is incomplete. msgpack in pure Python also raises for a longer read.
+        # This raises if an object is incomplete. The pure-Python msgpack also raises if asked for more bytes than
+        # remain.
         rest = unpacker.read_bytes(fed - unpacker.tell())
     except (ValueError, msgpack.UnpackException) as error:
         raise ValueError(f"not a state, or not a whole one: {error or type(error).__name__}") from None
@@ -186,7 +192,7 @@ def _lock(plain: Any, last_index: int) -> Lease:
 
 
 def is_lock(id: object, ttl_ns: object, delay_ns: object) -> bool:
-    """Whether these are a valid id, time to live and delay of a lock. Checks the types, too."""
+    """Return whether the arguments are a valid lock ID, TTL, and lock delay, including their types."""
     durations = type(ttl_ns) is type(delay_ns) is int and 0 < ttl_ns <= MAX_INT64 and 0 <= delay_ns <= MAX_INT64
     return durations and is_lock_id(id)
 

@@ -1,8 +1,9 @@
-"""The variables by name, and in the order of their names in blocks.
+"""A table of variables that is indexed by name and stored in sorted, copy-on-write blocks.
 
-Invariant: a block that a reader has never changes; the next change replaces it by a copy. So a list or a snapshot takes
-the state of one index by copying the list of blocks, some hundred references for 100,000 variables. What a reader
-computes from a block stays right as long as the block exists, so the block keeps it for other readers.
+Invariant: once a reader has a block, that block never changes. The next write replaces it with a copy instead. A
+listing or snapshot can therefore capture the state at one index just by copying the list of blocks, which is a few
+hundred references for 100,000 variables. Anything that a reader computes from a block stays valid for the life of the
+block, so the block caches it for other readers.
 """
 
 from __future__ import annotations
@@ -17,15 +18,16 @@ from raftsim.machine.variable_validation import ANY_NAMESPACE
 
 T = TypeVar("T")
 
-BLOCK: Final = 256  # variables, at most
-KEPT_RESULTS: Final = 4  # of each block; the oldest is dropped
-_LAST: Final = "\U0010ffff"  # after every character of a name
+BLOCK: Final = 256  # maximum variables per block
+KEPT_RESULTS: Final = 4  # cached results per block; the oldest is evicted first
+_LAST: Final = "\U0010ffff"  # sorts after every character in a name
 
 
 class Block:
-    """Neighbouring variables, with their keys in order. `results` has what readers computed from them.
+    """A run of adjacent variables, with their keys in sorted order.
 
-    `readers`: how many readers the table had when the block was made.
+    `results` caches values that readers have computed from the block. `readers` is the table's reader count at the time
+    the block was created.
     """
 
     def __init__(self, keys: list[Key], variables: dict[Key, Variable], readers: int) -> None:
@@ -36,7 +38,10 @@ class Block:
 
 
 class Place:
-    """The number of a block, and of the copies that replace it. It changes when there are more or fewer blocks."""
+    """The position of a block, which is shared by any copies that replace it.
+
+    It changes when blocks are added or removed.
+    """
 
     def __init__(self, number: int) -> None:
         self.number = number
@@ -44,8 +49,8 @@ class Place:
 
 class VariableTable:
     def __init__(self) -> None:
-        self._blocks: list[Block] = []  # in the order of their keys
-        self._places: list[Place] = []  # of the blocks
+        self._blocks: list[Block] = []  # sorted by key
+        self._places: list[Place] = []  # one per block
         self._place_of: dict[Key, Place] = {}
         self._readers = 0
 
@@ -53,7 +58,7 @@ class VariableTable:
         return len(self._place_of)
 
     def __iter__(self) -> Iterator[Variable]:
-        """The variables in order, as they are at the time of the call."""
+        """Iterate over the variables in sorted order, as they were at the time of the call."""
         blocks = self._taken()
         return (block.variables[key] for block in blocks for key in block.keys)
 
@@ -62,7 +67,7 @@ class VariableTable:
         return None if place is None else self._blocks[place.number].variables[key]
 
     def put(self, variable: Variable) -> None:
-        """Add the variable, or replace the one with its name."""
+        """Add a variable, or replace the existing variable with the same name."""
         key = (variable.namespace, variable.path)
         place = self._place_of.get(key)
         if place is None:
@@ -71,7 +76,7 @@ class VariableTable:
             self._writable(place).variables[key] = variable
 
     def overwrite(self, key: Key, items: dict[str, str], index: int, time_ns: int) -> bool:
-        """Give a variable new items, in half the time of `get` and `put`. False if it is absent or locked."""
+        """Replace a variable's items, twice as fast as `get` and `put`. Returns False if it's missing or locked."""
         place = self._place_of.get(key)
         if place is None:
             return False
@@ -94,7 +99,7 @@ class VariableTable:
             self._renumber(place.number)
 
     def fill(self, variables: list[Variable]) -> Slices[None]:
-        """Add these variables, in order, to an empty table."""
+        """Add `variables`, which must be sorted, to an empty table."""
         for first in range(0, len(variables), BLOCK):
             if first:
                 yield
@@ -105,12 +110,12 @@ class VariableTable:
         return VariableList(self._taken(), namespace, prefix)
 
     def _taken(self) -> list[Block]:
-        """The present blocks, for a reader."""
+        """Return the current blocks for a new reader."""
         self._readers += 1
         return self._blocks.copy()
 
     def _writable(self, place: Place) -> Block:
-        """The block at this place, or its copy if a reader may have it."""
+        """Return the block at `place`, first replacing it with a copy if a reader might have it."""
         block = self._blocks[place.number]
         if block.readers != self._readers:
             block = self._blocks[place.number] = Block(block.keys.copy(), block.variables.copy(), self._readers)
@@ -144,7 +149,7 @@ class VariableTable:
 
 
 class Part:
-    """Some neighbours in a list, perhaps none."""
+    """A possibly empty run of adjacent variables in a listing."""
 
     def __init__(self, block: Block, first: int, end: int) -> None:
         self._block = block
@@ -159,11 +164,11 @@ class Part:
         return [variables[key].metadata() for key in self._block.keys[self._first : self._end]]
 
     def result(self, key: object) -> Any:
-        """What `keep` was given for this part of the block and this key; None if nothing is known."""
+        """Return the value that `keep` cached for this part of the block under `key`, or None."""
         return self._block.results.get((self._first, self._end, key))
 
     def keep(self, key: object, result: T) -> T:
-        """Keep what was computed from the metadata."""
+        """Cache a result computed from the metadata, and return it."""
         results = self._block.results
         if len(results) >= KEPT_RESULTS:
             del results[next(iter(results))]
@@ -172,10 +177,10 @@ class Part:
 
 
 class VariableList:  # noqa: PLW1641 - a list has no hash
-    """The metadata of the variables in `namespace`, or in ANY_NAMESPACE, whose path begins with `prefix`.
+    """The metadata of the variables in `namespace` (which can be ANY_NAMESPACE) whose paths start with `prefix`.
 
-    A `Sequence` of the state at one index. It computes its items when they are read, so a long one should be read in
-    `parts`.
+    This is a `Sequence` over the state at a single index. Items are computed as they're read, so use `parts` to read a
+    long list.
     """
 
     def __init__(self, blocks: list[Block], namespace: str, prefix: str) -> None:
@@ -197,7 +202,7 @@ class VariableList:  # noqa: PLW1641 - a list has no hash
         return isinstance(other, Sequence) and list(self) == list(other)
 
     def parts(self, start: Key = ("", "")) -> Iterator[Part]:
-        """The list in short parts, without the variables before `start`."""
+        """Yield the list in small parts, skipping any variables before `start`."""
         prefix = self._prefix
         if self._namespace != ANY_NAMESPACE:
             yield from self._between(start, (self._namespace, prefix), (self._namespace, prefix + _LAST))
@@ -210,7 +215,7 @@ class VariableList:  # noqa: PLW1641 - a list has no hash
                 following = (namespace + "\0", "")
 
     def namespaces(self) -> list[str]:
-        """The namespaces with variables, whatever the list contains."""
+        """Return every namespace that contains variables, regardless of this list's filters."""
         found: list[str] = []
         following = ("", "")
         while (name := self._namespace_from(following)) is not None:
@@ -228,7 +233,7 @@ class VariableList:  # noqa: PLW1641 - a list has no hash
                 break
 
     def _namespace_from(self, key: Key) -> str | None:
-        """The namespace of the first variable that is not before `key`."""
+        """Return the namespace of the first variable at or after `key`."""
         for number in range(_block_with(self._blocks, key), len(self._blocks)):
             keys = self._blocks[number].keys
             if keys[-1] >= key:
@@ -240,5 +245,5 @@ Sequence.register(VariableList)
 
 
 def _block_with(blocks: list[Block], key: Key) -> int:
-    """The number of the block that has this key, or would have it."""
+    """Return the position of the block that contains `key`, or that would contain it."""
     return max(bisect_right(blocks, key, key=lambda block: block.keys[0]) - 1, 0)

@@ -1,4 +1,4 @@
-"""Validates the names and sizes of variables, with the operator API's error messages."""
+"""Validate variable names and sizes, using the operator API's error messages."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from typing import Final
 from raftsim.machine.base import InvalidRequest
 from raftsim.machine.variable_records import MAX_ITEMS_BYTES
 
-ANY_NAMESPACE: Final = "*"  # all namespaces; only lists may use it
-MAX_NAME_BYTES: Final = 8 << 10  # of a path or namespace in a deletion, which is not checked further
+ANY_NAMESPACE: Final = "*"  # matches all namespaces, and is only valid in list requests
+MAX_NAME_BYTES: Final = 8 << 10  # the only limit on the path and namespace in a delete
 
 _PATH: Final = re.compile(r"[a-zA-Z0-9_~/-]{1,128}")
 _NAMESPACE: Final = re.compile(r"[a-zA-Z0-9-]{1,128}")
@@ -20,7 +20,7 @@ _OPEN_BELOW_NOMAD: Final = ("jobs", _TEMPLATES, "sentinel")
 
 
 def check_put(namespace: str, path: str, items: Mapping[str, str]) -> None:
-    """Raise InvalidRequest unless a variable may have this name and these items."""
+    """Raise InvalidRequest unless the name and items are valid for a variable."""
     if not _PATH.fullmatch(path):
         raise InvalidRequest(f'invalid path "{path}"')
     size = 0
@@ -50,9 +50,10 @@ def _check_reserved(path: str) -> None:
 
 
 def check_template(path: str) -> None:
-    """Raise InvalidRequest unless a path below `nomad/job-templates` has one more level.
+    """Raise InvalidRequest if a path in `nomad/job-templates` isn't exactly one level below that directory.
 
-    For new requests only: version 0.1.0 wrote variables with other paths, and their log entries must stay valid.
+    Only use this for new requests. Version 0.1.0 wrote variables with other paths, and those log entries must remain
+    valid.
     """
     top, *below = path.split("/")
     if top == _RESERVED and below[:1] == [_TEMPLATES] and len(below) != 2:
@@ -63,7 +64,7 @@ def check_template(path: str) -> None:
 
 
 def check_delete(namespace: str, path: str) -> None:
-    """Raise InvalidRequest unless a deletion may use this name."""
+    """Raise InvalidRequest unless the name is valid for a delete."""
     _check_not_wildcard(namespace)
     if len(path.encode()) > MAX_NAME_BYTES or len(namespace.encode()) > MAX_NAME_BYTES:
         raise InvalidRequest("the name of the variable is too long")
