@@ -112,11 +112,11 @@ def decode(data: bytes) -> tuple[Any, ...]:
     try:
         command = msgpack.unpackb(data[len(PREFIX) :], use_list=False)
     except (ValueError, msgpack.UnpackException):
-        raise InvalidRequest("not a command about access: not msgpack") from None
+        raise InvalidRequest("invalid ACL command: malformed MessagePack") from None
     known = type(command) is tuple and command and type(command[0]) is str and command[0] in _FIELDS
     if known and _is_valid(*command):
         return tuple(command)
-    raise InvalidRequest("not a command about access")
+    raise InvalidRequest("invalid ACL command")
 
 
 def describe(data: bytes) -> dict[str, Any]:

@@ -137,24 +137,24 @@ def read_rules(text: str) -> Rules:
     except SyntaxProblem as problem:
         raise InvalidRules(str(problem)) from None
     if not blocks:
-        raise InvalidRules("there is no rule in it")
+        raise InvalidRules("the policy contains no rules")
     seen: set[str] = set()
     for key, block in blocks:
         if key not in _KINDS:
             raise InvalidRules(f'unknown key "{key}"')
         if _KINDS[key].name is None and key in seen:
-            raise InvalidRules(f"{key} is there twice")
+            raise InvalidRules(f"duplicate {key} block")
         seen.add(key)
         _read(rules, key, block)
     if len(rules["variables"]) > MAX_VARIABLE_RULES:
-        raise InvalidRules(f"more than {MAX_VARIABLE_RULES} paths of variables")
+        raise InvalidRules(f"the policy has more than {MAX_VARIABLE_RULES} variable paths")
     return rules
 
 
 def parse_rules(text: str) -> Block:
     """Parse `text` into blocks without validating them. Raises SyntaxProblem."""
     if len(text.encode()) > MAX_RULES_BYTES:
-        raise SyntaxProblem(f"the rules are longer than {MAX_RULES_BYTES} bytes")
+        raise SyntaxProblem(f"the rules exceed the limit of {MAX_RULES_BYTES} bytes")
     return parse_hcl(text, MAX_DEPTH)
 
 
@@ -225,7 +225,7 @@ def _read(rules: Rules, key: str, block: Block) -> None:
             rules["operator_capabilities"] += [word for word in words if word in OPERATOR_CAPABILITIES]
         return
     if not block:
-        raise InvalidRules(f"{key} has no name")
+        raise InvalidRules(f"{key} block is missing a name")
     for name, value in block:
         if not kind.name.fullmatch(name):
             raise InvalidRules(f'invalid {key} "{name}"')
@@ -246,7 +246,7 @@ def _permissions(where: str, block: Block, kind: _Kind) -> tuple[str, list[str]]
         if name == "policy" and (value in kind.policies or (value == "" and not kind.level)):
             level = value
         elif name == "policy":
-            raise InvalidRules(f"{where}: policy must be one of {', '.join(kind.policies)}, not {json.dumps(value)}")
+            raise InvalidRules(f"{where}: policy must be one of {', '.join(kind.policies)}, got {json.dumps(value)}")
         elif name == "capabilities" and kind.capabilities is not None:
             words += _words(where, value, kind.capabilities)
         elif name != "variables" or kind is not _NAMESPACE:
@@ -269,7 +269,7 @@ def _variables(namespace: str, block: Block) -> Iterator[tuple[str, list[str]]]:
                 raise InvalidRules(f'{where}: variables: unknown key "{kind}"')
         paths = [inner for _, value in variables for inner in _blocks("path", value)]
         if not all(paths) or not paths:
-            raise InvalidRules(f"{where}: variables: a path is missing")
+            raise InvalidRules(f"{where}: variables: missing path")
         for path, rule in chain.from_iterable(paths):
             yield path, _path_words(path, rule)
 
@@ -283,7 +283,7 @@ def _blocks_named(wanted: str, block: Block) -> Iterator[Block]:
 def _path_words(path: str, value: Any) -> list[str]:
     where = f'path "{path}"'
     if not 0 < len(path) <= _MAX_PATH_CHARS:
-        raise InvalidRules(f"{where}: a path has 1 to {_MAX_PATH_CHARS} characters")
+        raise InvalidRules(f"{where}: a path must be 1 to {_MAX_PATH_CHARS} characters long")
     if path.startswith("/"):
         raise InvalidRules(f"{where}: a path cannot start with a leading '/'")
     words: list[str] = []
@@ -297,7 +297,7 @@ def _path_words(path: str, value: Any) -> list[str]:
 
 def _words(where: str, value: Any, known: tuple[str, ...]) -> list[str]:
     if not isinstance(value, list) or not all(isinstance(word, str) for word in value):
-        raise InvalidRules(f"{where}: capabilities must be a list of words")
+        raise InvalidRules(f"{where}: capabilities must be a list of strings")
     for word in value:
         if word not in known:
             raise InvalidRules(f'{where}: unknown capability "{word}"')

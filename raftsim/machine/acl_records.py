@@ -158,7 +158,7 @@ def unpack_table(state: Iterable[bytes]) -> Slices[tuple[Table, Iterator[bytes]]
             return table, chain(pieces, rest)
         size = int.from_bytes(start[len(PREFIX) : begin], "big")
         if size > _MAX_FRAME_BYTES:
-            raise ValueError("not a state of access: a frame is too long")
+            raise ValueError("invalid ACL state: a frame is too long")
         start += b"".join(take_bytes(rest, begin + size - len(start)))
         rows += _unpacked(start[begin : begin + size], size)
         rest = chain([start[begin + size :]], rest)
@@ -171,15 +171,15 @@ def _framed(frame: bytearray) -> bytes:
 
 def _unpacked(frame: bytes, size: int) -> list[Any]:
     if len(frame) != size:
-        raise ValueError("not a whole state of access")
+        raise ValueError("truncated ACL state")
     unpacker = msgpack.Unpacker(use_list=False, max_buffer_size=_MAX_FRAME_BYTES)
     unpacker.feed(frame)
     try:
         rows = list(unpacker)
     except (ValueError, msgpack.UnpackException) as error:
-        raise ValueError(f"not a state of access: {error or type(error).__name__}") from None
+        raise ValueError(f"invalid ACL state: {error or type(error).__name__}") from None
     if unpacker.tell() != size:
-        raise ValueError("not a state of access: an object is cut short")
+        raise ValueError("invalid ACL state: an object is truncated")
     return rows
 
 
@@ -191,29 +191,29 @@ def _table(rows: list[Any]) -> Slices[Table]:
             made = yield from in_slices(_policy, rows[1 : 1 + count])
             given = yield from in_slices(_token, rows[1 + count :])
         case _:
-            raise ValueError(f"not a state of access in format {_FORMAT}")
+            raise ValueError(f"invalid ACL state: expected format {_FORMAT}")
     if len(made) != count:
-        raise ValueError(f"{len(made)} policies where {count} are announced")
+        raise ValueError(f"invalid ACL state: the header's policy count is {count}, but found {len(made)}")
     if len({token.secret for token in given}) != len(given):
-        raise ValueError("not a state of access: two tokens with one secret")
+        raise ValueError("invalid ACL state: two tokens have the same secret")
     by_name = {policy.name: policy for policy in made}
     by_accessor = {token.accessor: token for token in given}
     if len(by_name) != len(made) or len(by_accessor) != len(given):
-        raise ValueError("not a state of access: two of one name")
+        raise ValueError("invalid ACL state: duplicate policy name or token accessor")
     return Table(bootstrap, tokens, policies, by_name, by_accessor)
 
 
 def _policy(row: Any) -> Policy:
     kinds = (str, str, str, dict, int, int)
     if not is_row(row, kinds) or not is_rules(row[3]):
-        raise ValueError("not a policy")
+        raise ValueError("malformed policy record")
     return Policy(*row)
 
 
 def _token(row: Any) -> Token:
     kinds = (str, str, str, str, tuple, bool, int, int, int, int, int)
     if not is_row(row, kinds) or row[3] not in (CLIENT, MANAGEMENT) or any(type(name) is not str for name in row[4]):
-        raise ValueError("not a token")
+        raise ValueError("malformed token record")
     return Token(*row)
 
 

@@ -87,14 +87,13 @@ class _Parser:
         opened = self._take()
         block = self._body(depth=1, closed_by="}", opened=opened)
         if not self._is("end"):
-            raise self._problem("expected the end")
+            raise self._problem("expected end of input")
         return block
 
     def _body(self, depth: int, closed_by: str, opened: int = 0) -> Block:
-        """Parse a block up to its closing brace or the end of the input. `opened` is the opening brace's line number.
-        """
+        """Parse a block up to its closing brace or the end of the input. `opened` is the opening brace's line number."""
         if depth > self._max_depth:
-            raise self._problem(f"more than {self._max_depth} blocks within each other")
+            raise self._problem(f"blocks can't be nested more than {self._max_depth} levels deep")
         block = Block()
         while not self._is(closed_by):
             if self._is("end"):
@@ -118,7 +117,7 @@ class _Parser:
             raise self._problem("too many labels")
         block = Block()
         line = self._ahead[2]
-        block.add(self._key('a label, "{" or "="'), self._labelled(depth + 1), line)
+        block.add(self._key('a label, "{", or "="'), self._labelled(depth + 1), line)
         return block
 
     def _value(self, depth: int) -> Any:
@@ -134,9 +133,9 @@ class _Parser:
         if text == "[" and depth <= self._max_depth:
             self._take()
             return self._list(depth + 1)
-        expected = "expected a value in quotes, a number, true, false, a list or a block"
+        expected = "expected a quoted string, a number, true, false, a list, or a block"
         if kind == "word":  # don't quote the word in the error, because it may be a secret
-            raise SyntaxProblem(f"{expected}, got a word without quotes", line)
+            raise SyntaxProblem(f"{expected}, got an unquoted word", line)
         raise self._problem(expected)
 
     def _literal(self, kind: str, text: str) -> Any:
@@ -173,7 +172,7 @@ class _Parser:
             text: str = json.loads(_NO_JSON.sub(_as_json, quoted), strict=False)
             text.encode()
         except ValueError:  # also raised for a lone surrogate, which can't be stored
-            raise self._problem("unknown escape") from None
+            raise self._problem("invalid escape sequence") from None
         return text
 
     def _number(self) -> float:
@@ -187,7 +186,7 @@ class _Parser:
         try:
             return int(text, 8 if digits.startswith("0") else 10)
         except ValueError:
-            raise self._problem("a number that begins with 0 is octal") from None
+            raise self._problem("a number that starts with 0 must be octal") from None
 
     def _is(self, sign: str) -> bool:
         return self._ahead[0] == sign
@@ -200,7 +199,11 @@ class _Parser:
 
     def _problem(self, what: str) -> SyntaxProblem:
         kind, text, line = self._ahead
-        return SyntaxProblem(f"{what} at the end") if kind == "end" else SyntaxProblem(f"{what}, got {text[:40]}", line)
+        return (
+            SyntaxProblem(f"{what}, got end of input")
+            if kind == "end"
+            else SyntaxProblem(f"{what}, got {text[:40]}", line)
+        )
 
 
 def _as_json(match: re.Match[str]) -> str:
@@ -233,11 +236,11 @@ def _unexpected(text: str, at: int) -> str:
     if quote := _TYPOGRAPHIC.match(text, at):
         return lookalike(quote[1])
     if text[at] == '"':
-        return "a text in quotes has no end in this line"
+        return "unterminated string"
     if text[at] == "'":
-        return "text needs double quotes, not single ones"
+        return "strings must use double quotes, not single quotes"
     if text[at].isdecimal():
-        return 'a value that is not only a number needs quotes, such as "100ms"'
+        return 'a value that isn\'t a plain number must be quoted, as in "100ms"'
     return f"unexpected {text[at]!r}"
 
 

@@ -98,8 +98,7 @@ class Locks:
         self._index, self._locks = yield from _unpack(state)
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
-        """Restore an operator's snapshot. Every held lock gets `index` as its token, which exceeds all earlier tokens.
-        """
+        """Restore an operator's snapshot. Every held lock gets `index` as its token, which exceeds all earlier tokens."""
         _, locks = yield from _unpack(state)
         self._index = index
         self._locks = {name: Lock(lock.owner, index) for name, lock in locks.items()}
@@ -123,19 +122,19 @@ def _unpack(state: Iterable[bytes]) -> Slices[tuple[int, dict[str, Lock]]]:
         try:
             plain.extend(objects)
         except (ValueError, msgpack.exceptions.UnpackException):
-            raise ValueError("it is no state of the lock service") from None
+            raise ValueError("invalid lock service state") from None
         yield
     match plain:
         case [(kind, format, int(index), int(count)), *rows] if (kind, format) == _HEADER and count == len(rows):
             return index, {name: Lock(owner, token) for name, owner, token in map(_row, rows)}
-    raise ValueError("it is no state of the lock service")
+    raise ValueError("invalid lock service state")
 
 
 def _row(plain: object) -> tuple[str, str, int]:
     match plain:
         case (str(name), str(owner), int(token)):
             return name, owner, token
-    raise ValueError("a row of it is no lock")
+    raise ValueError("malformed lock record")
 
 
 def _decode(data: bytes) -> tuple[str, str, str]:
@@ -143,13 +142,13 @@ def _decode(data: bytes) -> tuple[str, str, str]:
     try:
         command = msgpack.unpackb(data, use_list=False)
     except (ValueError, msgpack.exceptions.UnpackException):
-        raise InvalidRequest("not a command: not msgpack") from None
+        raise InvalidRequest("invalid command: malformed MessagePack") from None
     match command:
         case ("acquire" | "release" as kind, str(name), str(owner)):
             if not (0 < len(name) <= MAX_NAME_CHARS and 0 < len(owner) <= MAX_NAME_CHARS):
-                raise InvalidRequest(f"a lock and its owner have names of 1 to {MAX_NAME_CHARS} characters")
+                raise InvalidRequest(f"lock and owner names must be 1 to {MAX_NAME_CHARS} characters long")
             return kind, name, owner
-    raise InvalidRequest("not a command: neither acquire nor release")
+    raise InvalidRequest("invalid command: expected acquire or release")
 
 
 def _pack(value: object) -> bytes:

@@ -89,7 +89,7 @@ class ConfigKind(Generic[C]):
         """Build a configuration from a row of fields, whose types must match the default's. Raises ValueError."""
         usual = asdict(self.default)
         if not is_row(row, tuple(map(type, usual.values()))) or not all(map(self._is_valid, usual, row)):
-            raise ValueError(f"not a configuration of the {self.name}")
+            raise ValueError(f"invalid {self.name} configuration")
         return replace(self.default, **dict(zip(usual, row, strict=True)))
 
     def _is_valid(self, name: str, value: Any) -> bool:
@@ -118,7 +118,7 @@ class ConfigKind(Generic[C]):
                     return cas, self.read(fields)
         except (ValueError, msgpack.UnpackException):
             pass
-        raise InvalidRequest(f"not a command: no configuration of the {self.name}")
+        raise InvalidRequest(f"invalid command: malformed {self.name} configuration")
 
     def head(self, config: C) -> list[bytes]:
         """Return the bytes to prepend to a snapshot, or nothing if the configuration has never been changed."""
@@ -143,5 +143,5 @@ class ConfigKind(Generic[C]):
         try:
             config = self.read(msgpack.unpackb(start[begin:end], use_list=False))
         except (ValueError, msgpack.UnpackException):
-            raise ValueError(f"not a configuration of the {self.name}") from None
+            raise ValueError(f"invalid {self.name} configuration") from None
         return config, chain([start[end:]], rest)

@@ -101,7 +101,7 @@ def unpack_table(pieces: Iterator[bytes], limits: Limits) -> Slices[tuple[dict[i
             sessions: dict[int, Session] = {}
         case _:
             known = f"{_KIND} in format {_FORMAT} and within the limits"
-            raise ValueError(f"not a state of raftsim, which has {known}, but perhaps one of Nomad")
+            raise ValueError(f"not a raftsim state (expected {known}); it may have come from Nomad")
     last_used = 0
     for _ in range(count):
         id, session = _session(reader.next())
@@ -130,9 +130,9 @@ class _Reader:
             except msgpack.OutOfData:
                 piece = next(self._pieces, None)
             except (ValueError, msgpack.UnpackException) as error:
-                raise ValueError(f"not a state of {_KIND}: {error or type(error).__name__}") from None
+                raise ValueError(f"invalid {_KIND} state: {error or type(error).__name__}") from None
             if piece is None:
-                raise ValueError(f"not a whole state of {_KIND}")
+                raise ValueError(f"truncated {_KIND} state")
             self._fed += len(piece)
             self._unpacker.feed(piece)
 
@@ -150,7 +150,7 @@ def _session(row: Any) -> tuple[int, Session]:
             if is_number(opened_ns, 0) and is_number(forgotten, 0):
                 results, size = _results(pairs, forgotten)
                 return id, Session(opened_ns, used, forgotten, results, size)
-    raise ValueError("not a session")
+    raise ValueError("malformed session record")
 
 
 def _results(pairs: tuple[Any, ...], last: int) -> tuple[dict[int, bytes], int]:
@@ -161,7 +161,7 @@ def _results(pairs: tuple[Any, ...], last: int) -> tuple[dict[int, bytes], int]:
                 results[sequence] = result
                 last = sequence
             case _:
-                raise ValueError("not the results of a session")
+                raise ValueError("malformed session results")
     return results, sum(map(len, results.values()))
 
 

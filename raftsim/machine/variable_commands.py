@@ -131,7 +131,7 @@ def decode_uncached(data: bytes) -> tuple[Any, ...]:
     except TypeError:  # keys of different types can't be sorted
         raise _wrong_items() from None
     except (ValueError, msgpack.exceptions.UnpackException):
-        raise InvalidRequest("not a command: not msgpack") from None
+        raise InvalidRequest("invalid command: malformed MessagePack") from None
     raise _not_a_command()
 
 
@@ -163,7 +163,7 @@ def _check_items(namespace: str, path: str, items: Any) -> None:
 
 
 def _not_a_lock_command() -> InvalidRequest:
-    return InvalidRequest("not a command: neither an operation on a variable nor on its lock")
+    return InvalidRequest("invalid command: expected a variable or lock operation")
 
 
 def _pack(value: object) -> bytes:
@@ -172,11 +172,11 @@ def _pack(value: object) -> bytes:
 
 
 def _not_a_command() -> InvalidRequest:
-    return InvalidRequest("not a command: neither put nor delete")
+    return InvalidRequest("invalid command: expected put or delete")
 
 
 def _wrong_items() -> InvalidRequest:
-    return InvalidRequest("not a command: items map strings to strings")
+    return InvalidRequest("invalid command: items must map strings to strings")
 
 
 def _is_cas(cas: object) -> bool:

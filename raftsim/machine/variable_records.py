@@ -123,7 +123,7 @@ def unpack_state(state: Iterable[bytes]) -> Slices[tuple[int, list[Variable]]]:
         variables.append(variable)
         last = key
     if len(variables) != count:
-        raise ValueError(f"{len(variables)} variables where {count} are announced")
+        raise ValueError(f"the header's variable count is {count}, but found {len(variables)}")
     return index, variables
 
 
@@ -139,7 +139,7 @@ def _announced(head: Any) -> tuple[int, int]:
     match head:
         case (kind, int(version), int(index), int(count)) if kind == _KIND and version in _FORMATS and index > 0:
             return index, count
-    raise ValueError(f"not a state of {_KIND} in a format up to {_FORMAT}")
+    raise ValueError(f"invalid {_KIND} state: expected format {_FORMAT} or earlier")
 
 
 def _plains(state: Iterable[bytes]) -> Iterator[Any]:
@@ -167,9 +167,9 @@ def _plains(state: Iterable[bytes]) -> Iterator[Any]:
         # remain.
         rest = unpacker.read_bytes(fed - unpacker.tell())
     except (ValueError, msgpack.UnpackException) as error:
-        raise ValueError(f"not a state, or not a whole one: {error or type(error).__name__}") from None
+        raise ValueError(f"invalid or truncated state: {error or type(error).__name__}") from None
     if rest:
-        raise ValueError("not a whole state")
+        raise ValueError("truncated state")
 
 
 def _variable(plain: Any, last_index: int) -> Variable:
@@ -180,7 +180,7 @@ def _variable(plain: Any, last_index: int) -> Variable:
         times = type(create_time) is type(modify_time) is int and create_time >= 0 and modify_time >= 0
         if names and indexes and times and all(type(key) is type(items[key]) is str for key in items):
             return Variable(*plain[:7], *(_lock(lock, last_index) for lock in locks))
-    raise ValueError("not a variable")
+    raise ValueError("malformed variable record")
 
 
 def _lock(plain: Any, last_index: int) -> Lease:
@@ -188,7 +188,7 @@ def _lock(plain: Any, last_index: int) -> Lease:
         id, ttl_ns, delay_ns, index = plain
         if is_lock(id, ttl_ns, delay_ns) and type(index) is int and 0 < index <= last_index:
             return Lease(*plain)
-    raise ValueError("not a lock of a variable")
+    raise ValueError("malformed variable lock")
 
 
 def is_lock(id: object, ttl_ns: object, delay_ns: object) -> bool:

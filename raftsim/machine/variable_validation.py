@@ -67,7 +67,7 @@ def check_delete(namespace: str, path: str) -> None:
     """Raise InvalidRequest unless the name is valid for a delete."""
     _check_not_wildcard(namespace)
     if len(path.encode()) > MAX_NAME_BYTES or len(namespace.encode()) > MAX_NAME_BYTES:
-        raise InvalidRequest("the name of the variable is too long")
+        raise InvalidRequest("the variable name is too long")
 
 
 def _check_not_wildcard(namespace: str) -> None:
