@@ -113,8 +113,8 @@ def decode(data: bytes) -> tuple[Any, ...]:
         command = msgpack.unpackb(data[len(PREFIX) :], use_list=False)
     except (ValueError, msgpack.UnpackException):
         raise InvalidRequest("invalid ACL command: malformed MessagePack") from None
-    known = type(command) is tuple and command and type(command[0]) is str and command[0] in _FIELDS
-    if known and _is_valid(*command):
+    is_known = type(command) is tuple and command and type(command[0]) is str and command[0] in _FIELDS
+    if is_known and _is_valid(*command):
         return tuple(command)
     raise InvalidRequest("invalid ACL command")
 
@@ -152,8 +152,8 @@ def _is_update(_: str, name: str, kind: str, policies: Names, __: bool) -> bool:
 
 
 def _is_policy(name: str, description: str, text: str, rules: dict[str, Any]) -> bool:
-    short = len(description) <= MAX_NAME_CHARS and len(text.encode()) <= MAX_RULES_BYTES
-    return short and is_policy_name(name) and is_rules(rules)
+    within_limits = len(description) <= MAX_NAME_CHARS and len(text.encode()) <= MAX_RULES_BYTES
+    return within_limits and is_policy_name(name) and is_rules(rules)
 
 
 def _is_conditional(policies_index: int, change: str, fields: tuple[Any, ...]) -> bool:
@@ -165,8 +165,8 @@ def _are_names(names: Names) -> bool:
 
 
 def _is_token(name: str, kind: str, policies: Names) -> bool:
-    few = len(policies) <= MAX_POLICIES_OF_TOKEN and _are_names(policies)
-    return few and len(name) <= MAX_NAME_CHARS and kind in (CLIENT, MANAGEMENT)
+    valid_policies = len(policies) <= MAX_POLICIES_OF_TOKEN and _are_names(policies)
+    return valid_policies and len(name) <= MAX_NAME_CHARS and kind in (CLIENT, MANAGEMENT)
 
 
 def _are_numbers(*values: int) -> bool:

@@ -96,8 +96,8 @@ class WithAcl:
     def query(self, query: tuple[Any, ...]) -> Any:
         table = self._table
         match query:
-            case ("acl", str(wanted)):
-                return self._permissions(wanted)
+            case ("acl", str(secret_digest)):
+                return self._permissions(secret_digest)
             case ("acl-bootstrap",):
                 return {"index": table.bootstrap_index}
             case ("acl-token", str(accessor)):
@@ -160,9 +160,9 @@ class WithAcl:
         self._set_table(replaced, accessors)
         self._report_restore()
 
-    def _permissions(self, wanted: str) -> dict[str, Any]:
+    def _permissions(self, secret_digest: str) -> dict[str, Any]:
         table = self._table
-        token = table.tokens.get(self._accessors.get(wanted, ""))
+        token = table.tokens.get(self._accessors.get(secret_digest, ""))
         names = token.policies if token else (ANONYMOUS,)
         linked = list(with_roles(names, table.policies))
         rules: dict[str, Rules] = {name: table.policies[name].rules for name in linked if name in table.policies}
@@ -178,11 +178,11 @@ class WithAcl:
     # Commands
 
     def _bootstrap(self, index: int, reset_index: int, accessor: str, secret: str, now_ns: int) -> dict[str, Any]:
-        last = self._table.bootstrap_index
-        if last and reset_index != last:
-            return {"result": WRONG_RESET if reset_index else DONE, "index": last}
+        bootstrap_index = self._table.bootstrap_index
+        if bootstrap_index and reset_index != bootstrap_index:
+            return {"result": WRONG_RESET if reset_index else DONE, "index": bootstrap_index}
         if self._exists(accessor, secret):
-            return {"result": TAKEN, "index": last}
+            return {"result": TAKEN, "index": bootstrap_index}
         self._table.bootstrap_index = index
         token = Token(accessor, secret, "Bootstrap Token", MANAGEMENT, policies=(), is_global=True, create_ns=now_ns)
         return self._store_token(index, replace(token, create_index=index, modify_index=index))
@@ -197,12 +197,12 @@ class WithAcl:
 
     def _add(self, index: int, *fields: Any) -> dict[str, Any]:
         stamped: Sequence[Any] = (*fields, index, index)
-        made = Token(*stamped)
+        token = Token(*stamped)
         if len(self._table.tokens) >= MAX_TOKENS:
             return {"result": FULL, "index": index}
-        if self._exists(made.accessor, made.secret):
+        if self._exists(token.accessor, token.secret):
             return {"result": TAKEN, "index": index}
-        return self._store_token(index, made)
+        return self._store_token(index, token)
 
     def _update(
         self, index: int, accessor: str, name: str, type: str, policies: tuple[str, ...], is_global: bool
@@ -268,20 +268,20 @@ class WithAcl:
         if self._listener is not None:
             self._listener.replaced()
 
-    def _report_token(self, index: int, token: Token, what: str) -> None:
-        self._report(index, TOKENS, what, token.accessor, {**token.view(), "secret": ""})
+    def _report_token(self, index: int, token: Token, action: str) -> None:
+        self._report(index, TOKENS, action, token.accessor, {**token.view(), "secret": ""})
 
-    def _report_policy(self, index: int, policy: Policy, what: str) -> None:
+    def _report_policy(self, index: int, policy: Policy, action: str) -> None:
         if not is_object(policy.name):
-            self._report(index, POLICIES, what, policy.name, policy.view())
+            self._report(index, POLICIES, action, policy.name, policy.view())
         for id, role in roles([policy.view()]).items():
-            self._report(index, ROLES, what, id, role, (role.name,))
+            self._report(index, ROLES, action, id, role, (role.name,))
 
     def _report(
-        self, index: int, topic: str, what: str, key: str, content: object, filter_keys: tuple[str, ...] = ()
+        self, index: int, topic: str, action: str, key: str, content: object, filter_keys: tuple[str, ...] = ()
     ) -> None:
         if self._listener is not None:
-            self._listener.changed(Change(index, topic, f"{topic}{what}", key, "", {topic: content}, filter_keys))
+            self._listener.changed(Change(index, topic, f"{topic}{action}", key, "", {topic: content}, filter_keys))
 
 
 def _accessors_of(table: Table) -> Slices[dict[str, str]]:

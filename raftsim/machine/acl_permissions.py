@@ -56,25 +56,25 @@ class Access:
 
         The `write` operator policy implies `snapshot-save`. Any other capability must be granted explicitly.
         """
-        given = [word for rules in self.policies.values() for word in rules["operator_capabilities"]]
-        if self.management or (capability == SNAPSHOT_SAVE and DENY not in given and self.operator(WRITE)):
+        granted = [name for rules in self.policies.values() for name in rules["operator_capabilities"]]
+        if self.management or (capability == SNAPSHOT_SAVE and DENY not in granted and self.operator(WRITE)):
             return True
         denied = any(rules["operator"] == DENY for rules in self.policies.values())
-        return capability in given and DENY not in given and not denied
+        return capability in granted and DENY not in granted and not denied
 
     def variable(self, namespace: str, path: str, capability: str) -> bool:
         """Return whether the token has `capability` on a variable. `read` implies `list`."""
         if self.management:
             return True
-        given = self._closest(namespace, path)
-        return DENY not in given and (capability in given or (capability == LIST and READ in given))
+        granted = self._closest(namespace, path)
+        return DENY not in granted and (capability in granted or (capability == LIST and READ in granted))
 
     def any_variable(self, namespace: str) -> bool:
         """Return whether the token has any variable rule for `namespace`. Pass `*` to check every namespace."""
         return self.management or any(
-            (namespace == _STAR or _matches(glob, namespace)) and DENY not in words
+            (namespace == _STAR or _matches(glob, namespace)) and DENY not in capabilities
             for rules in self.policies.values()
-            for glob, _, words in rules["variables"]
+            for glob, _, capabilities in rules["variables"]
         )
 
     def _level(self, kind: str, level: str) -> bool:
@@ -86,21 +86,23 @@ class Access:
     def _closest(self, namespace: str, path: str) -> Sequence[str]:
         path = path.lstrip(_SLASH)
         best: tuple[bool, int, str, str] | None = None
-        given: list[str] = []
+        granted: list[str] = []
         for rules in self.policies.values():
-            for namespaces, stored, words in rules["variables"]:
-                paths = stored.lstrip(_SLASH)
-                if not (_matches(namespaces, namespace) and _matches(paths, path)):
+            for namespace_glob, stored_path, capabilities in rules["variables"]:
+                path_glob = stored_path.lstrip(_SLASH)
+                if not (_matches(namespace_glob, namespace) and _matches(path_glob, path)):
                     continue
-                exact = (namespaces, paths) == (namespace, path)
-                literal = len(namespaces) + len(paths) - namespaces.count(_STAR) - paths.count(_STAR)
-                rank = (exact, literal, namespaces, paths)
+                exact = (namespace_glob, path_glob) == (namespace, path)
+                literal_chars = (
+                    len(namespace_glob) + len(path_glob) - namespace_glob.count(_STAR) - path_glob.count(_STAR)
+                )
+                rank = (exact, literal_chars, namespace_glob, path_glob)
                 if best is None or rank > best:
                     best = rank
-                    given = []
+                    granted = []
                 if rank == best:
-                    given += words
-        return given
+                    granted += capabilities
+        return granted
 
 
 EVERYTHING: Final = Access(management=True)
@@ -112,13 +114,13 @@ def _matches(glob: str, text: str) -> bool:
     if not parts:
         return glob == text
     *middle, tail = parts
-    at = len(head)
+    position = len(head)
     end = len(text) - len(tail)
-    if at > end or not text.startswith(head) or not text.endswith(tail):
+    if position > end or not text.startswith(head) or not text.endswith(tail):
         return False
     for part in middle:
-        found = text.find(part, at, end)
-        if found < 0:
+        match_start = text.find(part, position, end)
+        if match_start < 0:
             return False
-        at = found + len(part)
+        position = match_start + len(part)
     return True

@@ -160,33 +160,33 @@ def parse_rules(text: str) -> Block:
 
 def rules_json(text: str) -> dict[str, Any] | None:
     """Return the rules in `text` in Nomad's parsed JSON form, or None if they aren't valid in this version."""
-    shown: dict[str, Any] = {"ExtraKeysHCL": None, "Raw": text, **{kind.json: None for kind in _KINDS.values()}}
+    document: dict[str, Any] = {"ExtraKeysHCL": None, "Raw": text, **{kind.json: None for kind in _KINDS.values()}}
     try:
         for key, value in parse_rules(text) if text else ():
             kind = _KINDS[key]
             for block in _blocks(key, value):
                 if kind.name is None:
-                    shown[kind.json] = _block_json(key, block)
+                    document[kind.json] = _block_json(key, block)
                 else:
                     named = [(name, inner) for name, value in block for inner in _blocks(name, value)]
                     rows = [{"Name": name, **_block_json(key, inner)} for name, inner in named]
-                    shown[kind.json] = [*(shown[kind.json] or []), *rows]
+                    document[kind.json] = [*(document[kind.json] or []), *rows]
     except (SyntaxProblem, InvalidRules, KeyError):
         return None
-    return shown
+    return document
 
 
 def _block_json(key: str, block: Block) -> dict[str, Any]:
     kind = _KINDS[key]
-    level, words = _permissions(key, block, kind)
+    level, capabilities = _permissions(key, block, kind)
     document: dict[str, Any] = {"Policy": level}
     if kind.capabilities is not None:
-        document["Capabilities"] = [*words, *kind.implied.get(level, "").split()] or None
+        document["Capabilities"] = [*capabilities, *kind.implied.get(level, "").split()] or None
     if kind is _NAMESPACE:
         paths = []
-        for path, given in _variables(key, block):
-            implied = [LIST] if READ in given and LIST not in given else []
-            paths.append({"PathSpec": path, "Capabilities": [DENY] if DENY in given else given + implied})
+        for path, granted in _variables(key, block):
+            implied = [LIST] if READ in granted and LIST not in granted else []
+            paths.append({"PathSpec": path, "Capabilities": [DENY] if DENY in granted else granted + implied})
         document["Variables"] = {"Paths": paths} if paths else None
     return document
 
@@ -210,19 +210,21 @@ def _is_path_rule(row: Any) -> bool:
     return type(namespace) is str and type(path) is str and _are(capabilities, VARIABLE_CAPABILITIES)
 
 
-def _are(words: Any, known: tuple[str, ...]) -> bool:
-    return type(words) in (list, tuple) and all(type(word) is str and word in known for word in words)
+def _are(values: Any, known: tuple[str, ...]) -> bool:
+    return type(values) in (list, tuple) and all(type(value) is str and value in known for value in values)
 
 
 def _read(rules: Rules, key: str, block: Block) -> None:
     """Validate a block, and add any of its rules that have an effect to `rules`."""
     kind = _KINDS[key]
     if kind.name is None:
-        level, words = _permissions(key, block, kind)
+        level, granted = _permissions(key, block, kind)
         if key in rules:
             rules[key] = level if level in LEVELS else ""
         if key == "operator":
-            rules["operator_capabilities"] += [word for word in words if word in OPERATOR_CAPABILITIES]
+            rules["operator_capabilities"] += [
+                capability for capability in granted if capability in OPERATOR_CAPABILITIES
+            ]
         return
     if not block:
         raise InvalidRules(f"{key} block is missing a name")
@@ -233,27 +235,27 @@ def _read(rules: Rules, key: str, block: Block) -> None:
         for named in _blocks(where, value):
             _permissions(where, named, kind)
             if key == "namespace":
-                for path, words in _variables(name, named):
-                    capabilities = [] if DENY in words else sorted(set(words))
+                for path, granted in _variables(name, named):
+                    capabilities = [] if DENY in granted else sorted(set(granted))
                     rules["variables"].append([name, path, capabilities])
 
 
 def _permissions(where: str, block: Block, kind: _Kind) -> tuple[str, list[str]]:
     """Return a block's policy and capabilities. Raises InvalidRules if it has any other key."""
     level = ""
-    words = []
+    capabilities = []
     for name, value in block:
         if name == "policy" and (value in kind.policies or (value == "" and not kind.level)):
             level = value
         elif name == "policy":
             raise InvalidRules(f"{where}: policy must be one of {', '.join(kind.policies)}, got {json.dumps(value)}")
         elif name == "capabilities" and kind.capabilities is not None:
-            words += _words(where, value, kind.capabilities)
+            capabilities += _words(where, value, kind.capabilities)
         elif name != "variables" or kind is not _NAMESPACE:
             raise InvalidRules(f'{where}: unknown key "{name}"')
     if kind.level and not level:
         raise InvalidRules(f"{where}: policy is missing")
-    return level, words
+    return level, capabilities
 
 
 def _variables(namespace: str, block: Block) -> Iterator[tuple[str, list[str]]]:
@@ -274,9 +276,9 @@ def _variables(namespace: str, block: Block) -> Iterator[tuple[str, list[str]]]:
             yield path, _path_words(path, rule)
 
 
-def _blocks_named(wanted: str, block: Block) -> Iterator[Block]:
+def _blocks_named(key: str, block: Block) -> Iterator[Block]:
     for name, value in block:
-        if name == wanted:
+        if name == key:
             yield from _blocks(name, value)
 
 
@@ -286,21 +288,21 @@ def _path_words(path: str, value: Any) -> list[str]:
         raise InvalidRules(f"{where}: a path must be 1 to {_MAX_PATH_CHARS} characters long")
     if path.startswith("/"):
         raise InvalidRules(f"{where}: a path cannot start with a leading '/'")
-    words: list[str] = []
+    capabilities: list[str] = []
     for block in _blocks(where, value):
         for name, listed in block:
             if name != "capabilities":
                 raise InvalidRules(f'{where}: unknown key "{name}"')
-            words += _words(where, listed, VARIABLE_CAPABILITIES)
-    return words
+            capabilities += _words(where, listed, VARIABLE_CAPABILITIES)
+    return capabilities
 
 
 def _words(where: str, value: Any, known: tuple[str, ...]) -> list[str]:
-    if not isinstance(value, list) or not all(isinstance(word, str) for word in value):
+    if not isinstance(value, list) or not all(isinstance(capability, str) for capability in value):
         raise InvalidRules(f"{where}: capabilities must be a list of strings")
-    for word in value:
-        if word not in known:
-            raise InvalidRules(f'{where}: unknown capability "{word}"')
+    for capability in value:
+        if capability not in known:
+            raise InvalidRules(f'{where}: unknown capability "{capability}"')
     return value
 
 

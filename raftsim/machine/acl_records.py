@@ -59,8 +59,8 @@ class Token:
     def view(self) -> dict[str, Any]:
         """Return the token as plain data, with a 32-byte `hash` of its name and permissions."""
         view = {name: getattr(self, name) for name in self.__slots__}
-        meaning = self.name, self.type, self.policies, self.is_global
-        return view | {"policies": list(self.policies), "hash": _hash(meaning)}
+        hashed_fields = self.name, self.type, self.policies, self.is_global
+        return view | {"policies": list(self.policies), "hash": _hash(hashed_fields)}
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,8 +92,8 @@ class Views(Sequence[Any]):  # noqa: PLW1641 - a list has no hash
     def __len__(self) -> int:
         return len(self._records)
 
-    def __getitem__(self, place: Any) -> Any:
-        selected = self._records[place]
+    def __getitem__(self, index: Any) -> Any:
+        selected = self._records[index]
         return Views(selected) if isinstance(selected, Sequence) else selected.view()
 
     def __eq__(self, other: object) -> bool:
@@ -148,20 +148,20 @@ def unpack_table(state: Iterable[bytes]) -> Slices[tuple[Table, Iterator[bytes]]
     Raises ValueError if a frame is invalid.
     """
     rest = iter(state)
-    begin = len(PREFIX) + _LENGTH_BYTES
+    header_size = len(PREFIX) + _LENGTH_BYTES
     rows: list[Any] = []
     while True:
-        pieces = take_bytes(rest, begin)
-        start = b"".join(pieces)
-        if not start.startswith(PREFIX):
+        pieces = take_bytes(rest, header_size)
+        buffer = b"".join(pieces)
+        if not buffer.startswith(PREFIX):
             table = yield from _table(rows)
             return table, chain(pieces, rest)
-        size = int.from_bytes(start[len(PREFIX) : begin], "big")
+        size = int.from_bytes(buffer[len(PREFIX) : header_size], "big")
         if size > _MAX_FRAME_BYTES:
             raise ValueError("invalid ACL state: a frame is too long")
-        start += b"".join(take_bytes(rest, begin + size - len(start)))
-        rows += _unpacked(start[begin : begin + size], size)
-        rest = chain([start[begin + size :]], rest)
+        buffer += b"".join(take_bytes(rest, header_size + size - len(buffer)))
+        rows += _unpacked(buffer[header_size : header_size + size], size)
+        rest = chain([buffer[header_size + size :]], rest)
         yield
 
 
@@ -187,20 +187,20 @@ def _table(rows: list[Any]) -> Slices[Table]:
     if not rows:
         return Table()
     match rows[0]:
-        case (format, int(bootstrap), int(tokens), int(policies), int(count)) if format == _FORMAT:
-            made = yield from in_slices(_policy, rows[1 : 1 + count])
-            given = yield from in_slices(_token, rows[1 + count :])
+        case (format, int(bootstrap_index), int(tokens_index), int(policies_index), int(count)) if format == _FORMAT:
+            policies = yield from in_slices(_policy, rows[1 : 1 + count])
+            tokens = yield from in_slices(_token, rows[1 + count :])
         case _:
             raise ValueError(f"invalid ACL state: expected format {_FORMAT}")
-    if len(made) != count:
-        raise ValueError(f"invalid ACL state: the header's policy count is {count}, but found {len(made)}")
-    if len({token.secret for token in given}) != len(given):
+    if len(policies) != count:
+        raise ValueError(f"invalid ACL state: the header's policy count is {count}, but found {len(policies)}")
+    if len({token.secret for token in tokens}) != len(tokens):
         raise ValueError("invalid ACL state: two tokens have the same secret")
-    by_name = {policy.name: policy for policy in made}
-    by_accessor = {token.accessor: token for token in given}
-    if len(by_name) != len(made) or len(by_accessor) != len(given):
+    by_name = {policy.name: policy for policy in policies}
+    by_accessor = {token.accessor: token for token in tokens}
+    if len(by_name) != len(policies) or len(by_accessor) != len(tokens):
         raise ValueError("invalid ACL state: duplicate policy name or token accessor")
-    return Table(bootstrap, tokens, policies, by_name, by_accessor)
+    return Table(bootstrap_index, tokens_index, policies_index, by_name, by_accessor)
 
 
 def _policy(row: Any) -> Policy:
@@ -219,12 +219,12 @@ def _token(row: Any) -> Token:
 
 def in_slices(make: Callable[[S], T], values: Sequence[S]) -> Slices[list[T]]:
     """Call `make` on each value, working in slices, and return the results."""
-    made = []
+    results = []
     for first in range(0, len(values), SLICE):
         if first:
             yield
-        made += [make(value) for value in values[first : first + SLICE]]
-    return made
+        results += [make(value) for value in values[first : first + SLICE]]
+    return results
 
 
 def is_row(row: Any, kinds: tuple[type, ...]) -> bool:
@@ -232,5 +232,5 @@ def is_row(row: Any, kinds: tuple[type, ...]) -> bool:
     return type(row) is tuple and tuple(map(type, row)) == kinds
 
 
-def _hash(meaning: tuple[Any, ...]) -> bytes:
-    return hashlib.blake2b(msgpack.packb(meaning), digest_size=_HASH_BYTES).digest()
+def _hash(hashed_fields: tuple[Any, ...]) -> bytes:
+    return hashlib.blake2b(msgpack.packb(hashed_fields), digest_size=_HASH_BYTES).digest()

@@ -157,10 +157,10 @@ class _Parser:
         self._take()
         return items
 
-    def _key(self, wanted: str) -> str:
+    def _key(self, expected: str) -> str:
         kind, text, _ = self._ahead
         if kind not in ("word", "string"):
-            raise self._problem(f"expected {wanted}")
+            raise self._problem(f"expected {expected}")
         if kind == "string":
             text = self._unescaped(text)
         self._take()
@@ -188,8 +188,8 @@ class _Parser:
         except ValueError:
             raise self._problem("a number that starts with 0 must be octal") from None
 
-    def _is(self, sign: str) -> bool:
-        return self._ahead[0] == sign
+    def _is(self, kind: str) -> bool:
+        return self._ahead[0] == kind
 
     def _take(self) -> int:
         """Consume the current token and return its line number."""
@@ -197,12 +197,12 @@ class _Parser:
         self._ahead = next(self._tokens, _END)
         return line
 
-    def _problem(self, what: str) -> SyntaxProblem:
+    def _problem(self, reason: str) -> SyntaxProblem:
         kind, text, line = self._ahead
         return (
-            SyntaxProblem(f"{what}, got end of input")
+            SyntaxProblem(f"{reason}, got end of input")
             if kind == "end"
-            else SyntaxProblem(f"{what}, got {text[:40]}", line)
+            else SyntaxProblem(f"{reason}, got {text[:40]}", line)
         )
 
 
@@ -213,7 +213,7 @@ def _as_json(match: re.Match[str]) -> str:
         return text
     if match["bytes"]:  # several bytes can form a single UTF-8 character
         codes = re.findall(r"x(..)|([0-7]{3})", text)
-        text = bytes(int(sixteen, 16) if sixteen else int(eight, 8) for sixteen, eight in codes).decode()
+        text = bytes(int(hex_code, 16) if hex_code else int(octal_code, 8) for hex_code, octal_code in codes).decode()
     elif match["char"]:
         text = {"\\a": "\a", "\\v": "\v"}.get(text) or chr(int(text.strip("\\U"), 16))
     return json.dumps(text)[1:-1]
@@ -231,31 +231,31 @@ def _lines_in(heredoc: str) -> str:
     return "".join(f"{line}\n" for line in lines)
 
 
-def _unexpected(text: str, at: int) -> str:
+def _unexpected(text: str, position: int) -> str:
     """Explain why no token matches at `position`. The message never quotes a word, because it might be a secret."""
-    if quote := _TYPOGRAPHIC.match(text, at):
+    if quote := _TYPOGRAPHIC.match(text, position):
         return lookalike(quote[1])
-    if text[at] == '"':
+    if text[position] == '"':
         return "unterminated string"
-    if text[at] == "'":
+    if text[position] == "'":
         return "strings must use double quotes, not single quotes"
-    if text[at].isdecimal():
+    if text[position].isdecimal():
         return 'a value that isn\'t a plain number must be quoted, as in "100ms"'
-    return f"unexpected {text[at]!r}"
+    return f"unexpected {text[position]!r}"
 
 
 def _tokens(text: str) -> Iterator[Token]:
     """Yield the tokens in `text`. For punctuation such as `{`, the token's kind is the character itself."""
-    at = 0
+    position = 0
     line = 1
-    while at < len(text):
-        token = _TOKEN.match(text, at)
+    while position < len(text):
+        token = _TOKEN.match(text, position)
         if token is None:
-            raise SyntaxProblem(_unexpected(text, at), line)
+            raise SyntaxProblem(_unexpected(text, position), line)
         kind = token.lastgroup
         assert kind is not None
         if kind != "space":
             token_kind = token[0] if kind == "sign" else kind
             yield token_kind, token[0], line
         line += token[0].count("\n")
-        at = token.end()
+        position = token.end()

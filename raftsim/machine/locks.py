@@ -109,22 +109,22 @@ class Locks:
 
 def _parts(index: int, rows: list[tuple[str, str, int]]) -> Iterator[bytes]:
     yield _pack((*_HEADER, index, len(rows)))
-    for begin in range(0, len(rows), _ROWS_IN_PART):
-        yield b"".join(map(_pack, rows[begin : begin + _ROWS_IN_PART]))
+    for start in range(0, len(rows), _ROWS_IN_PART):
+        yield b"".join(map(_pack, rows[start : start + _ROWS_IN_PART]))
 
 
 def _unpack(state: Iterable[bytes]) -> Slices[tuple[int, dict[str, Lock]]]:
     """Unpack the last index and the locks, one part per slice. Raises ValueError if `state` is invalid."""
-    objects = msgpack.Unpacker(use_list=False)
-    plain: list[object] = []
+    unpacker = msgpack.Unpacker(use_list=False)
+    objects: list[object] = []
     for part in state:
-        objects.feed(part)
+        unpacker.feed(part)
         try:
-            plain.extend(objects)
+            objects.extend(unpacker)
         except (ValueError, msgpack.exceptions.UnpackException):
             raise ValueError("invalid lock service state") from None
         yield
-    match plain:
+    match objects:
         case [(kind, format, int(index), int(count)), *rows] if (kind, format) == _HEADER and count == len(rows):
             return index, {name: Lock(owner, token) for name, owner, token in map(_row, rows)}
     raise ValueError("invalid lock service state")

@@ -87,10 +87,10 @@ class ConfigKind(Generic[C]):
 
     def read(self, row: Any) -> C:
         """Build a configuration from a row of fields, whose types must match the default's. Raises ValueError."""
-        usual = asdict(self.default)
-        if not is_row(row, tuple(map(type, usual.values()))) or not all(map(self._is_valid, usual, row)):
+        defaults = asdict(self.default)
+        if not is_row(row, tuple(map(type, defaults.values()))) or not all(map(self._is_valid, defaults, row)):
             raise ValueError(f"invalid {self.name} configuration")
-        return replace(self.default, **dict(zip(usual, row, strict=True)))
+        return replace(self.default, **dict(zip(defaults, row, strict=True)))
 
     def _is_valid(self, name: str, value: Any) -> bool:
         if type(value) is int:
@@ -133,15 +133,15 @@ class ConfigKind(Generic[C]):
         Raises ValueError if the configuration is incomplete.
         """
         rest = iter(state)
-        begin = len(self.prefix) + _LENGTH_BYTES
-        pieces = take_bytes(rest, begin)
-        start = b"".join(pieces)
-        if not start.startswith(self.prefix):
+        header_size = len(self.prefix) + _LENGTH_BYTES
+        pieces = take_bytes(rest, header_size)
+        buffer = b"".join(pieces)
+        if not buffer.startswith(self.prefix):
             return self.default, chain(pieces, rest)
-        end = begin + int.from_bytes(start[len(self.prefix) : begin], "big")
-        start += b"".join(take_bytes(rest, end - len(start)))
+        end = header_size + int.from_bytes(buffer[len(self.prefix) : header_size], "big")
+        buffer += b"".join(take_bytes(rest, end - len(buffer)))
         try:
-            config = self.read(msgpack.unpackb(start[begin:end], use_list=False))
+            config = self.read(msgpack.unpackb(buffer[header_size:end], use_list=False))
         except (ValueError, msgpack.UnpackException):
             raise ValueError(f"invalid {self.name} configuration") from None
-        return config, chain([start[end:]], rest)
+        return config, chain([buffer[end:]], rest)

@@ -100,8 +100,8 @@ def unpack_table(pieces: Iterator[bytes], limits: Limits) -> Slices[tuple[dict[i
         case (kind, version, int(count)) if kind == _KIND and version == _FORMAT and 0 <= count <= limits.sessions:
             sessions: dict[int, Session] = {}
         case _:
-            known = f"{_KIND} in format {_FORMAT} and within the limits"
-            raise ValueError(f"not a raftsim state (expected {known}); it may have come from Nomad")
+            expected = f"{_KIND} in format {_FORMAT} and within the limits"
+            raise ValueError(f"not a raftsim state (expected {expected}); it may have come from Nomad")
     last_used = 0
     for _ in range(count):
         id, session = _session(reader.next())
@@ -153,13 +153,13 @@ def _session(row: Any) -> tuple[int, Session]:
     raise ValueError("malformed session record")
 
 
-def _results(pairs: tuple[Any, ...], last: int) -> tuple[dict[int, bytes], int]:
+def _results(pairs: tuple[Any, ...], last_sequence: int) -> tuple[dict[int, bytes], int]:
     results: dict[int, bytes] = {}
     for pair in pairs:
         match pair:
-            case (sequence, bytes(result)) if is_number(sequence) and sequence > last and _is_packed(result):
+            case (sequence, bytes(result)) if is_number(sequence) and sequence > last_sequence and _is_packed(result):
                 results[sequence] = result
-                last = sequence
+                last_sequence = sequence
             case _:
                 raise ValueError("malformed session results")
     return results, sum(map(len, results.values()))

@@ -69,8 +69,8 @@ def acquire_command(
     delay_ns: int,
 ) -> bytes:
     """Build a command that locks a variable, creating it if necessary. The proposer generates the lock ID."""
-    plain = None if items is None else dict(sorted(items.items()))
-    return _pack((ACQUIRE, namespace, path, plain, time_ns, lock_id, ttl_ns, delay_ns))
+    sorted_items = None if items is None else dict(sorted(items.items()))
+    return _pack((ACQUIRE, namespace, path, sorted_items, time_ns, lock_id, ttl_ns, delay_ns))
 
 
 def release_command(namespace: str, path: str, time_ns: int, lock_id: str) -> bytes:
@@ -142,17 +142,17 @@ def check_lock_command(command: tuple[Any, ...]) -> None:
         raise _not_a_lock_command()
     match kind, rest:
         case "put locked", [items, cas, time_ns, id]:
-            known = _is_cas(cas) and _is_time(time_ns) and is_lock_id(id)
+            is_valid = _is_cas(cas) and _is_time(time_ns) and is_lock_id(id)
             _check_items(namespace, path, items)
         case "acquire", [items, time_ns, id, ttl_ns, delay_ns]:
-            known = _is_time(time_ns) and variable_records.is_lock(id, ttl_ns, delay_ns)
+            is_valid = _is_time(time_ns) and variable_records.is_lock(id, ttl_ns, delay_ns)
             _check_items(namespace, path, {} if items is None else items)
-            if known and not MIN_TTL_NS <= ttl_ns <= MAX_TTL_NS:
+            if is_valid and not MIN_TTL_NS <= ttl_ns <= MAX_TTL_NS:
                 raise InvalidRequest("1 error occurred:\n\t* TTL must be between 10 seconds and 24 hours\n\n")
         case _, [time_ns, id, *since]:
-            known = _is_time(time_ns) and is_lock_id(id) and all(is_whole(index, 1, MAX_UINT64) for index in since)
+            is_valid = _is_time(time_ns) and is_lock_id(id) and all(is_whole(index, 1, MAX_UINT64) for index in since)
             variable_validation.check_delete(namespace, path)
-    if not known:
+    if not is_valid:
         raise _not_a_lock_command()
 
 

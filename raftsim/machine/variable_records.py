@@ -106,22 +106,22 @@ def unpack_state(state: Iterable[bytes]) -> Slices[tuple[int, list[Variable]]]:
 
     Raises ValueError if `pack_state` couldn't have produced the bytes.
     """
-    plains = _plains(state)
-    while (head := next(plains, None)) is _PAUSE:
+    objects = _plains(state)
+    while (header := next(objects, None)) is _PAUSE:
         yield
-    index, count = _announced(head)
+    index, count = _announced(header)
     variables: list[Variable] = []
-    last: Key | None = None
-    for plain in plains:
+    last_key: Key | None = None
+    for plain in objects:
         if plain is _PAUSE:
             yield
             continue
         variable = _variable(plain, index)
         key = (variable.namespace, variable.path)
-        if last is not None and key <= last:
-            raise ValueError(f"variables out of order: {key} after {last}")
+        if last_key is not None and key <= last_key:
+            raise ValueError(f"variables out of order: {key} after {last_key}")
         variables.append(variable)
-        last = key
+        last_key = key
     if len(variables) != count:
         raise ValueError(f"the header's variable count is {count}, but found {len(variables)}")
     return index, variables
@@ -129,14 +129,14 @@ def unpack_state(state: Iterable[bytes]) -> Slices[tuple[int, list[Variable]]]:
 
 def count_of(state: Iterable[bytes]) -> int:
     """Return the variable count from the header, without reading any further. Raises ValueError."""
-    head = next((plain for plain in _plains(state) if plain is not _PAUSE), None)
-    _, count = _announced(head)
+    header = next((plain for plain in _plains(state) if plain is not _PAUSE), None)
+    _, count = _announced(header)
     return count
 
 
-def _announced(head: Any) -> tuple[int, int]:
+def _announced(header: Any) -> tuple[int, int]:
     """Return the last index and the variable count from the header."""
-    match head:
+    match header:
         case (kind, int(version), int(index), int(count)) if kind == _KIND and version in _FORMATS and index > 0:
             return index, count
     raise ValueError(f"invalid {_KIND} state: expected format {_FORMAT} or earlier")
@@ -175,10 +175,10 @@ def _plains(state: Iterable[bytes]) -> Iterator[Any]:
 def _variable(plain: Any, last_index: int) -> Variable:
     if type(plain) is tuple and len(plain) in (7, 8):
         namespace, path, items, created, create_time, modified, modify_time, *locks = plain
-        names = type(namespace) is type(path) is str and type(items) is dict
-        indexes = type(created) is type(modified) is int and 0 < created <= modified <= last_index
-        times = type(create_time) is type(modify_time) is int and create_time >= 0 and modify_time >= 0
-        if names and indexes and times and all(type(key) is type(items[key]) is str for key in items):
+        valid_types = type(namespace) is type(path) is str and type(items) is dict
+        valid_indexes = type(created) is type(modified) is int and 0 < created <= modified <= last_index
+        valid_times = type(create_time) is type(modify_time) is int and create_time >= 0 and modify_time >= 0
+        if valid_types and valid_indexes and valid_times and all(type(key) is type(items[key]) is str for key in items):
             return Variable(*plain[:7], *(_lock(lock, last_index) for lock in locks))
     raise ValueError("malformed variable record")
 
@@ -193,8 +193,8 @@ def _lock(plain: Any, last_index: int) -> Lease:
 
 def is_lock(id: object, ttl_ns: object, delay_ns: object) -> bool:
     """Return whether the arguments are a valid lock ID, TTL, and lock delay, including their types."""
-    durations = type(ttl_ns) is type(delay_ns) is int and 0 < ttl_ns <= MAX_INT64 and 0 <= delay_ns <= MAX_INT64
-    return durations and is_lock_id(id)
+    valid_durations = type(ttl_ns) is type(delay_ns) is int and 0 < ttl_ns <= MAX_INT64 and 0 <= delay_ns <= MAX_INT64
+    return valid_durations and is_lock_id(id)
 
 
 def is_whole(value: object, least: int, most: int) -> bool:

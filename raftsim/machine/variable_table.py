@@ -195,8 +195,8 @@ class VariableList:  # noqa: PLW1641 - a list has no hash
     def __len__(self) -> int:
         return sum([len(part) for part in self.parts()])
 
-    def __getitem__(self, place: Any) -> Any:
-        return list(self)[place]
+    def __getitem__(self, index: Any) -> Any:
+        return list(self)[index]
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Sequence) and list(self) == list(other)
@@ -209,27 +209,27 @@ class VariableList:  # noqa: PLW1641 - a list has no hash
         elif not prefix:
             yield from self._between(start, ("", ""), (_LAST, ""))
         else:
-            following = (start[0], "")
-            while (namespace := self._namespace_from(following)) is not None:
+            next_key = (start[0], "")
+            while (namespace := self._namespace_from(next_key)) is not None:
                 yield from self._between(start, (namespace, prefix), (namespace, prefix + _LAST))
-                following = (namespace + "\0", "")
+                next_key = (namespace + "\0", "")
 
     def namespaces(self) -> list[str]:
         """Return every namespace that contains variables, regardless of this list's filters."""
-        found: list[str] = []
-        following = ("", "")
-        while (name := self._namespace_from(following)) is not None:
-            found.append(name)
-            following = (name + "\0", "")
-        return found
+        names: list[str] = []
+        next_key = ("", "")
+        while (name := self._namespace_from(next_key)) is not None:
+            names.append(name)
+            next_key = (name + "\0", "")
+        return names
 
     def _between(self, start: Key, first: Key, end: Key) -> Iterator[Part]:
         first = max(start, first)
         for number in range(_block_with(self._blocks, first), len(self._blocks)):
             block = self._blocks[number]
-            until = bisect_left(block.keys, end)
-            yield Part(block, min(bisect_left(block.keys, first), until), until)
-            if until < len(block.keys):
+            stop = bisect_left(block.keys, end)
+            yield Part(block, min(bisect_left(block.keys, first), stop), stop)
+            if stop < len(block.keys):
                 break
 
     def _namespace_from(self, key: Key) -> str | None:
