@@ -29,8 +29,8 @@ if sys.platform == "win32" or sys.platform == "emscripten":  # emscripten is Pyt
     resource: Any
 
     def __getattr__(name: str) -> Any:
-        is_of_unix = name.isupper() or name in {"fcntl", "resource", "fork", "pread", "pwrite", "poll"}
-        raise OSError(errno.ENOSYS, NEEDS_UNIX) if is_of_unix else AttributeError(name)
+        is_unix_only = name.isupper() or name in {"fcntl", "resource", "fork", "pread", "pwrite", "poll"}
+        raise OSError(errno.ENOSYS, NEEDS_UNIX) if is_unix_only else AttributeError(name)
 
 else:
     import fcntl
@@ -52,7 +52,7 @@ _PARENT_POLL_S: Final = 0.1
 _PROC_PIDTBSDINFO: Final = 3  # macOS: <sys/proc_info.h>
 _BSD_INFO: Final = struct.Struct("=4xI112xQQ")  # from `struct proc_bsdinfo`: the status, and the start time (s, µs)
 _SSTOP: Final = 4  # macOS: <sys/proc.h>
-_FILES_OF_ANY_MAC: Final = 10_240
+_MACOS_SAFE_FILE_LIMIT: Final = 10_240
 
 
 def sync(fd: int, *, data_only: bool = False) -> None:
@@ -144,11 +144,11 @@ def die_with_parent() -> bool:
 
         return bool(ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) == 0)
     if not IS_WINDOWS:  # on Windows, the parent PID doesn't change when the parent exits
-        Thread(target=_end_after, args=(os.getppid(),), daemon=True).start()
+        Thread(target=_exit_with_parent, args=(os.getppid(),), daemon=True).start()
     return not IS_WINDOWS
 
 
-def _end_after(parent: int) -> None:
+def _exit_with_parent(parent: int) -> None:
     while os.getppid() == parent:
         time.sleep(_PARENT_POLL_S)
     os._exit(1)
@@ -176,8 +176,8 @@ def raise_open_files(desired: int) -> int:
     if sys.platform == "win32":
         return desired
     soft_limit, hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)
-    for limit in (_within(desired, hard_limit), _within(min(desired, _FILES_OF_ANY_MAC), hard_limit)):
-        if _within(limit, soft_limit) < limit:
+    for limit in (_capped(desired, hard_limit), _capped(min(desired, _MACOS_SAFE_FILE_LIMIT), hard_limit)):
+        if _capped(limit, soft_limit) < limit:
             with suppress(ValueError):  # macOS reports no hard limit, but rejects anything above kern.maxfilesperproc
                 resource.setrlimit(resource.RLIMIT_NOFILE, (limit, hard_limit))
                 return limit
@@ -189,9 +189,9 @@ def limit_to_background(file_bytes: int) -> None:
     if sys.platform != "win32":
         os.nice(5)
         hard_limit = resource.getrlimit(resource.RLIMIT_FSIZE)[1]
-        resource.setrlimit(resource.RLIMIT_FSIZE, (_within(file_bytes, hard_limit), hard_limit))
+        resource.setrlimit(resource.RLIMIT_FSIZE, (_capped(file_bytes, hard_limit), hard_limit))
 
 
-def _within(number: int, limit: int) -> int:
+def _capped(number: int, limit: int) -> int:
     """Cap `number` at a resource limit. RLIM_INFINITY is -1 on Linux and the largest possible value on macOS."""
     return number if limit < 0 else min(number, limit)

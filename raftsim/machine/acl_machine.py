@@ -73,7 +73,7 @@ class WithAcl:
         self._listener = listener
 
     def _set_table(self, table: Table, accessors: dict[str, str]) -> None:
-        """Replace the table. `accessors` must be the result of `_accessors_of(table)`."""
+        """Replace the table. `accessors` must be the result of `_accessors_by_digest(table)`."""
         self._table = table
         self._accessors = accessors
 
@@ -130,7 +130,7 @@ class WithAcl:
 
     def restore(self, state: Iterable[bytes]) -> Slices[None]:
         table, rest = yield from acl_records.unpack_table(state)
-        accessors = yield from _accessors_of(table)
+        accessors = yield from _accessors_by_digest(table)
         yield from self._machine.restore(rest)
         self._set_table(table, accessors)  # in the same slice in which the inner state machine replaced its state
         self._report_restore()
@@ -155,7 +155,7 @@ class WithAcl:
             policies=policies,
             tokens=by_accessor,
         )
-        accessors = yield from _accessors_of(replaced)
+        accessors = yield from _accessors_by_digest(replaced)
         yield from self._machine.replace(index, rest)
         self._set_table(replaced, accessors)
         self._report_restore()
@@ -284,7 +284,7 @@ class WithAcl:
             self._listener.changed(Change(index, topic, f"{topic}{action}", key, "", {topic: content}, filter_keys))
 
 
-def _accessors_of(table: Table) -> Slices[dict[str, str]]:
+def _accessors_by_digest(table: Table) -> Slices[dict[str, str]]:
     """Return a mapping from each secret's digest to its token's accessor."""
     pairs = yield from in_slices(lambda token: (digest(token.secret), token.accessor), list(table.tokens.values()))
     return dict(pairs)

@@ -196,7 +196,7 @@ def is_rules(plain: Any) -> bool:
     if type(plain) is not dict or plain.keys() != {"agent", "node", "operator", "operator_capabilities", "variables"}:
         return False
     levels = all(plain[name] in LEVELS for name in ("agent", "node", "operator"))
-    return levels and _are(plain["operator_capabilities"], OPERATOR_CAPABILITIES) and _are_paths(plain["variables"])
+    return levels and _all_in(plain["operator_capabilities"], OPERATOR_CAPABILITIES) and _are_paths(plain["variables"])
 
 
 def _are_paths(rows: Any) -> bool:
@@ -207,10 +207,10 @@ def _is_path_rule(row: Any) -> bool:
     if type(row) not in (list, tuple) or len(row) != 3:
         return False
     namespace, path, capabilities = row
-    return type(namespace) is str and type(path) is str and _are(capabilities, VARIABLE_CAPABILITIES)
+    return type(namespace) is str and type(path) is str and _all_in(capabilities, VARIABLE_CAPABILITIES)
 
 
-def _are(values: Any, known: tuple[str, ...]) -> bool:
+def _all_in(values: Any, known: tuple[str, ...]) -> bool:
     return type(values) in (list, tuple) and all(type(value) is str and value in known for value in values)
 
 
@@ -250,7 +250,7 @@ def _permissions(where: str, block: Block, kind: _Kind) -> tuple[str, list[str]]
         elif name == "policy":
             raise InvalidRules(f"{where}: policy must be one of {', '.join(kind.policies)}, got {json.dumps(value)}")
         elif name == "capabilities" and kind.capabilities is not None:
-            capabilities += _words(where, value, kind.capabilities)
+            capabilities += _capabilities(where, value, kind.capabilities)
         elif name != "variables" or kind is not _NAMESPACE:
             raise InvalidRules(f'{where}: unknown key "{name}"')
     if kind.level and not level:
@@ -273,7 +273,7 @@ def _variables(namespace: str, block: Block) -> Iterator[tuple[str, list[str]]]:
         if not all(paths) or not paths:
             raise InvalidRules(f"{where}: variables: missing path")
         for path, rule in chain.from_iterable(paths):
-            yield path, _path_words(path, rule)
+            yield path, _path_capabilities(path, rule)
 
 
 def _blocks_named(key: str, block: Block) -> Iterator[Block]:
@@ -282,7 +282,7 @@ def _blocks_named(key: str, block: Block) -> Iterator[Block]:
             yield from _blocks(name, value)
 
 
-def _path_words(path: str, value: Any) -> list[str]:
+def _path_capabilities(path: str, value: Any) -> list[str]:
     where = f'path "{path}"'
     if not 0 < len(path) <= _MAX_PATH_CHARS:
         raise InvalidRules(f"{where}: a path must be 1 to {_MAX_PATH_CHARS} characters long")
@@ -293,11 +293,11 @@ def _path_words(path: str, value: Any) -> list[str]:
         for name, listed in block:
             if name != "capabilities":
                 raise InvalidRules(f'{where}: unknown key "{name}"')
-            capabilities += _words(where, listed, VARIABLE_CAPABILITIES)
+            capabilities += _capabilities(where, listed, VARIABLE_CAPABILITIES)
     return capabilities
 
 
-def _words(where: str, value: Any, known: tuple[str, ...]) -> list[str]:
+def _capabilities(where: str, value: Any, known: tuple[str, ...]) -> list[str]:
     if not isinstance(value, list) or not all(isinstance(capability, str) for capability in value):
         raise InvalidRules(f"{where}: capabilities must be a list of strings")
     for capability in value:

@@ -27,7 +27,7 @@ _TOKEN: Final = re.compile(
     re.VERBOSE | re.DOTALL,
 )
 # String syntax that HCL has but JSON doesn't; an escaped backslash doesn't start an escape.
-_NO_JSON: Final = re.compile(
+_HCL_ONLY: Final = re.compile(
     r"""(?P<same>\\\\)
     |(?P<expression>\$\{[^{}]*\})
     |(?P<bytes>(?:\\x[0-9a-fA-F]{2}|\\[0-7]{3})+)
@@ -91,7 +91,7 @@ class _Parser:
         return block
 
     def _body(self, depth: int, closed_by: str, opened: int = 0) -> Block:
-        """Parse a block up to its closing brace or the end of the input. `opened` is the opening brace's line number."""
+        """Parse a block up to its closing brace or the end of the input. `opened` is the opening brace's line."""
         if depth > self._max_depth:
             raise self._problem(f"blocks can't be nested more than {self._max_depth} levels deep")
         block = Block()
@@ -104,20 +104,20 @@ class _Parser:
                 self._take()
                 block.add(key, self._value(depth), line)
             else:
-                block.add(key, self._labelled(depth), line)
+                block.add(key, self._labeled(depth), line)
             if self._is(","):
                 self._take()
         self._take()
         return block
 
-    def _labelled(self, depth: int) -> Block:
+    def _labeled(self, depth: int) -> Block:
         if self._is("{"):
             return self._body(depth + 1, "}", opened=self._take())
         if depth > self._max_depth:
             raise self._problem("too many labels")
         block = Block()
         line = self._ahead[2]
-        block.add(self._key('a label, "{", or "="'), self._labelled(depth + 1), line)
+        block.add(self._key('a label, "{", or "="'), self._labeled(depth + 1), line)
         return block
 
     def _value(self, depth: int) -> Any:
@@ -129,7 +129,7 @@ class _Parser:
             self._take()
             return value
         if text == "{":
-            return self._labelled(depth)
+            return self._labeled(depth)
         if text == "[" and depth <= self._max_depth:
             self._take()
             return self._list(depth + 1)
@@ -144,7 +144,7 @@ class _Parser:
             return _CONSTANTS[text]
         if kind == "number":
             return self._number()
-        return _lines_in(text)
+        return _heredoc_body(text)
 
     def _list(self, depth: int) -> list[Any]:
         items = []
@@ -169,7 +169,7 @@ class _Parser:
     def _unescaped(self, quoted: str) -> str:
         """Return the contents of a quoted string, with escapes decoded and `${...}` expressions left unchanged."""
         try:
-            text: str = json.loads(_NO_JSON.sub(_as_json, quoted), strict=False)
+            text: str = json.loads(_HCL_ONLY.sub(_as_json, quoted), strict=False)
             text.encode()
         except ValueError:  # also raised for a lone surrogate, which can't be stored
             raise self._problem("invalid escape sequence") from None
@@ -219,7 +219,7 @@ def _as_json(match: re.Match[str]) -> str:
     return json.dumps(text)[1:-1]
 
 
-def _lines_in(heredoc: str) -> str:
+def _heredoc_body(heredoc: str) -> str:
     """Return the body of a heredoc: the lines between the two markers, each ending in a newline.
 
     With `<<-`, the closing marker's indentation is stripped from every line, provided that they all have it.

@@ -19,7 +19,7 @@ MAX_LOCKS: Final = 100_000
 MAX_NAME_CHARS: Final = 128
 
 _HEADER: Final = ("locks", 1)  # the kind of state and its format version
-_ROWS_IN_PART: Final = 1000
+_ROWS_PER_PART: Final = 1000
 
 
 class Lock(NamedTuple):
@@ -98,7 +98,7 @@ class Locks:
         self._index, self._locks = yield from _unpack(state)
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
-        """Restore an operator's snapshot. Every held lock gets `index` as its token, which exceeds all earlier tokens."""
+        """Restore an operator's snapshot. Each held lock's token becomes `index`, which exceeds any earlier token."""
         _, locks = yield from _unpack(state)
         self._index = index
         self._locks = {name: Lock(lock.owner, index) for name, lock in locks.items()}
@@ -109,8 +109,8 @@ class Locks:
 
 def _parts(index: int, rows: list[tuple[str, str, int]]) -> Iterator[bytes]:
     yield _pack((*_HEADER, index, len(rows)))
-    for start in range(0, len(rows), _ROWS_IN_PART):
-        yield b"".join(map(_pack, rows[start : start + _ROWS_IN_PART]))
+    for start in range(0, len(rows), _ROWS_PER_PART):
+        yield b"".join(map(_pack, rows[start : start + _ROWS_PER_PART]))
 
 
 def _unpack(state: Iterable[bytes]) -> Slices[tuple[int, dict[str, Lock]]]:

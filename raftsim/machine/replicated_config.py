@@ -76,14 +76,14 @@ class ReplicatedConfig(Generic[C]):
 class ConfigKind(Generic[C]):
     """Describes one kind of configuration. Queries refer to it by `name`.
 
-    `signed` lists the numeric fields that may be negative. `words` lists the values allowed in string fields.
+    `signed` lists the numeric fields that may be negative. `choices` lists the values allowed in string fields.
     """
 
-    def __init__(self, name: str, default: C, signed: tuple[str, ...], words: tuple[str, ...] = ()) -> None:
+    def __init__(self, name: str, default: C, signed: tuple[str, ...], choices: tuple[str, ...] = ()) -> None:
         self.name = name
         self.default = default
         self._signed = signed
-        self._words = words
+        self._choices = choices
 
     def read(self, row: Any) -> C:
         """Build a configuration from a row of fields, whose types must match the default's. Raises ValueError."""
@@ -95,7 +95,7 @@ class ConfigKind(Generic[C]):
     def _is_valid(self, name: str, value: Any) -> bool:
         if type(value) is int:
             return is_whole(value, -MAX_INT64, MAX_INT64) if name in self._signed else is_whole(value, 0, MAX_UINT64)
-        return type(value) is bool or value in self._words
+        return type(value) is bool or value in self._choices
 
     @property
     def prefix(self) -> bytes:

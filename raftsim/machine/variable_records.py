@@ -106,10 +106,10 @@ def unpack_state(state: Iterable[bytes]) -> Slices[tuple[int, list[Variable]]]:
 
     Raises ValueError if `pack_state` couldn't have produced the bytes.
     """
-    objects = _plains(state)
+    objects = _unpack_objects(state)
     while (header := next(objects, None)) is _PAUSE:
         yield
-    index, count = _announced(header)
+    index, count = _parse_header(header)
     variables: list[Variable] = []
     last_key: Key | None = None
     for plain in objects:
@@ -129,12 +129,12 @@ def unpack_state(state: Iterable[bytes]) -> Slices[tuple[int, list[Variable]]]:
 
 def count_of(state: Iterable[bytes]) -> int:
     """Return the variable count from the header, without reading any further. Raises ValueError."""
-    header = next((plain for plain in _plains(state) if plain is not _PAUSE), None)
-    _, count = _announced(header)
+    header = next((plain for plain in _unpack_objects(state) if plain is not _PAUSE), None)
+    _, count = _parse_header(header)
     return count
 
 
-def _announced(header: Any) -> tuple[int, int]:
+def _parse_header(header: Any) -> tuple[int, int]:
     """Return the last index and the variable count from the header."""
     match header:
         case (kind, int(version), int(index), int(count)) if kind == _KIND and version in _FORMATS and index > 0:
@@ -142,7 +142,7 @@ def _announced(header: Any) -> tuple[int, int]:
     raise ValueError(f"invalid {_KIND} state: expected format {_FORMAT} or earlier")
 
 
-def _plains(state: Iterable[bytes]) -> Iterator[Any]:
+def _unpack_objects(state: Iterable[bytes]) -> Iterator[Any]:
     """Yield the unpacked objects, with _PAUSE between slices."""
     # Cap lengths at the longest values that a state can contain, so a corrupt length can't allocate memory. A state
     # never contains extension types.

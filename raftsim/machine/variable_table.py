@@ -19,7 +19,7 @@ from raftsim.machine.variable_validation import ANY_NAMESPACE
 T = TypeVar("T")
 
 BLOCK: Final = 256  # maximum variables per block
-KEPT_RESULTS: Final = 4  # cached results per block; the oldest is evicted first
+MAX_CACHED_RESULTS: Final = 4  # cached results per block; the oldest is evicted first
 _LAST: Final = "\U0010ffff"  # sorts after every character in a name
 
 
@@ -59,7 +59,7 @@ class VariableTable:
 
     def __iter__(self) -> Iterator[Variable]:
         """Iterate over the variables in sorted order, as they were at the time of the call."""
-        blocks = self._taken()
+        blocks = self._blocks_for_reader()
         return (block.variables[key] for block in blocks for key in block.keys)
 
     def get(self, key: Key) -> Variable | None:
@@ -107,9 +107,9 @@ class VariableTable:
             self._insert(len(self._blocks), Block(list(part), part, 0))
 
     def listed(self, namespace: str, prefix: str) -> VariableList:
-        return VariableList(self._taken(), namespace, prefix)
+        return VariableList(self._blocks_for_reader(), namespace, prefix)
 
-    def _taken(self) -> list[Block]:
+    def _blocks_for_reader(self) -> list[Block]:
         """Return the current blocks for a new reader."""
         self._readers += 1
         return self._blocks.copy()
@@ -170,7 +170,7 @@ class Part:
     def keep(self, key: object, result: T) -> T:
         """Cache a result computed from the metadata, and return it."""
         results = self._block.results
-        if len(results) >= KEPT_RESULTS:
+        if len(results) >= MAX_CACHED_RESULTS:
             del results[next(iter(results))]
         results[self._first, self._end, key] = result
         return result

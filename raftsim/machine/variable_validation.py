@@ -16,7 +16,7 @@ _PATH: Final = re.compile(r"[a-zA-Z0-9_~/-]{1,128}")
 _NAMESPACE: Final = re.compile(r"[a-zA-Z0-9-]{1,128}")
 _RESERVED: Final = "nomad"
 _TEMPLATES: Final = "job-templates"
-_OPEN_BELOW_NOMAD: Final = ("jobs", _TEMPLATES, "sentinel")
+_WRITABLE_UNDER_NOMAD: Final = ("jobs", _TEMPLATES, "sentinel")
 
 
 def check_put(namespace: str, path: str, items: Mapping[str, str]) -> None:
@@ -42,7 +42,7 @@ def _check_reserved(path: str) -> None:
             '"nomad" is a reserved top-level directory path, but you may write variables to '
             '"nomad/jobs", "nomad/job-templates", "nomad/sentinel", or below'
         )
-    if top == _RESERVED and below[0] not in _OPEN_BELOW_NOMAD:
+    if top == _RESERVED and below[0] not in _WRITABLE_UNDER_NOMAD:
         raise InvalidRequest(
             'only paths at "nomad/jobs" or "nomad/job-templates" and below are valid paths '
             'under the top-level "nomad" directory'

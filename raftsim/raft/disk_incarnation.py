@@ -66,7 +66,7 @@ def _state(raft: RaftState) -> str:
     return RETURNED if raft.config.has_vote(raft.id, raft.founding.own) else REPLACED
 
 
-def ask_incarnation(raft: RaftState, now: float) -> None:
+def request_confirmations(raft: RaftState, now: float) -> None:
     """Request confirmation from the initial servers that haven't confirmed this incarnation yet.
 
     Call this when `raft.founding.deadline` is reached.
@@ -101,12 +101,12 @@ def on_incarnation_check(raft: RaftState, message: IncarnationCheck, now: float)
     if raft.term == 0 and raft.config.is_voter(peer):
         founding.met[peer] = message.incarnation
     if peer in founding.asks and _state(raft) in (ASKING, REPLACED):
-        _record_answer(raft, message, now)
+        _record_reply(raft, message, now)
     if not message.answer:
         _send(raft, peer, answer=True)
 
 
-def _record_answer(raft: RaftState, message: IncarnationCheck, now: float) -> None:
+def _record_reply(raft: RaftState, message: IncarnationCheck, now: float) -> None:
     """Record whether an initial server has confirmed or rejected this incarnation."""
     founding = raft.founding
     peer = message.src

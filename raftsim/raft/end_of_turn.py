@@ -14,7 +14,7 @@ from raftsim.raft.state import RaftState
 
 def drain(raft: RaftState, now: float) -> Output | None:
     if raft.role == LEADER:
-        needs_round = bool(raft.new_reads) and not reads.by_lease(raft, now)
+        needs_round = bool(raft.new_reads) and not reads.serve_by_lease(raft, now)
         if needs_round:
             reads.begin_round(raft, now)
         if needs_round or raft.entries_to_send:

@@ -24,14 +24,14 @@ MAX_DOUBLINGS: Final = 30  # by this point, the retry delay exceeds any election
 def on_leader_exit(raft: RaftState, now: float) -> None:
     """Clear the leader and schedule an early election."""
     raft.become(FOLLOWER, leader=None)
-    raft.leader_ended = True
+    raft.leader_exited = True
     raft.failover_attempts = 0
     _campaign_by(raft, now + raft.rng.uniform(0, raft.settings.failover_delay_max_s))
 
 
 def count_attempt(raft: RaftState) -> None:
     """Record that this server is starting an election, so that the next retry waits longer."""
-    if raft.leader_ended and raft.failover_attempts <= MAX_DOUBLINGS:
+    if raft.leader_exited and raft.failover_attempts <= MAX_DOUBLINGS:
         raft.failover_attempts += 1
 
 
@@ -41,7 +41,7 @@ def retry_early(raft: RaftState, now: float) -> None:
     If another candidate has won, this server usually hears from it before retrying. If it doesn't, pre-vote protects
     the winner as soon as the other followers have heard from it.
     """
-    if not raft.leader_ended:
+    if not raft.leader_exited:
         return
     doublings = max(raft.failover_attempts - 1, 0)
     min_delay_s = raft.settings.failover_delay_max_s * (1 << doublings)
@@ -54,7 +54,7 @@ def yield_to(raft: RaftState, request: Vote) -> None:
     When two pre-candidates' requests cross, exactly one of them yields: the one with the older log or, if the logs are
     equal, the one with the higher ID. The regular election timeout still applies, in case the other server doesn't win.
     """
-    if not raft.leader_ended:
+    if not raft.leader_exited:
         return
     if raft.role == PRE_CANDIDATE:
         same_log = (request.last_term, request.last_index) == (raft.log.last_term, raft.log.last_index)

@@ -30,12 +30,12 @@ def send_snapshot(raft: RaftState, follower: str, progress: Progress, now: float
     lost = now - progress.chunk_asked > raft.settings.election_timeout_min_s  # either the chunk or its reply
     if progress.state != SNAPSHOT or (lost and progress.offset == 0):  # nothing received yet, so use the latest one
         progress.begin_snapshot(raft.snapshot)
-        _want_chunk(raft, follower, progress, now)
+        _request_chunk(raft, follower, progress, now)
     elif lost:
-        _want_chunk(raft, follower, progress, now)
+        _request_chunk(raft, follower, progress, now)
 
 
-def _want_chunk(raft: RaftState, follower: str, progress: Progress, now: float) -> None:
+def _request_chunk(raft: RaftState, follower: str, progress: Progress, now: float) -> None:
     progress.chunk_asked = now
     raft.chunks.append(ChunkWanted(follower, progress.snapshot_index, progress.offset))
 
@@ -52,7 +52,7 @@ def send_chunk(raft: RaftState, request: ChunkWanted, data: bytes | None, *, las
         return
     if data is None:
         progress.begin_snapshot(raft.snapshot)
-        _want_chunk(raft, request.follower, progress, now)
+        _request_chunk(raft, request.follower, progress, now)
     else:
         # Don't switch to a newer snapshot partway through, or a slow follower might never finish one (B52).
         assert progress.snapshot is not None
@@ -66,7 +66,7 @@ def send_next_chunk(raft: RaftState, message: InstallReply, progress: Progress, 
     """Request the next chunk for a follower that has acknowledged the bytes before `message.offset`."""
     if progress.state == SNAPSHOT and progress.snapshot_index == message.index and progress.offset != message.offset:
         progress.offset = message.offset
-        _want_chunk(raft, message.src, progress, now)
+        _request_chunk(raft, message.src, progress, now)
 
 
 # Follower side
@@ -77,9 +77,9 @@ def on_install(raft: RaftState, message: Install, now: float) -> None:
     if message.term < raft.term:
         raft.send_after_sync(_install_reply(raft, message, 0, done=False, round=0))
         return
-    election.hear_leader(raft, message.term, message.src, now)
+    election.on_leader_contact(raft, message.term, message.src, now)
     if meta.index > raft.commit:
-        _take_chunk(raft, message)
+        _accept_chunk(raft, message)
     offset = raft.incoming[1] if raft.incoming is not None else 0
     done = meta.index <= raft.commit or _has_all_chunks(raft, meta)
     raft.send_after_sync(_install_reply(raft, message, offset, done=done, round=message.round))
@@ -91,7 +91,7 @@ def _install_reply(raft: RaftState, message: Install, offset: int, *, done: bool
     )
 
 
-def _take_chunk(raft: RaftState, message: Install) -> None:
+def _accept_chunk(raft: RaftState, message: Install) -> None:
     source = (message.term, message.meta)
     if raft.incoming is None or raft.incoming[0] != source:
         raft.incoming = (source, 0)

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import Final
 
 HEARS_LEADER: Final = "hears a leader"
-IS_BOUND: Final = "may have heard a leader, whose lease is not over"
+BOUND_BY_LEASE: Final = "may have heard a leader, whose lease is not over"
 KNOWS_LATER_TERM: Final = "knows a later term"
 HAS_VOTED: Final = "has voted for another"
 HAS_NEWER_LOG: Final = "has a newer log"

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from raftsim.machine import variable_table
 from raftsim.machine.variable_records import Key, Variable
-from raftsim.machine.variable_table import KEPT_RESULTS, VariableTable
+from raftsim.machine.variable_table import MAX_CACHED_RESULTS, VariableTable
 
 SPACES = st.sampled_from(["a", "a-b", "b"])
 PATHS = st.text(alphabet="a/~", min_size=1, max_size=4)
@@ -74,6 +74,6 @@ def test_results_are_kept_until_a_variable_of_the_block_changes() -> None:
     assert known.count(None) == 1
     assert known[0] == [("a", "00"), ("a", "01")]
     first = next(table.listed("a", "").parts())
-    for number in range(KEPT_RESULTS):
+    for number in range(MAX_CACHED_RESULTS):
         first.keep(number, number)
-    assert [first.result(key) for key in ("names", 0, KEPT_RESULTS - 1)] == [None, 0, KEPT_RESULTS - 1]
+    assert [first.result(key) for key in ("names", 0, MAX_CACHED_RESULTS - 1)] == [None, 0, MAX_CACHED_RESULTS - 1]

@@ -117,7 +117,7 @@ def pre_votes_counted() -> None:
     """
     edit(
         election,
-        "_ask",
+        "_request_votes",
         ("raft.votes, raft.refusals = {}, {}", "raft.votes, raft.refusals = {} if pre else raft.votes, {}"),
     )
 
@@ -152,7 +152,7 @@ def vote_asked_before_sync() -> None:
 
     Source: Raft Figure 2 (updated on stable storage before responding), for what a candidate claims
     """
-    edit(election, "_ask", ("raft.send_after_sync(Vote(", "raft.send(Vote("))
+    edit(election, "_request_votes", ("raft.send_after_sync(Vote(", "raft.send(Vote("))
 
 
 @with_trap(one_voter_left)

@@ -54,7 +54,7 @@ def early_change() -> None:
     openraft#2051
     """
     edit(membership, "_require_no_change_in_flight", ("if not raft.ready:", "if False:"))
-    edit(membership, "_silent", ("progress.incarnation is None or ", ""))
+    edit(membership, "_unresponsive", ("progress.incarnation is None or ", ""))
     _queue_changes_only_if("self._raft.config_index > self._raft.commit or self._raft.config.joint")
 
 
@@ -142,7 +142,7 @@ def config_not_rolled_back() -> None:
     """
     edit(
         RaftState,
-        "take_configs",
+        "update_configs",
         ("changed = configs[-1][0] >= first_index", "changed = False"),
         ("while configs[-1][0] >= first_index:", "while False:"),
     )

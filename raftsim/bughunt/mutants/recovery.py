@@ -78,7 +78,7 @@ def wiped_server_founds() -> None:
     """A server with an empty disk assumes that the cluster is new, without asking the other servers. It votes again in
     terms in which it has already voted, for candidates that it would have refused.
     """
-    edit(Founding, "__init__", ("tuple(other for other in first.voters if other != id)", "()"))
+    edit(Founding, "__init__", ("tuple(other for other in first_data.voters if other != id)", "()"))
 
 
 @mutant("B44", "the copies of a wiped server count", source=SOURCE, needs=("wipe", "partition"), judge="commit quorum")

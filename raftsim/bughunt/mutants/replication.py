@@ -30,7 +30,7 @@ def any_append_cuts() -> None:
 
     Source: Raft section 5.3, Figure 2; hashicorp/raft#113, akka-raft#66, old-raft-rs#113, openraft 9540c904
     """
-    edit(Log, "first_conflict", ("self.term_at(first_index + place) != entry.term", "True"))
+    edit(Log, "first_conflict", ("self.term_at(first_index + offset) != entry.term", "True"))
 
 
 @mutant(

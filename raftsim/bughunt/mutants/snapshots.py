@@ -144,7 +144,7 @@ def chunks_mixed() -> None:
             self.save(chunk.meta, [bytes(state)])
         return chunk.last
 
-    edit(snapshots, "_take_chunk", ("(source, 0)", "(source, raft.incoming[1] if raft.incoming else 0)"))
+    edit(snapshots, "_accept_chunk", ("(source, 0)", "(source, raft.incoming[1] if raft.incoming else 0)"))
     replace(Snapshots, "receive", receive)
 
 

@@ -59,7 +59,7 @@ def force_without_a_word() -> None:
 
     Source: Raft dissertation sections 4.2.3 and 3.10 (only who was told to stand may disrupt a leader)
     """
-    edit(election, "_ask", ("pre, force))", "pre, force or not pre))"))
+    edit(election, "_request_votes", ("pre, force))", "pre, force or not pre))"))
 
 
 @with_trap(to_one_that_died)
