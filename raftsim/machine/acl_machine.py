@@ -1,4 +1,4 @@
-"""A state machine that stores ACL tokens and policies and wraps another one (see also machine/replicated_config.py).
+"""A state machine wrapper that stores ACL tokens and policies (see also machine/replicated_config.py).
 
 The HTTP API checks every request against this state. State machines don't have a clock, so whoever queries a token must
 check its expiration time. The leader removes expired tokens (server/token_expiry.py).

@@ -44,7 +44,7 @@ class Settings:
     def _check_leases(self) -> None:
         """Check that the other settings allow leases.
 
-        A lease is only safe if voters that are in contact with a leader won't elect another one.
+        A lease is only safe if voters that are in contact with a leader won't elect a different leader.
         """
         if not self.stickiness:
             raise ValueError(

@@ -152,7 +152,10 @@ def test_leases_and_their_bound(tmp_path: Path) -> None:
         ),
         (
             SERVER | {"raftsim": {"lease_reads": True, "fast_failover": False, "max_clock_drift": 9}},
-            "with raftsim.max_clock_drift 9, a lease lasts 0.05 s, but it must last longer than raftsim.heartbeat_interval",
+            (
+                "with raftsim.max_clock_drift 9, a lease lasts 0.05 s, but it must last longer than "
+                "raftsim.heartbeat_interval"
+            ),
         ),
         (
             SERVER | {"raftsim": {"dead_after": "2s"}},

@@ -20,7 +20,7 @@ LEFT_OUT = {
     "they replace a constant, which machine code does not look up": (
         "tests/server/test_operator_restore.py",
         "tests/server/test_operator_restore_cluster.py",
-        "tests/machine/test_acl_machine.py::test_limits_of_tokens_and_policies",
+        "tests/machine/test_acl_machine.py::test_token_and_policy_limits",
         "tests/machine/test_variable_table.py",
     ),
     "it copies objects, which compiled classes do not allow": (

@@ -1,4 +1,4 @@
-"""`WithAcl`: tokens and policies in the replicated state."""
+"""Tests for `WithAcl`, which keeps tokens and policies in the replicated state."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ def who(of: WithAcl, secret: str) -> dict[str, Any]:
     return found
 
 
-def test_without_acls_the_snapshot_is_that_of_the_inner_machine() -> None:
+def test_snapshot_without_acls_equals_the_inner_snapshot() -> None:
     mine, bare = WithAcl(Variables()), Variables()
     for each in (mine, bare):
         each.apply(2, PUT)
@@ -78,7 +78,7 @@ def test_without_acls_the_snapshot_is_that_of_the_inner_machine() -> None:
     assert state(mine) == state(bare)
 
 
-def test_a_secret_leads_to_a_token_and_its_policies() -> None:
+def test_secret_resolves_to_a_token_and_its_policies() -> None:
     made = filled()
     assert who(made, uuid(102))["token"]["accessor"] == uuid(2)
     assert who(made, uuid(102))["policies"]["p"]["node"] == "read"
@@ -118,7 +118,7 @@ def test_commands_for_missing_tokens_change_nothing() -> None:
     assert state(made) == before
 
 
-def test_limits_of_tokens_and_policies(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_token_and_policy_limits(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(results, "MAX_TOKENS", 2)
     monkeypatch.setattr(results, "MAX_POLICIES", 1)
     made = filled()
@@ -131,7 +131,7 @@ def test_limits_of_tokens_and_policies(monkeypatch: pytest.MonkeyPatch) -> None:
     assert made.apply(13, creation(5, now_ns=20))["result"] == results.OK  # the expired one made room
 
 
-def test_no_clock_removes_other_tokens() -> None:
+def test_adding_a_token_never_removes_other_tokens() -> None:
     made = filled()
     made.apply(9, add_command(token(3, expires_ns=20)))
     assert made.apply(10, add_command(token(4, now_ns=30)))["result"] == results.OK
@@ -139,7 +139,7 @@ def test_no_clock_removes_other_tokens() -> None:
     assert made.lives() == [(uuid(3), 10, 20)]
 
 
-def test_a_change_on_the_condition_that_no_policy_has_changed() -> None:
+def test_conditional_change_requires_unchanged_policies() -> None:
     made = filled()
     seen = made.query(("acl-policies",))["index"]
     put = if_unchanged_command(seen, put_policy_command("q", "", "", read_rules("")))
@@ -151,7 +151,7 @@ def test_a_change_on_the_condition_that_no_policy_has_changed() -> None:
 
 
 @pytest.mark.parametrize("size", [1, 7, 8, 9, 100, 5000])
-def test_a_snapshot_can_be_cut_anywhere(size: int) -> None:
+def test_snapshot_can_be_split_anywhere(size: int) -> None:
     made, other = filled(), machine()
     whole = state(made)
     at_once(other.restore(whole[start : start + size] for start in range(0, len(whole), size)))
@@ -175,7 +175,7 @@ def test_a_large_snapshot_has_several_frames_and_no_later_changes() -> None:
     assert len(other.query(("acl-tokens",))["tokens"]) == 2999
 
 
-def test_an_operators_restore_sets_all_indexes() -> None:
+def test_operator_restore_sets_all_indexes() -> None:
     other = machine()
     at_once(other.replace(40, [state(filled())]))
     found = other.query(("acl-tokens",))
@@ -187,7 +187,7 @@ def test_an_operators_restore_sets_all_indexes() -> None:
 
 
 @pytest.mark.parametrize("harm", [lambda s: s[:20], lambda s: s[:8] + b"\xc1" + s[9:], lambda _: PREFIX + b"\xff" * 40])
-def test_a_damaged_state_is_refused_and_changes_nothing(harm: Any) -> None:
+def test_corrupt_state_is_rejected_and_changes_nothing(harm: Any) -> None:
     made = filled()
     before = state(made)
     with pytest.raises(ValueError, match="ACL state"):
@@ -214,7 +214,7 @@ def test_a_damaged_state_is_refused_and_changes_nothing(harm: Any) -> None:
         if_unchanged_command(1, delete_command([uuid(1)])),
     ],
 )
-def test_invalid_commands_are_refused(command: bytes) -> None:
+def test_invalid_commands_are_rejected(command: bytes) -> None:
     with pytest.raises(InvalidRequest):
         machine().check_command(command)
 
@@ -225,7 +225,7 @@ def test_a_command_is_described_without_its_secret() -> None:
         assert uuid(102) not in str(describe(command))
 
 
-def test_a_state_with_two_tokens_of_one_secret_is_refused() -> None:
+def test_state_with_duplicate_secrets_is_rejected() -> None:
     twins = [
         Token(uuid(number), uuid(9), "", "client", ("p",), False, 1, 0, 0, 3, 3)  # noqa: FBT003
         for number in (1, 2)
@@ -255,7 +255,7 @@ def test_events_do_not_contain_secrets() -> None:
 
 
 def test_a_role_is_stored_as_a_policy() -> None:
-    """Servers of version 0.1.0 know no other form, and stop at a command that they do not know."""
+    """Servers on 0.1.0 don't support any other form, and they stop when they see an unknown command."""
     command = put_role_command(uuid(7), "viewer", "May look", ["p"])
     text = '{"Role": "viewer", "Policies": ["p"]}'
     assert command == put_policy_command(f"role-{uuid(7)}", "May look", text, read_rules(""))
@@ -271,7 +271,7 @@ def test_a_role_is_stored_as_a_policy() -> None:
     assert who(made, uuid(102))["roles"] == made.query(("acl-tokens",))["roles"] == {}
 
 
-def test_a_policy_with_the_name_of_a_role_is_none() -> None:
+def test_policy_named_like_a_role_is_not_a_role() -> None:
     made = filled()
     made.apply(8, put_policy_command(f"role-{uuid(7)}", "", READ, read_rules(READ)))
     assert not roles(made.query(("acl-policies",))["policies"])

@@ -1,4 +1,4 @@
-"""The syntax of policies, and the permissions by several policies."""
+"""Tests for policy syntax, and for combining the permissions of several policies."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def access(*texts: str) -> Access:
 
 
 def paths(**rules: str) -> str:
-    """A policy about variables of `default`: `a="read list"` for the path `a`; a star is written `_`."""
+    """Build a policy for variables in `default`. `a="read list"` sets the rule for path `a`, and `_` stands for `*`."""
     blocks = "".join(
         f'path "{path.replace("_", "*")}" {{ capabilities = [{", ".join(f"{word!r}" for word in words.split())}] }} '
         for path, words in rules.items()
@@ -71,7 +71,7 @@ def test_hcl_and_json_give_the_same_rules() -> None:
 @pytest.mark.parametrize(
     ("text", "problem"),
     [
-        ('{"operator": {"policy": null}}', "operator: policy must be one of read, write, deny, scale, not null"),
+        ('{"operator": {"policy": null}}', "operator: policy must be one of read, write, deny, scale, got null"),
         ('operater { policy = "read" }', 'unknown key "operater"'),
         ('operator { policy = "reed" }', 'operator: policy must be one of read, write, deny, scale, got "reed"'),
         ('plugin { policy = "scale" }', 'plugin: policy must be one of read, list, write, deny, got "scale"'),
@@ -125,7 +125,7 @@ def test_hcl_and_json_give_the_same_rules() -> None:
         ("#" * (MAX_RULES_BYTES + 1), f"the rules exceed the limit of {MAX_RULES_BYTES} bytes"),
     ],
 )
-def test_invalid_rules_are_refused_with_a_reason(text: str, problem: str) -> None:
+def test_invalid_rules_are_rejected_with_a_reason(text: str, problem: str) -> None:
     with pytest.raises(InvalidRules) as caught:
         read_rules(text)
     assert str(caught.value) == problem
@@ -161,7 +161,7 @@ WORDS = st.sampled_from(
 
 
 @given(st.lists(WORDS, max_size=20).map(" ".join) | st.text(max_size=40))
-def test_any_text_gives_rules_or_invalid_rules(text: str) -> None:
+def test_any_text_parses_or_raises_invalid_rules(text: str) -> None:
     with suppress(InvalidRules):
         assert is_rules(read_rules(text))
 
@@ -184,12 +184,12 @@ def test_any_text_gives_rules_or_invalid_rules(text: str) -> None:
     ],
 )
 def test_rules_without_an_effect_are_valid(text: str) -> None:
-    """Also servers of version 0.1.0 must be able to apply the result."""
+    """Servers on 0.1.0 must also be able to apply the result."""
     assert read_rules(text) == NOTHING
 
 
-def test_json_as_machines_write_it() -> None:
-    """A list around each block, and commas before closing brackets."""
+def test_machine_generated_json() -> None:
+    """Generated JSON may have a list around each block, and trailing commas."""
     text = r"""{"namespace": [{"default": [{"variables": [{"path": [
         {"a\/\u0062": [{"capabilities": ["read",],},],},
     ],},],},],},],}"""
@@ -199,12 +199,12 @@ def test_json_as_machines_write_it() -> None:
 @pytest.mark.parametrize(
     "plain", [None, {}, {**NOTHING, "more": 1}, {**NOTHING, "agent": "x"}, {**NOTHING, "variables": [["a", "b"]]}]
 )
-def test_invalid_parsed_rules_are_recognised(plain: object) -> None:
+def test_invalid_parsed_rules_are_recognized(plain: object) -> None:
     assert is_rules(NOTHING)
     assert not is_rules(plain)
 
 
-def test_levels_add_up_and_deny_removes_them() -> None:
+def test_levels_are_combined_and_deny_overrides_them() -> None:
     read, write, deny = (f'agent {{ policy = "{level}" }}' for level in ("read", "write", "deny"))
     assert not access("").agent("read")
     assert (access(read).agent("read"), access(read).agent("write")) == (True, False)
@@ -244,27 +244,27 @@ def test_operator_write_implies_snapshot_save() -> None:
         ([paths(a_a="read")], "a", ""),
     ],
 )
-def test_the_closest_rule_counts(rules: list[str], path: str, may: str) -> None:
+def test_the_closest_rule_applies(rules: list[str], path: str, may: str) -> None:
     found = [word for word in ("list", "read", "write", "destroy") if access(*rules).variable("default", path, word)]
     assert found == may.split()
     assert not access(*rules).variable("other", path, "list")
 
 
-def test_a_stored_deny_closes_a_path_that_another_policy_opens() -> None:
-    """Earlier releases stored `deny`. An upgrade must not open a variable that was closed."""
+def test_stored_deny_blocks_a_path_that_another_policy_allows() -> None:
+    """Earlier releases stored `deny`. An upgrade must not expose a protected variable."""
     stored = {**NOTHING, "variables": [["default", "a", ["deny"]]]}
     found = Access(policies={"old": stored, "new": read_rules(paths(a="read"))})
     assert not found.variable("default", "a", "read")
 
 
-def test_a_path_without_capabilities_closes_it() -> None:
+def test_path_without_capabilities_blocks_access() -> None:
     rules = 'namespace "default" { variables { path "*" { capabilities = ["read"] } path "secret/*" {} } }'
     assert access(rules).variable("default", "a", "read")
     assert not access(rules).variable("default", "secret/a", "list")
 
 
-def test_a_stored_path_with_a_leading_slash_counts_without_it() -> None:
-    """Version 0.1.0 accepted such a rule, but no variable matched it: a `deny` left its secrets readable."""
+def test_leading_slash_in_a_stored_path_is_ignored() -> None:
+    """Version 0.1.0 accepted these rules but never matched them, so a `deny` left the secrets readable."""
     rows = [["default", "*", ["read"]], ["default", "/app/secret*", ["deny"]], ["default", "/app/open", ["write"]]]
     stored = {**NOTHING, "variables": rows}
     assert is_rules(stored)
@@ -275,7 +275,7 @@ def test_a_stored_path_with_a_leading_slash_counts_without_it() -> None:
     assert found.variable("default", "app/other", "read")
 
 
-def test_a_namespace_may_be_a_pattern_too() -> None:
+def test_namespace_can_also_be_a_pattern() -> None:
     wide = 'namespace "*" { variables { path "a" { capabilities = ["read"] } } }'
     close = 'namespace "team-*" { variables { path "a" { capabilities = ["deny"] } } }'
     assert access(wide, close).variable("x", "a", "read")

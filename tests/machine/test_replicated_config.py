@@ -1,4 +1,4 @@
-"""`WithAutopilot`: the configuration of the autopilot in the replicated state."""
+"""Tests for `WithAutopilot`, which keeps the autopilot configuration in the replicated state."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def test_other_commands_go_to_the_inner_machine() -> None:
 
 
 @pytest.mark.parametrize("size", [1, 2, 11, 12, 13, 200])
-def test_a_snapshot_can_be_cut_anywhere(size: int) -> None:
+def test_snapshot_can_be_split_anywhere(size: int) -> None:
     machine, other = WithAutopilot(standard_machine()), WithAutopilot(standard_machine())
     machine.apply(2, PUT)
     machine.apply(3, set_command(THREE, None))
@@ -70,7 +70,7 @@ def test_a_state_without_a_configuration_restores_the_defaults() -> None:
     assert machine.config == AutopilotConfig()
 
 
-def test_an_operators_restore_sets_the_indexes() -> None:
+def test_operator_restore_sets_the_indexes() -> None:
     machine, other = WithAutopilot(Variables()), WithAutopilot(Variables())
     machine.apply(3, set_command(THREE, None))
     at_once(other.replace(40, [state(machine)]))
@@ -114,7 +114,7 @@ FIELDS = astuple(AutopilotConfig())
         msgpack.packb((None, FIELDS)) + b"\x00",
     ],
 )
-def test_invalid_commands_are_refused(command: bytes) -> None:
+def test_invalid_commands_are_rejected(command: bytes) -> None:
     with pytest.raises(InvalidRequest, match="malformed autopilot configuration"):
         WithAutopilot(Variables()).check_command(AUTOPILOT.prefix + command)
 
@@ -149,6 +149,6 @@ def test_both_configurations_are_in_one_snapshot() -> None:
         (*SCHEDULER_FIELDS[:-1], -1),
     ],
 )
-def test_invalid_configurations_are_refused(fields: tuple[object, ...]) -> None:
+def test_invalid_configurations_are_rejected(fields: tuple[object, ...]) -> None:
     with pytest.raises(InvalidRequest, match="malformed scheduler configuration"):
         WithAutopilot(standard_machine()).check_command(SCHEDULER.prefix + msgpack.packb((None, fields)))

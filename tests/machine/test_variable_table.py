@@ -1,4 +1,4 @@
-"""The table of variables in blocks: it behaves like a sorted dict, and what a reader has taken never changes."""
+"""Tests for the variable table, which behaves like a sorted dict and never changes a block that a reader holds."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def names(listed: Any) -> list[Key]:
 @given(
     st.lists(st.tuples(st.booleans(), KEYS), max_size=60), st.sampled_from(["*", "a", "b", "c"]), PATHS | st.just("")
 )
-def test_lists_are_those_of_a_sorted_dict(steps: list[tuple[bool, Key]], space: str, prefix: str) -> None:
+def test_lists_match_a_sorted_dict(steps: list[tuple[bool, Key]], space: str, prefix: str) -> None:
     table, model, taken = VariableTable(), dict[Key, int](), []
     for index, (puts, key) in enumerate(steps, 2):
         if puts:
@@ -51,7 +51,7 @@ def test_lists_are_those_of_a_sorted_dict(steps: list[tuple[bool, Key]], space: 
 
 
 @given(st.sets(KEYS, max_size=30), st.sampled_from(["*", "a", "b"]), PATHS | st.just(""), KEYS)
-def test_parts_begin_anywhere(keys: set[Key], space: str, prefix: str, start: Key) -> None:
+def test_parts_can_start_anywhere(keys: set[Key], space: str, prefix: str, start: Key) -> None:
     table = VariableTable()
     for _ in table.fill([variable(key) for key in sorted(keys)]):
         pass
@@ -63,7 +63,7 @@ def test_parts_begin_anywhere(keys: set[Key], space: str, prefix: str, start: Ke
     ]
 
 
-def test_results_are_kept_until_a_variable_of_the_block_changes() -> None:
+def test_results_are_cached_until_the_block_changes() -> None:
     table = VariableTable()
     for number in range(12):
         table.put(variable(("a", f"{number:02}")))

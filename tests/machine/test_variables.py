@@ -1,4 +1,4 @@
-"""The state machine of variables, compared with a dict, and its limits."""
+"""Tests for the variables state machine, including its limits and a comparison with a dict."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ K = {"k": "v"}
 
 
 def stored(index: int, *, created: int | None = None, **changes: Any) -> dict[str, Any]:
-    """The variable default/a as put at `index` (and at time 100 * index)."""
+    """Return the variable default/a as written at `index`, with a timestamp of 100 * index."""
     created = index if created is None else created
     times = {"CreateTime": 100 * created, "ModifyTime": 100 * index}
     names = {"Namespace": "default", "Path": "a", "Items": K}
@@ -92,7 +92,7 @@ def test_results_share_nothing_with_the_state() -> None:
     assert machine.query(("get", "default", "a"))["variable"] == stored(2)
 
 
-def test_a_variable_without_items_shows_none() -> None:
+def test_variable_without_items_omits_the_items_key() -> None:
     machine = Variables()
     assert "Items" not in machine.apply(2, put_command("default", "a", {}, None, 1))["variable"]
 
@@ -137,7 +137,7 @@ def test_different_states_have_different_snapshots() -> None:
         ("nomad/jobless", "default", K, "only paths at"),
     ],
 )
-def test_invalid_puts_are_refused(path: str, space: str, items: dict[str, str], why: str) -> None:
+def test_invalid_puts_are_rejected(path: str, space: str, items: dict[str, str], why: str) -> None:
     with pytest.raises(InvalidRequest) as caught:
         Variables().check_command(put_command(space, path, items, None, 1))
     assert str(caught.value).startswith(why)
@@ -189,13 +189,13 @@ _MALFORMED: list[object] = [
     "command",
     [b"", b"\xc1", msgpack.packb(1) + b"\x00", b"\x94\xa3pu", *(msgpack.packb(value) for value in _MALFORMED)],
 )
-def test_invalid_commands_are_refused(command: bytes) -> None:
+def test_invalid_commands_are_rejected(command: bytes) -> None:
     with pytest.raises(InvalidRequest):
         Variables().check_command(command)
 
 
 @pytest.mark.parametrize("items", [{"k": 1}, {"k": "v", b"k": "v"}])
-def test_a_refusal_names_wrong_items(items: dict[object, object]) -> None:
+def test_error_mentions_invalid_items(items: dict[object, object]) -> None:
     with pytest.raises(InvalidRequest, match="items must map strings to strings"):
         Variables().check_command(msgpack.packb(("put", "default", "a", items, None, 1)))
 
@@ -217,7 +217,7 @@ _COMMANDS = st.lists(
 
 
 @given(_COMMANDS, _COMMANDS)
-def test_a_replay_gives_the_same_state_and_changes_no_snapshot_that_has_begun(
+def test_replay_gives_the_same_state_and_leaves_snapshots_in_progress_unchanged(
     before: list[bytes], later: list[bytes]
 ) -> None:
     fast, slow = Variables(), Variables()
@@ -245,7 +245,7 @@ def test_random_bytes_raise_only_invalid_request(data: bytes) -> None:
 @pytest.mark.parametrize(
     "query", [(), ("get", "default"), ("get", "default", 1), ("list", None, ""), ("scan", "a", "b")]
 )
-def test_invalid_queries_are_refused(query: tuple[Any, ...]) -> None:
+def test_invalid_queries_are_rejected(query: tuple[Any, ...]) -> None:
     with pytest.raises(InvalidRequest):
         Variables().query(query)
 

@@ -1,4 +1,4 @@
-"""Locks of variables in the state machine, which has no clock."""
+"""Tests for variable locks in the state machine, which has no clock."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def put(cas: int | None = None, id: str = "") -> bytes:
 
 
 def locked() -> Variables:
-    """default/a, acquired at 2 by "one"."""
+    """Return a state machine in which "one" acquired default/a at index 2."""
     machine = Variables()
     assert machine.apply(2, acquire("one", K))["result"] == "ok"
     return machine
@@ -66,7 +66,7 @@ def test_a_lock_has_one_holder() -> None:
     assert machine.leases() == {KEY: Lease("one", MIN_TTL_NS, 5, 4)}
 
 
-def test_acquiring_makes_a_variable_or_keeps_its_items() -> None:
+def test_acquiring_creates_a_variable_or_keeps_its_items() -> None:
     machine = Variables()
     machine.apply(2, acquire())
     assert "Items" not in found(machine)
@@ -109,7 +109,7 @@ def test_release() -> None:
     assert machine.apply(8, delete_command(*KEY, 7))["result"] == "ok"
 
 
-def test_a_lock_expires_unless_it_was_acquired_again() -> None:
+def test_lock_expires_unless_it_was_reacquired() -> None:
     machine = locked()
     lease = machine.leases()[KEY]
     machine.apply(3, acquire())
@@ -119,7 +119,7 @@ def test_a_lock_expires_unless_it_was_acquired_again() -> None:
     assert machine.apply(7, expire_command(*KEY, 7, Lease("one", MIN_TTL_NS, 5, 6))) == NOTHING
 
 
-def test_leases_are_in_the_order_of_their_acquisition() -> None:
+def test_leases_are_ordered_by_acquisition() -> None:
     machine = Variables()
     for index, path in enumerate(("c", "a", "b"), 2):
         machine.apply(index, acquire(path=path))
@@ -135,7 +135,7 @@ def test_leases_are_in_the_order_of_their_acquisition() -> None:
     assert copy.query(("get", *KEY))["variable"]["Lock"] == LOCK
 
 
-def test_machines_with_locks_are_recognised() -> None:
+def test_machines_with_locks_are_recognized() -> None:
     outside = Sessions(machine := locked())
     assert isinstance(outside, Leasing)
     assert outside.leases() is machine.leases()
@@ -162,7 +162,7 @@ def test_machines_with_locks_are_recognised() -> None:
         (expire_command("default", "a", 7, Lease("one", 1, 0, 0)), "invalid command"),
     ],
 )
-def test_invalid_lock_commands_are_refused(command: bytes, complaint: str) -> None:
+def test_invalid_lock_commands_are_rejected(command: bytes, complaint: str) -> None:
     with pytest.raises(InvalidRequest, match=complaint):
         Variables().check_command(command)
 
@@ -175,7 +175,7 @@ COMMANDS = [
 
 
 @given(st.lists(st.sampled_from(COMMANDS), max_size=12))
-def test_variables_give_sessions_the_bytes_of_an_ordered_copy(commands: list[bytes]) -> None:
+def test_session_results_match_the_bytes_of_a_sorted_copy(commands: list[bytes]) -> None:
     copying, standard = Sessions(Variables()), standard_machine()
     assert copying.apply(1, register_command(7)) == standard.apply(1, register_command(7))
     for number, command in enumerate(commands, 1):

@@ -1,4 +1,4 @@
-"""Section 6: the functions that turn one configuration into another (dissertation 4.1 to 4.3)."""
+"""Tests for configuration transitions (paper section 6; dissertation 4.1 to 4.3)."""
 
 from __future__ import annotations
 
@@ -67,19 +67,19 @@ BAD = [
 
 
 @pytest.mark.parametrize(("config", "changes", "words"), BAD)
-def test_simple_changes_that_are_refused(config: Config, changes: list[Change], words: str) -> None:
+def test_invalid_simple_changes_are_rejected(config: Config, changes: list[Change], words: str) -> None:
     with pytest.raises(ConfigError, match=words):
         simple(config, changes)
 
 
-def test_members_stand_in_order_of_addition_with_their_addresses() -> None:
+def test_members_keep_their_insertion_order_and_addresses() -> None:
     config = simple(initial([Server("b", "h:2"), Server("a", "h:1")]), [Change(VOTER, "0", "h:0")])
     assert config.members() == ("b", "a", "0")
     assert config.voters == ("0", "a", "b")
     assert [config.address(id) for id in ("b", "a", "0", "z")] == ["h:2", "h:1", "h:0", None]
 
 
-def test_a_joint_change_demotes_only_when_it_is_left() -> None:
+def test_joint_change_demotes_only_when_it_ends() -> None:
     assert (JOINT.voters, JOINT.outgoing) == (("c", "d"), ("a", "b", "c"))
     assert (JOINT.learners, JOINT.learners_next, JOINT.auto_leave) == ((), ("a",), True)
     assert all(JOINT.is_voter(id) for id in "abcd")
@@ -88,13 +88,13 @@ def test_a_joint_change_demotes_only_when_it_is_left() -> None:
     assert not after.is_voter("a")
 
 
-def test_a_demotion_may_be_taken_back_in_the_same_change() -> None:
+def test_demotion_can_be_undone_in_the_same_change() -> None:
     joint = enter_joint(ABC, [listen("a"), add("a")], auto_leave=False)
     assert (joint.voters, joint.learners_next) == (("a", "b", "c"), ())
     assert leave_joint(joint) == ABC
 
 
-def test_joint_changes_that_are_refused() -> None:
+def test_invalid_joint_changes_are_rejected() -> None:
     with pytest.raises(ConfigError, match="already joint"):
         enter_joint(JOINT, [add("e")])
     with pytest.raises(ConfigError, match="with no voters"):
@@ -120,7 +120,7 @@ BROKEN = [
 
 
 @pytest.mark.parametrize("config", BROKEN)
-def test_a_broken_configuration_is_never_accepted(config: Config) -> None:
+def test_invalid_configuration_is_never_accepted(config: Config) -> None:
     with pytest.raises(ConfigError):
         check(config)
 
@@ -133,8 +133,8 @@ def test_a_broken_configuration_is_never_accepted(config: Config) -> None:
         replace(enter_joint(ABC, [listen("a"), listen("b")]), learners_next=("b", "a")),
     ],
 )
-def test_nobody_votes_twice(config: Config) -> None:
-    """If a voter could be listed twice, it would count twice, and a minority could make a majority."""
+def test_no_server_votes_twice(config: Config) -> None:
+    """If a voter could be listed twice, it would count twice, and a minority could pass for a majority."""
     with pytest.raises(ConfigError):
         check(config)
 
@@ -154,7 +154,7 @@ def take(config: Config, step: tuple[str, list[Change]]) -> Config:
 
 
 def quorums(config: Config) -> list[set[str]]:
-    """Every set of servers that is a quorum by definition."""
+    """Return every set of servers that meets the definition of a quorum."""
     everybody = sorted({*config.voters, *config.outgoing})
     subsets = chain.from_iterable(combinations(everybody, size) for size in range(len(everybody) + 1))
     halves = [set(config.voters), *([set(config.outgoing)] if config.outgoing else [])]
@@ -172,7 +172,7 @@ def assert_well_formed(config: Config) -> None:
 
 
 @given(st.lists(steps, max_size=12))
-def test_any_sequence_of_changes_keeps_the_invariants_and_consecutive_quorums_meet(
+def test_any_sequence_of_changes_preserves_the_invariants_and_consecutive_quorums_overlap(
     sequence: list[tuple[str, list[Change]]],
 ) -> None:
     config = of("a", "b", "c")

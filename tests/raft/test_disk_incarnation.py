@@ -1,4 +1,4 @@
-"""A server that lost its disk comes back under its name, and gets its vote back when it has caught up (B44)."""
+"""Tests for a server that loses its disk, rejoins under the same name, and regains its vote by catching up (B44)."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def voters(world: World) -> list[str]:
 
 
 def given_back(world: World, name: str) -> bool:
-    """Whether the new incarnation of this server has the vote, and all servers know it."""
+    """Return whether this server's new incarnation has the vote, and every server knows it."""
     if world.leader() is None or name not in world.alive:
         return False
     given = leading(world).config.has_vote(world.ids[name], raft(world, name).founding.incarnation)
@@ -46,14 +46,14 @@ def given_back(world: World, name: str) -> bool:
 
 
 @pytest.mark.parametrize("nodes", [1, 2, 3, 5])
-def test_a_fresh_cluster_begins_by_itself(nodes: int) -> None:
+def test_fresh_cluster_bootstraps_automatically(nodes: int) -> None:
     world = World(nodes, seed=nodes, founded=False)
     elected(world)
     assert all(raft(world, name).founding.founder for name in world.names)
     settle(world)
 
 
-def test_a_fresh_cluster_waits_for_all_its_first_servers() -> None:
+def test_fresh_cluster_waits_for_all_initial_servers() -> None:
     world = World(3, seed=1, founded=False)
     world.crash("n3")
     world.run(5)
@@ -62,7 +62,7 @@ def test_a_fresh_cluster_waits_for_all_its_first_servers() -> None:
     elected(world)
 
 
-def test_a_fresh_cluster_begins_in_a_bad_network() -> None:
+def test_fresh_cluster_bootstraps_on_an_unreliable_network() -> None:
     for seed in range(20):
         world = World(3, seed=seed, founded=False, network=NetworkModel(loss=0.3, duplicate=0.3))
         world.run(0.05)
@@ -74,7 +74,7 @@ def test_a_fresh_cluster_begins_in_a_bad_network() -> None:
 
 
 def replaced_founder() -> Raft:
-    """Server c, incarnation 7: it met one of the others too late, and leader a has taken its vote away."""
+    """Set up server c with incarnation 7. It reached a peer too late, so leader a has revoked its vote."""
     first = of("a", "b", "c")
     server = Raft("c", Restored(HardState(), [Entry(0, CONFIG, first)], incarnation=7), Settings(), Random(1), 0.0)
     demotion = simple(first, [Change(LEARNER, "c", returning=True)])
@@ -82,16 +82,16 @@ def replaced_founder() -> Raft:
     return server
 
 
-def test_a_first_server_that_lost_its_vote_keeps_its_incarnation() -> None:
-    """The leader gives a vote to the incarnation that it has heard of."""
+def test_initial_server_that_lost_its_vote_keeps_its_incarnation() -> None:
+    """The leader gives the vote to the incarnation that it has seen."""
     server = replaced_founder()
     for other in "ab":
         server.receive(IncarnationCheck(1, other, "c", 0, knows=7, begun=True, answer=True), 0.2)
     assert server.founding.incarnation == 7
 
 
-def test_a_late_answer_deposes_no_leader() -> None:
-    """Before it lost its vote, the server would have taken over the higher term. Now it would refuse its leader."""
+def test_late_reply_does_not_depose_the_leader() -> None:
+    """Before losing its vote, the server would have adopted the higher term. Now that would depose its leader."""
     server = replaced_founder()
     server.receive(IncarnationCheck(5, "b", "c", 0, knows=0, begun=True, answer=True), 0.2)
     assert (server.term, server.leader) == (1, "a")
@@ -118,7 +118,7 @@ def test_a_wiped_server_gets_its_vote_back(victim: str, threshold: int) -> None:
     settle(world)
 
 
-def test_servers_may_be_wiped_one_after_the_other() -> None:
+def test_servers_can_be_wiped_one_at_a_time() -> None:
     world = World(3, seed=8)
     elected(world)
     for name in (*world.names, *world.names):
@@ -174,8 +174,8 @@ def test_with_a_majority_wiped_there_is_no_leader() -> None:
     assert raft(world, "n3").founding.refused == {world.ids["n1"], world.ids["n2"]}
 
 
-def test_a_leader_that_may_stay_without_a_quorum_survives_the_loss_of_a_majority() -> None:
-    """No change of the membership can be committed then. The leader tries none, and waits for an operator."""
+def test_leader_without_check_quorum_survives_the_loss_of_a_majority() -> None:
+    """No membership change can be committed, so the leader doesn't attempt one and waits for an operator."""
     world = World(3, seed=10, settings=Settings(check_quorum=False))
     leader = elected(world)
     assert world.ask(leader, put("key", "1")).kind == OK
@@ -188,8 +188,8 @@ def test_a_leader_that_may_stay_without_a_quorum_survives_the_loss_of_a_majority
     assert leading(world).config.voters == tuple(sorted(world.ids.values()))
 
 
-def test_a_change_is_taken_back_once_if_the_old_voters_need_a_lost_disk_too() -> None:
-    """A leader that stays without a quorum must not append a configuration with every heartbeat."""
+def test_change_is_rolled_back_only_once_if_the_old_voters_also_need_a_lost_disk() -> None:
+    """A leader that stays in office without a quorum must not append a configuration on every heartbeat."""
     world = World(3, seed=10, settings=Settings(check_quorum=False))
     leader = elected(world)
     world.run(1)
@@ -206,7 +206,7 @@ def test_a_change_is_taken_back_once_if_the_old_voters_need_a_lost_disk_too() ->
     assert demotion.outcome.kind == UNKNOWN
 
 
-def test_with_all_wiped_there_is_a_new_cluster() -> None:
+def test_wiping_every_server_creates_a_new_cluster() -> None:
     world = World(3, seed=11, judges=False)  # the checkers would take the two clusters for one
     elected(world)
     for name in world.names:
@@ -234,7 +234,7 @@ def test_a_wiped_server_that_was_removed_can_be_added_again() -> None:
     settle(world)
 
 
-def test_a_change_that_would_need_the_lost_vote_is_refused() -> None:
+def test_change_that_needs_the_lost_vote_is_rejected() -> None:
     world = World(3, seed=14, settings=Settings(election_timeout_min_s=5, election_timeout_max_s=10))  # to be in time
     assert world.run_until(lambda: world.leader() is not None, 60)
     world.run(1)
@@ -252,7 +252,7 @@ def test_a_change_that_would_need_the_lost_vote_is_refused() -> None:
 
 @pytest.mark.parametrize("lost", [True, False])
 def test_a_disk_that_is_lost_while_another_server_is_demoted_does_not_block_the_cluster(lost: bool) -> None:
-    """The new configuration needs the vote of the lost server. The leader takes the change back."""
+    """The new configuration needs the lost server's vote, so the leader rolls the change back."""
     world = World(3, seed=17)
     leader = elected(world)
     unlucky, healthy = (name for name in world.names if name != leader)
@@ -275,7 +275,7 @@ def test_a_disk_that_is_lost_while_another_server_is_demoted_does_not_block_the_
 
 @pytest.mark.parametrize("lost", [True, False])
 def test_a_new_leader_waits_for_the_reply_of_a_server_that_a_change_needs(lost: bool) -> None:
-    """It cannot know yet whether that server has its disk."""
+    """The leader can't know yet whether that server still has its disk."""
     world = World(3, seed=17)
     first = elected(world)
     unlucky, leader = (name for name in world.names if name != first)
@@ -295,7 +295,7 @@ def test_a_new_leader_waits_for_the_reply_of_a_server_that_a_change_needs(lost: 
 
 
 @pytest.mark.parametrize(("away_s", "ends"), [(3, (OK, "")), (8, (REFUSED, LAGGING))])
-def test_a_change_waits_for_a_silent_server_as_long_as_for_a_leader(away_s: float, ends: tuple[str, str]) -> None:
+def test_change_waits_as_long_for_an_unresponsive_server_as_for_a_leader(away_s: float, ends: tuple[str, str]) -> None:
     world = World(3, seed=17)
     leader = elected(world)
     away, healthy = (name for name in world.names if name != leader)
@@ -309,8 +309,8 @@ def test_a_change_waits_for_a_silent_server_as_long_as_for_a_leader(away_s: floa
     assert (demotion.outcome.kind, demotion.outcome.reason) == ends
 
 
-def test_a_change_that_needs_a_lost_disk_is_taken_back_while_the_third_server_is_away() -> None:
-    """The leader resigns, but not with a configuration in which no server can be elected."""
+def test_change_that_needs_a_lost_disk_is_rolled_back_while_the_third_server_is_unavailable() -> None:
+    """The leader steps down, but doesn't leave behind a configuration in which no server can be elected."""
     world = World(3, seed=17)
     leader = elected(world)
     unlucky, away = (name for name in world.names if name != leader)
@@ -326,8 +326,8 @@ def test_a_change_that_needs_a_lost_disk_is_taken_back_while_the_third_server_is
     assert voters(world) == ["n1", "n2", "n3"]
 
 
-def test_if_the_leader_dies_as_well_only_peers_json_ends_it() -> None:
-    """Both servers with data know the new configuration, and it may be committed: no server can tell."""
+def test_only_peers_json_recovers_if_the_leader_also_crashes() -> None:
+    """Both servers that still have data know the new configuration, and neither can know whether it's committed."""
     world = World(3, seed=17)
     leader = elected(world)
     unlucky, healthy = (name for name in world.names if name != leader)

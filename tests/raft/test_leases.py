@@ -1,4 +1,4 @@
-"""Dissertation 6.4.1, leases: a leader that a quorum has answered recently answers reads without another round."""
+"""Tests for leases (dissertation 6.4.1): after a recent reply from a quorum, reads need no extra round."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ PROMISE_S = LEASED.election_timeout_min_s
 
 
 def is_answered_at_once(host: Host) -> bool:
-    """Ask for a read. Returns whether it was answered without a round."""
+    """Request a read, and return whether it was served without a round."""
     round = host.raft.round
     host.reads.clear()
     host.read(7)
@@ -32,14 +32,14 @@ def is_answered_at_once(host: Host) -> bool:
 
 
 def begin_round(host: Host) -> int:
-    """Returns its number."""
+    """Start a round and return its number."""
     host.time_out()
     host.take()
     return host.raft.round
 
 
 def leading(*ids: str) -> Host:
-    """Leader `a` in term 1, whose followers hold its log. Its leases are over, and its messages are lost."""
+    """Set up leader `a` in term 1 with up-to-date followers. Its leases have expired, and its messages are dropped."""
     cluster, host = settled(*ids, settings=LEASED)
     cluster.down = {*ids} - {"a"}
     cluster.time.now += 1.0
@@ -70,7 +70,7 @@ QUORUMS = [  # (servers, servers that reply) -> a lease
 
 
 @pytest.mark.parametrize(("ids", "answering", "lease"), QUORUMS)
-def test_a_quorum_that_answered_a_round_is_a_lease(ids: str, answering: str, lease: bool) -> None:
+def test_quorum_of_replies_grants_a_lease(ids: str, answering: str, lease: bool) -> None:
     if ids == "a":
         _, host = settled("a", settings=LEASED)
     else:
@@ -80,8 +80,8 @@ def test_a_quorum_that_answered_a_round_is_a_lease(ids: str, answering: str, lea
     assert is_answered_at_once(host) is lease
 
 
-def test_who_has_lost_its_memory_gives_no_lease() -> None:
-    """A server that lost its disk has forgotten that it heard the leader, so it may vote for another one."""
+def test_wiped_server_does_not_count_toward_a_lease() -> None:
+    """A server that lost its disk has no record of hearing from the leader, so it may vote for another server."""
     host = leading("a", "b", "c")
     lost = replace(answer("b", begin_round(host)), incarnation=7)
     host.receive(lost)
@@ -91,13 +91,13 @@ def test_who_has_lost_its_memory_gives_no_lease() -> None:
 
 
 @pytest.mark.parametrize("ok", [True, False])
-def test_a_refused_append_is_an_answer(ok: bool) -> None:
+def test_rejected_append_counts_as_a_reply(ok: bool) -> None:
     host = leading("a", "b", "c")
     host.receive(answer("b", begin_round(host), ok=ok))
     assert is_answered_at_once(host)
 
 
-def test_so_is_the_answer_to_a_part_of_a_snapshot() -> None:
+def test_snapshot_chunk_reply_counts_as_a_reply() -> None:
     host = leading("a", "b", "c")
     host.receive(InstallReply(1, "b", "a", 2, 0, done=False, round=begin_round(host)))
     assert is_answered_at_once(host)
@@ -108,8 +108,8 @@ AGES = [(0.0, True), (0.2, True), (0.399, True), (0.4, False), (0.6, False), (2.
 
 @pytest.mark.parametrize(("age_s", "lease"), AGES)
 @pytest.mark.parametrize("answered_after_s", [0.0, 0.15])
-def test_it_lasts_from_the_beginning_of_the_round(age_s: float, answered_after_s: float, lease: bool) -> None:
-    """A lease that counted from the replies would last longer than the voters wait, by the time of a round trip."""
+def test_lease_starts_at_the_start_of_the_round(age_s: float, answered_after_s: float, lease: bool) -> None:
+    """A lease measured from the replies would outlast the voters' wait by one round trip."""
     host = leading("a", "b", "c")
     round = begin_round(host)
     began = host.time.now
@@ -119,7 +119,7 @@ def test_it_lasts_from_the_beginning_of_the_round(age_s: float, answered_after_s
     assert is_answered_at_once(host) is lease
 
 
-def test_the_last_of_the_quorum_counts() -> None:
+def test_oldest_contact_in_the_quorum_determines_the_lease() -> None:
     host = leading("a", "b", "c", "d", "e")
     first = begin_round(host)
     began = host.time.now
@@ -132,7 +132,7 @@ def test_the_last_of_the_quorum_counts() -> None:
     assert is_answered_at_once(host)
 
 
-def test_an_answer_that_took_too_long_proves_nothing() -> None:
+def test_slow_reply_grants_no_lease() -> None:
     host = leading("a", "b", "c")
     round = begin_round(host)
     host.time.now += 2.0
@@ -145,7 +145,7 @@ DRIFTS = [(0.01, 0.5 / 1.01), (0.25, 0.4), (1.0, 0.25), (3.0, 0.125)]
 
 
 @pytest.mark.parametrize(("drift", "lease_s"), DRIFTS)
-def test_the_faster_the_clocks_of_the_others_may_be_the_shorter_it_is(drift: float, lease_s: float) -> None:
+def test_more_clock_drift_shortens_the_lease(drift: float, lease_s: float) -> None:
     assert replace(LEASED, max_clock_drift=drift).lease_s == pytest.approx(lease_s)
     assert replace(LEASED, max_clock_drift=drift).scaled(5).lease_s == pytest.approx(5 * lease_s)
 
@@ -159,16 +159,16 @@ def test_without_the_setting_every_read_costs_a_round() -> None:
 # no lease
 
 
-def test_the_votes_are_no_lease() -> None:
-    """The time that check-quorum gives the followers of a new leader to reply is no lease either."""
+def test_votes_do_not_grant_a_lease() -> None:
+    """The grace period that check-quorum gives a new leader's followers doesn't grant a lease either."""
     cluster = Cluster("a", "b", "c", settings=LEASED)
     host = cluster.elect("a")
     assert host.raft.ready
     assert not is_answered_at_once(host)
 
 
-def test_a_new_member_that_was_not_heard_yet_does_not_count() -> None:
-    """Check-quorum counts it as heard, so that its leader is not deposed. Leases must not."""
+def test_new_member_that_has_not_replied_does_not_count() -> None:
+    """Check-quorum treats it as in contact, so that the leader isn't deposed. Leases must not do the same."""
     _, host = settled("a", "b", settings=LEASED)
     host.time.now += 1.0
     host.receive(AppendReply(1, "b", "a", ok=True, index=change(host, listen("c"))))
@@ -182,7 +182,7 @@ HALVES = [("bc", False), ("de", False), ("b", False), ("bd", True)]  # servers t
 
 
 @pytest.mark.parametrize(("answering", "lease"), HALVES)
-def test_in_a_joint_configuration_both_halves_must_have_answered(answering: str, lease: bool) -> None:
+def test_both_halves_of_a_joint_configuration_must_reply(answering: str, lease: bool) -> None:
     _, host = settled(*"abcde", config=simple(simple(of("a", "b", "c"), [listen("d")]), [listen("e")]), settings=LEASED)
     host.raft.progress["d"].catch_up.last_was_short = host.raft.progress["e"].catch_up.last_was_short = True
     change(host, remove("b"), remove("c"), add("d"), add("e"))
@@ -194,8 +194,8 @@ def test_in_a_joint_configuration_both_halves_must_have_answered(answering: str,
     assert is_answered_at_once(host) is lease
 
 
-def test_none_before_the_first_commit_of_the_term() -> None:
-    """A new leader does not know its commit index yet, so a read by lease could return an old value."""
+def test_no_lease_before_the_first_commit_of_the_term() -> None:
+    """A new leader doesn't know the commit index yet, so a lease read could return a stale value."""
     cluster = Cluster("a", "b", "c", settings=LEASED)
     cluster.blocked = {("b", "a"), ("c", "a")}
     host = cluster["a"]
@@ -209,7 +209,7 @@ def test_none_before_the_first_commit_of_the_term() -> None:
     assert not is_answered_at_once(host)
 
 
-def test_none_for_who_learns_in_the_same_turn_that_it_is_deposed() -> None:
+def test_no_lease_for_a_leader_deposed_in_the_same_turn() -> None:
     host = leading("a", "b", "c")
     host.receive(answer("b", begin_round(host)))
     host.reads.clear()
@@ -221,8 +221,8 @@ def test_none_for_who_learns_in_the_same_turn_that_it_is_deposed() -> None:
 # leadership transfer
 
 
-def test_who_told_another_to_stand_has_no_lease_for_the_rest_of_the_term() -> None:
-    """This holds after a failed transfer too: the TimeoutNow may arrive late, and its election ignores leases."""
+def test_no_lease_for_the_rest_of_the_term_after_timeout_now() -> None:
+    """This applies even to a failed transfer, because TimeoutNow may arrive late and its election ignores leases."""
     cluster, host = settled("a", "b", "c", settings=LEASED)
     assert is_answered_at_once(host)
     cluster.blocked = {("a", "c")}
@@ -247,7 +247,7 @@ def test_the_next_term_has_leases_again() -> None:
     assert is_answered_at_once(host)
 
 
-def test_a_target_that_lags_was_not_told_yet() -> None:
+def test_lease_holds_until_a_lagging_target_is_sent_timeout_now() -> None:
     cluster, host = settled("a", "b", "c", settings=LEASED)
     cluster.down = {"c"}
     host.propose(b"x")
@@ -262,7 +262,7 @@ def test_a_target_that_lags_was_not_told_yet() -> None:
 
 
 def hearing(settings: Settings = LEASED) -> Host:
-    """`b`, which has just heard the leader `a` in term 1."""
+    """Set up `b`, which has just heard from leader `a` in term 1."""
     host = Host("b", log_of(of("a", "b", "c")), settings=settings)
     host.time.now = 10.0
     host.receive(Append(1, "a", "b", 1, 0))
@@ -295,8 +295,8 @@ WAYS = [forget_nothing, forget_by_a_refusal, forget_by_an_old_leader, forget_by_
 
 
 @pytest.mark.parametrize("forget", WAYS)
-def test_the_vote_is_bound_for_an_election_timeout_whatever_is_forgotten(forget: Callable[[Host], None]) -> None:
-    """A voter that restarts or takes over a higher term must not elect another leader during a lease."""
+def test_vote_is_withheld_for_an_election_timeout_even_if_the_leader_is_cleared(forget: Callable[[Host], None]) -> None:
+    """A voter that restarts or adopts a higher term must not elect another leader during a lease."""
     host = hearing()
     forget(host)
     host.take()
@@ -308,7 +308,7 @@ def test_the_vote_is_bound_for_an_election_timeout_whatever_is_forgotten(forget:
 
 
 @pytest.mark.parametrize("forget", WAYS)
-def test_nor_does_it_stand_sooner(forget: Callable[[Host], None]) -> None:
+def test_voter_does_not_campaign_during_a_lease(forget: Callable[[Host], None]) -> None:
     host = hearing()
     forget(host)
     host.take()
@@ -321,13 +321,13 @@ def peers_json(host: Host) -> None:
 
 
 def removals(host: Host) -> None:
-    """The leader removes `c`, then itself. No server but `b` has to agree to the second change."""
+    """The leader removes `c` and then itself. Only `b` has to agree to the second change."""
     both = simple(host.raft.config, [remove("c")])
     host.receive(Append(1, "a", "b", 1, 0, [Entry(1, CONFIG, both), Entry(1, CONFIG, simple(both, [remove("a")]))]))
 
 
 def snapshot(host: Host) -> None:
-    """The leader sends a snapshot after which `b` is the only member."""
+    """The leader sends a snapshot in which `b` is the only member."""
     meta = SnapshotMeta(9, 1, of("b"), 8)
     host.receive(Install(1, "a", "b", meta, 0, b"state", last=True))
     assert host.raft.snapshot == meta
@@ -337,7 +337,7 @@ def snapshot(host: Host) -> None:
 def test_a_single_voter_that_restarts_does_not_elect_itself_during_a_lease(
     become_single: Callable[[Host], None],
 ) -> None:
-    """The leader may not know yet that this server is the only voter left, and hold a lease from it."""
+    """The leader may still hold a lease from this server, not knowing that it's the only voter left."""
     for settings, wait_s in ((LEASED, PROMISE_S), (replace(LEASED, lease_reads=False), 0.0)):
         host = hearing(settings)
         become_single(host)
@@ -350,14 +350,14 @@ def test_a_single_voter_that_restarts_does_not_elect_itself_during_a_lease(
 
 
 @pytest.mark.parametrize("forget", WAYS[1:])
-def test_without_leases_it_is_free_at_once(forget: Callable[[Host], None]) -> None:
+def test_without_leases_the_vote_is_available_immediately(forget: Callable[[Host], None]) -> None:
     host = hearing(Settings(check_quorum=False))
     forget(host)
     host.take()
     assert votes_for_c(host)
 
 
-def test_who_says_that_the_leader_told_it_to_stand_is_believed() -> None:
+def test_forced_vote_request_overrides_the_lease() -> None:
     assert votes_for_c(hearing(), force=True)
 
 
@@ -375,6 +375,6 @@ CONTRADICTIONS: list[tuple[dict[str, Any], str]] = [
 
 
 @pytest.mark.parametrize(("settings", "why"), CONTRADICTIONS)
-def test_settings_under_which_a_lease_would_be_a_lie_are_refused(settings: dict[str, Any], why: str) -> None:
+def test_settings_that_make_leases_unsafe_are_rejected(settings: dict[str, Any], why: str) -> None:
     with pytest.raises(ValueError, match=why):
         Settings(**{"lease_reads": True, "fast_failover": False, **settings})

@@ -1,4 +1,7 @@
-"""Dissertation 4: new members are non-voters until they have caught up, and removed members learn of their removal."""
+"""Tests for adding and removing members (dissertation chapter 4).
+
+New members are non-voters until they catch up, and removed members are notified of their removal.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,7 @@ SETTINGS = Settings()
 
 
 def joined(**blocked: bool) -> tuple[Cluster, Host]:
-    """A cluster that has just added the non-voter `d`, which has not replied yet."""
+    """Set up a cluster that has just added the non-voter `d`, which hasn't replied yet."""
     cluster, leader = settled("a", "b", "c", "d", config=THREE)
     if blocked:
         cluster.down.add("d")
@@ -36,13 +39,13 @@ def beats(cluster: Cluster, seconds: float) -> None:
 # catching up
 
 
-def test_a_stranger_gets_no_vote() -> None:
+def test_non_member_cannot_be_promoted() -> None:
     _, leader = settled("a", "b", "c")
     refusal = rejected(leader, add("d"))
     assert (refusal.reason, refusal.detail) == (LAGGING, "d must be added as a non-voter first")
 
 
-def test_a_non_voter_that_has_caught_up_gets_its_vote() -> None:
+def test_non_voter_that_has_caught_up_can_be_promoted() -> None:
     cluster, leader = joined()
     cluster.run()
     index = change(leader, add("d"))
@@ -53,7 +56,7 @@ def test_a_non_voter_that_has_caught_up_gets_its_vote() -> None:
     cluster.elect("d")
 
 
-def test_a_non_voter_that_was_never_heard_gets_no_vote() -> None:
+def test_non_voter_that_never_replied_cannot_be_promoted() -> None:
     cluster, leader = joined(blocked=True)
     cluster.run()
     refusal = rejected(leader, add("d"))
@@ -61,8 +64,8 @@ def test_a_non_voter_that_was_never_heard_gets_no_vote() -> None:
     assert refusal.detail.startswith("d is 3 entries behind")
 
 
-def test_a_non_voter_that_falls_silent_gets_no_vote() -> None:
-    """A voter that is down makes the majority larger, and the cluster may be unable to commit."""
+def test_non_voter_that_stops_responding_cannot_be_promoted() -> None:
+    """A voter that is down increases the quorum size, which may leave the cluster unable to commit."""
     cluster, leader = joined()
     cluster.run()
     cluster.down.add("d")
@@ -75,7 +78,7 @@ def test_a_non_voter_that_falls_silent_gets_no_vote() -> None:
     change(leader, add("d"))
 
 
-def test_delayed_answers_are_no_sign_of_life() -> None:
+def test_delayed_replies_do_not_count_as_catching_up() -> None:
     """Two delayed replies that arrive together must not count as a short catch-up round."""
     cluster, leader = joined()
     cluster.run()
@@ -88,8 +91,8 @@ def test_delayed_answers_are_no_sign_of_life() -> None:
     assert rejection(leader, add("d")) == LAGGING
 
 
-def test_who_comes_back_far_behind_gets_no_vote_at_its_first_word() -> None:
-    """A server that had caught up before it was down may lack many entries, so its first reply must not be enough."""
+def test_server_that_returns_far_behind_cannot_be_promoted_on_its_first_reply() -> None:
+    """A server that caught up before going down may now be far behind, so its first reply must not be enough."""
     cluster, leader = joined()
     cluster.run()
     cluster.blocked = {("a", "d")}
@@ -121,9 +124,11 @@ ROUNDS = [  # the duration of each catch-up round, in election timeouts -> wheth
 
 
 @pytest.mark.parametrize(("rounds", "given"), ROUNDS)
-def test_a_vote_is_given_after_a_short_round(rounds: list[float], given: bool) -> None:
-    """A round copies the entries that the log had when it began. If it took less than an election timeout, the
-    remaining entries will not take longer."""
+def test_promotion_is_allowed_after_a_short_round(rounds: list[float], given: bool) -> None:
+    """A round replicates the entries that were in the log when it started.
+
+    If it took less than an election timeout, the remaining entries won't take any longer.
+    """
     cluster, leader = joined(blocked=True)
     cluster.run()
     for number, length in enumerate(rounds):
@@ -146,7 +151,7 @@ def reply(leader: Host, index: int) -> AppendReply:
     return AppendReply(1, "d", "a", ok=True, index=index, round=leader.raft.round)
 
 
-def test_a_new_leader_judges_anew_who_has_caught_up() -> None:
+def test_new_leader_reassesses_who_has_caught_up() -> None:
     cluster, _ = joined()
     cluster.run()
     cluster.beat("a")
@@ -158,7 +163,7 @@ def test_a_new_leader_judges_anew_who_has_caught_up() -> None:
     change(leader, add("d"))
 
 
-def test_one_that_lags_keeps_a_whole_change_from_happening() -> None:
+def test_one_lagging_server_blocks_the_whole_change() -> None:
     cluster, leader = settled("a", "b", "c", "d", "e", config=simple(FOUR, [listen("e")]))
     cluster.down.add("e")
     beats(cluster, 1.5 * SETTINGS.election_timeout_max_s)
@@ -166,8 +171,8 @@ def test_one_that_lags_keeps_a_whole_change_from_happening() -> None:
     assert (refusal.reason, refusal.detail[0]) == (LAGGING, "e")
 
 
-def test_a_voter_needs_not_catch_up_to_stay_one() -> None:
-    """A change may name a voter that is down and keeps its vote."""
+def test_existing_voter_does_not_need_to_catch_up() -> None:
+    """A change can include a voter that is down, and that voter keeps its vote."""
     cluster, leader = settled("a", "b", "c", "d")
     cluster.down.add("c")
     beats(cluster, 1.5 * SETTINGS.election_timeout_max_s)
@@ -175,7 +180,7 @@ def test_a_voter_needs_not_catch_up_to_stay_one() -> None:
     assert leader.raft.config.voters == ("a", "c", "d")
 
 
-def test_a_leader_does_not_give_up_its_quorum_for_a_silent_server() -> None:
+def test_leader_does_not_give_up_its_quorum_for_an_unresponsive_server() -> None:
     cluster, leader = settled("a", "b", "c")
     cluster.down.add("c")
     beats(cluster, 1.5 * SETTINGS.election_timeout_max_s)
@@ -189,7 +194,7 @@ def test_a_leader_does_not_give_up_its_quorum_for_a_silent_server() -> None:
 # leaving
 
 
-def test_a_leader_leads_on_while_its_removal_is_not_committed() -> None:
+def test_leader_stays_in_office_until_its_removal_is_committed() -> None:
     _, leader = settled("a", "b", "c")
     leader.raft.propose(b"x")
     index = change(leader, remove("a"))
@@ -198,7 +203,7 @@ def test_a_leader_leads_on_while_its_removal_is_not_committed() -> None:
     assert (leader.raft.commit, leader.raft.role) == (index - 1, LEADER)
 
 
-def test_a_voter_becomes_a_non_voter_and_goes_on_listening() -> None:
+def test_demoted_voter_keeps_receiving_the_log() -> None:
     cluster, leader = settled("a", "b", "c")
     index = change(leader, listen("c"))
     assert (leader.raft.config.voters, leader.raft.config.learners) == (("a", "b"), ("c",))
@@ -213,7 +218,7 @@ def test_a_voter_becomes_a_non_voter_and_goes_on_listening() -> None:
 
 
 @pytest.mark.parametrize("id", ["c", "d"])
-def test_who_is_removed_is_told_and_then_let_go(id: str) -> None:
+def test_removed_server_is_notified_and_then_dropped(id: str) -> None:
     cluster, leader = settled("a", "b", "c", "d", config=FOUR)
     index = change(leader, remove(id))
     assert id in leader.raft.progress
@@ -225,7 +230,7 @@ def test_who_is_removed_is_told_and_then_let_go(id: str) -> None:
     assert cluster.raft(id).log.last_index == index
 
 
-def test_a_leader_that_is_demoted_steps_down_and_listens() -> None:
+def test_demoted_leader_steps_down_and_keeps_receiving_the_log() -> None:
     cluster, leader = settled("a", "b", "c")
     index = change(leader, listen("a"))
     assert leader.raft.role == LEADER
@@ -241,13 +246,13 @@ def test_a_leader_that_is_demoted_steps_down_and_listens() -> None:
 
 
 def replacing() -> tuple[Cluster, Host, int]:
-    """A cluster that replaces b and c by d and e. The log of leader `a` has the joint configuration."""
+    """Set up a cluster that is replacing b and c with d and e. Leader `a` has the joint configuration in its log."""
     cluster, leader = settled("a", "b", "c", "d", "e", config=simple(FOUR, [listen("e")]))
     index = change(leader, remove("b"), remove("c"), add("d"), add("e"))
     return cluster, leader, index
 
 
-def test_several_are_replaced_at_once_and_the_joint_configuration_is_left_by_itself() -> None:
+def test_several_servers_are_replaced_together_and_the_joint_configuration_ends_automatically() -> None:
     cluster, leader, index = replacing()
     joint = leader.raft.config
     assert (joint.voters, joint.outgoing, joint.auto_leave) == (tuple("ade"), tuple("abc"), True)
@@ -276,7 +281,7 @@ SIZES = [  # of a b c with the non-voter d: changes -> whether it takes a joint 
 
 
 @pytest.mark.parametrize(("changes", "joint"), SIZES)
-def test_a_change_of_more_than_one_vote_is_joint(changes: list[object], joint: bool) -> None:
+def test_change_of_more_than_one_voter_is_joint(changes: list[object], joint: bool) -> None:
     cluster, leader = settled("a", "b", "c", "d", config=FOUR)
     cluster.beat("a")
     change(leader, *changes)  # type: ignore[arg-type]
@@ -298,7 +303,7 @@ HALVES = [  # the servers that hold the joint configuration besides `a` -> wheth
 
 @pytest.mark.parametrize(("holders", "committed"), HALVES)
 def test_a_joint_configuration_is_committed_by_both_halves(holders: str, committed: bool) -> None:
-    """If the new half alone could commit it, the old half could elect a leader that does not know of it."""
+    """If the new half could commit it alone, the old half could elect a leader that has never seen it."""
     _, leader, index = replacing()
     for id in holders:
         leader.receive(AppendReply(1, id, "a", ok=True, index=index))
@@ -306,7 +311,7 @@ def test_a_joint_configuration_is_committed_by_both_halves(holders: str, committ
     assert leader.raft.config.joint is not committed
 
 
-def test_the_new_half_alone_commits_that_it_was_left() -> None:
+def test_new_half_alone_commits_leaving_the_joint_configuration() -> None:
     _, leader, index = replacing()
     for id in "bd":
         leader.receive(AppendReply(1, id, "a", ok=True, index=index))
@@ -318,7 +323,7 @@ def test_the_new_half_alone_commits_that_it_was_left() -> None:
     assert (leader.raft.commit, leader.raft.open_to_change) == (index + 1, True)
 
 
-def test_outgoing_voters_that_are_demoted_listen_in_the_end() -> None:
+def test_demoted_outgoing_voters_end_up_as_learners() -> None:
     cluster, leader = settled("a", "b", "c", "d", config=FOUR)
     change(leader, listen("b"), add("d"))
     assert (leader.raft.config.learners, leader.raft.config.learners_next) == ((), ("b",))
@@ -326,7 +331,7 @@ def test_outgoing_voters_that_are_demoted_listen_in_the_end() -> None:
     assert (leader.raft.config.voters, leader.raft.config.learners) == (("a", "c", "d"), ("b",))
 
 
-def test_a_leader_that_is_replaced_leads_until_that_is_committed_and_then_steps_down() -> None:
+def test_replaced_leader_steps_down_once_the_change_is_committed() -> None:
     _, leader = settled("a", "b", "c", "d", "e", config=simple(FOUR, [listen("e")]))
     index = change(leader, remove("a"), remove("b"), add("d"), add("e"))
     for id in "bd":
@@ -342,7 +347,7 @@ def test_a_leader_that_is_replaced_leads_until_that_is_committed_and_then_steps_
     assert {message.dst for message in leader.took(Append) if message.commit == index + 1} == set("bcde")
 
 
-def test_a_leader_that_was_replaced_leaves_a_cluster_that_elects() -> None:
+def test_cluster_elects_a_new_leader_after_the_leader_is_replaced() -> None:
     cluster, leader = settled("a", "b", "c", "d", "e", config=simple(FOUR, [listen("e")]))
     change(leader, remove("a"), remove("b"), add("d"), add("e"))
     cluster.run()
@@ -354,8 +359,8 @@ def test_a_leader_that_was_replaced_leaves_a_cluster_that_elects() -> None:
 # interrupted
 
 
-def test_a_new_leader_finishes_a_change_that_it_finds_half_done() -> None:
-    """The old leader died after committing the joint configuration. The new leader must leave it."""
+def test_new_leader_finishes_an_incomplete_change() -> None:
+    """The old leader crashed after committing the joint configuration, so the new leader must leave it."""
     cluster, leader, index = replacing()
     cluster.deliver()
     cluster.deliver()
@@ -369,7 +374,7 @@ def test_a_new_leader_finishes_a_change_that_it_finds_half_done() -> None:
 
 
 @pytest.mark.parametrize("voter", ["b", "d"])
-def test_a_restart_in_the_middle_goes_on_in_the_middle(voter: str) -> None:
+def test_change_resumes_after_a_restart(voter: str) -> None:
     cluster, _, index = replacing()
     cluster.deliver()
     for id in "abcde":
@@ -387,7 +392,7 @@ def test_a_restart_in_the_middle_goes_on_in_the_middle(voter: str) -> None:
     assert cluster.raft(voter).role == (LEADER if voter == "d" else FOLLOWER)  # b has left
 
 
-def test_a_joint_configuration_that_is_cut_off_is_in_force_no_more() -> None:
+def test_truncated_joint_configuration_is_no_longer_in_effect() -> None:
     joint = enter_joint(FOUR, [add("d"), remove("b")])
     left = leave_joint(joint)
     for entries, back, config in (
@@ -402,7 +407,7 @@ def test_a_joint_configuration_that_is_cut_off_is_in_force_no_more() -> None:
         assert (host.raft.config, terms_of(host.raft)[-1]) == (config, 2)
 
 
-def test_a_joint_configuration_is_left_only_by_who_leads() -> None:
+def test_only_the_leader_leaves_a_joint_configuration() -> None:
     joint = enter_joint(FOUR, [add("d"), remove("b")])
     host = Host("c", log_of(FOUR))
     host.receive(Append(1, "a", "c", 1, 0, [Entry(1, CONFIG, joint)], 2, 1))

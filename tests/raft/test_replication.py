@@ -1,4 +1,4 @@
-"""Section 5.3, the follower: the Appends that it accepts, and its replies. The leader: test_progress.py."""
+"""Tests for how a follower accepts and replies to Appends (paper 5.3). See test_progress.py for the leader's side."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ THREE = of("a", "b", "c")
 
 
 def follower(*terms: int, hard: HardState | None = None, slow_disk: bool = False) -> Host:
-    """`b`, whose log has these terms from index 2 on."""
+    """Set up `b` with a log that has these terms, starting at index 2."""
     return Host("b", log_of(THREE, *terms), hard=hard, slow_disk=slow_disk)
 
 
 def append(term: int, prev: int, prev_term: int, *terms: int, commit: int = 0) -> Append:
-    """An Append from `a`; `terms` are those of the entries after `prev`."""
+    """Build an Append from `a`. `terms` are the terms of the entries after `prev`."""
     entries = [command(each, index) for index, each in enumerate(terms, prev + 1)]
     return Append(term, "a", "b", prev, prev_term, entries, commit, 1)
 
@@ -43,7 +43,7 @@ FIGURE_7 = {  # the logs of the paper, with a configuration before each at index
 }
 
 
-def test_figure_7_every_follower_is_brought_to_the_leaders_log() -> None:
+def test_figure_7_every_follower_converges_on_the_leaders_log() -> None:
     cluster = Cluster(*FIGURE_7, logs=FIGURE_7, term=7)
     leader = cluster.elect("leader")
     cluster.beat("leader")
@@ -66,7 +66,7 @@ FIGURE_7_ANSWERS = [  # to the leader's first Append (prev: index 11, term 6): (
 
 
 @pytest.mark.parametrize(("id", "answer"), FIGURE_7_ANSWERS)
-def test_figure_7_what_each_follower_answers_first(id: str, answer: tuple[bool, int, int]) -> None:
+def test_figure_7_first_reply_from_each_follower(id: str, answer: tuple[bool, int, int]) -> None:
     host = Host("b", log_of(THREE, *FIGURE_7[id]), hard=HardState(7))
     host.receive(append(8, 11, 6, 8))
     reply = host.only(AppendReply)
@@ -101,8 +101,8 @@ def test_append_table(prev: tuple[int, int], new: Sequence[int], answer: tuple[b
 # late, repeated, out of order
 
 
-def test_a_late_append_never_cuts_what_a_later_one_brought() -> None:
-    """If a follower always cut its log after prev, a late Append would remove acknowledged and committed entries."""
+def test_delayed_append_never_truncates_newer_entries() -> None:
+    """If a follower always truncated after prev, a delayed Append could remove acknowledged, committed entries."""
     host = follower()
     host.receive(append(1, 1, 0, 1, 1))
     host.receive(append(1, 1, 0, 1))
@@ -116,10 +116,8 @@ appends = st.tuples(st.integers(1, 8), st.integers(0, 4), st.integers(0, 9))
 
 
 @given(st.lists(appends, max_size=20), st.sampled_from([[], [1], [1, 1, 2], [1, 2, 2, 2, 2, 2, 2, 2, 2]]))
-def test_whatever_the_order_a_follower_only_comes_nearer_to_the_leaders_log(
-    order: list[tuple[int, int, int]], start: list[int]
-) -> None:
-    """Appends of one leader may arrive in any order and repeatedly. Acknowledged entries are never lost or changed."""
+def test_follower_converges_regardless_of_append_order(order: list[tuple[int, int, int]], start: list[int]) -> None:
+    """A leader's Appends can be reordered or duplicated. Acknowledged entries are never lost or changed."""
     leader = log_of(THREE, 1, 1, 3, 3, 3, 4, 4)
     host, acknowledged = follower(*start, hard=HardState(4)), 0
     for prev, count, commit in order:
@@ -134,8 +132,8 @@ def test_whatever_the_order_a_follower_only_comes_nearer_to_the_leaders_log(
         assert host.applied == leader[: host.raft.commit]
 
 
-def test_what_is_committed_needs_no_second_look() -> None:
-    """Of an old Append that begins before the commit index, the follower compares only the entries after it."""
+def test_committed_entries_are_not_compared_again() -> None:
+    """If an old Append starts before the commit index, the follower only compares the entries after that index."""
     host = follower()
     host.receive(append(1, 1, 0, 1, 1, commit=3))
     host.receive(append(1, 1, 0, 1, 1, 1))
@@ -148,7 +146,7 @@ def test_what_is_committed_needs_no_second_look() -> None:
 
 
 def test_a_follower_commits_only_what_was_verified() -> None:
-    """If it committed up to the end of its own log, it could apply entries of a dead leader."""
+    """If it committed up to the end of its own log, it could apply entries left over from a former leader."""
     host = follower(1, 1, 1, hard=HardState(1))  # no other server has its entries 3 and 4
     host.receive(append(2, 2, 1, commit=4))
     assert host.raft.commit == 2
@@ -158,15 +156,15 @@ def test_a_follower_commits_only_what_was_verified() -> None:
     assert host.raft.commit == 3
 
 
-def test_an_acknowledgement_names_what_matched_not_what_is_there() -> None:
-    """If it acknowledged its last index, entries that the leader does not have would count towards a majority."""
+def test_acknowledgment_reports_the_matched_index_not_the_last_index() -> None:
+    """If it acknowledged its last index, entries that the leader doesn't have would count toward a majority."""
     host = follower(1, 1, 1, hard=HardState(1))
     host.receive(append(2, 2, 1))
     assert host.only(AppendReply).index == 2
 
 
-def test_an_acknowledgement_waits_for_the_disk() -> None:
-    """If it were sent before, a majority could acknowledge an entry, lose power, and have lost a committed entry."""
+def test_acknowledgment_waits_for_the_disk() -> None:
+    """If it were sent earlier, a majority could acknowledge an entry and then lose it in a power loss."""
     host = follower(slow_disk=True)
     host.receive(append(1, 1, 0, 1))
     assert host.take() == []
@@ -175,7 +173,7 @@ def test_an_acknowledgement_waits_for_the_disk() -> None:
     assert len(host.disk.entries) == 2
 
 
-def test_applied_in_order_each_once() -> None:
+def test_entries_are_applied_once_and_in_order() -> None:
     host = follower()
     host.receive(append(1, 1, 0, 1, 1, 1, commit=2), append(1, 4, 1, 1, commit=4))
     host.receive(append(1, 4, 1, 1, commit=5))
@@ -193,7 +191,7 @@ HOSTILE: list[Message] = [
 
 
 @pytest.mark.parametrize("message", HOSTILE)
-def test_what_no_correct_peer_sends_is_a_violation_and_changes_no_log(message: Message) -> None:
+def test_invalid_message_is_a_violation_and_leaves_the_log_unchanged(message: Message) -> None:
     host = follower(1, hard=HardState(1))
     with pytest.raises(ProtocolViolation):
         host.receive(message)
@@ -201,7 +199,7 @@ def test_what_no_correct_peer_sends_is_a_violation_and_changes_no_log(message: M
     assert (terms_of(host.raft), host.raft.role, host.took(AppendReply)) == ([0, 1], FOLLOWER, [])
 
 
-def test_a_second_leader_of_the_term_is_a_violation() -> None:
+def test_second_leader_in_the_same_term_is_a_violation() -> None:
     leader = Cluster("a", "b", "c").elect("a")
     with pytest.raises(ProtocolViolation, match="also claims to be the leader in term 1"):
         leader.receive(Append(1, "b", "a", 1, 0))
@@ -216,7 +214,7 @@ def test_a_second_leader_of_the_term_is_a_violation() -> None:
         AppendReply(1, "b", "a", ok=False, index=2, round=-1),
     ],
 )
-def test_an_answer_to_what_was_never_asked_is_a_violation(reply: AppendReply) -> None:
+def test_unsolicited_reply_is_a_violation(reply: AppendReply) -> None:
     leader = Cluster("a", "b", "c").elect("a")
     match = leader.raft.progress["b"].match
     with pytest.raises(ProtocolViolation):
@@ -243,7 +241,7 @@ def test_a_turn_is_one_write() -> None:
     assert (write.first_index, [entry.term for entry in write.entries], write.hard) == (4, [2, 2, 2], HardState(2))
 
 
-def test_two_cuts_in_a_turn_write_what_stands_at_the_end() -> None:
+def test_two_truncations_in_a_turn_write_the_final_log() -> None:
     host = follower(1, 1, 1, hard=HardState(1), slow_disk=True)
     host.receive(append(2, 3, 1, 2), Append(3, "c", "b", 2, 1, [command(3, 3)], 0, 1))
     (write,) = host.unsynced
@@ -252,9 +250,11 @@ def test_two_cuts_in_a_turn_write_what_stands_at_the_end() -> None:
     assert [entry.term for entry in host.disk.entries] == terms_of(host.raft) == [0, 1, 3]
 
 
-def test_a_late_write_never_vouches_for_an_entry_that_was_replaced() -> None:
-    """Entry 2 of term 2 replaces entry 2 of term 1, which is still being written. The end of the first write must not
-    make the new entry durable."""
+def test_late_write_never_marks_a_replaced_entry_as_durable() -> None:
+    """Entry 2 in term 2 replaces entry 2 in term 1, which is still being written.
+
+    Completing the first write must not mark the new entry as durable.
+    """
     cluster = Cluster("a", "b", "c", settings=Settings(pre_vote=False, stickiness=False), slow_disk=True)
     host = cluster["b"]
     host.receive(append(1, 1, 0, 1, 1))  # write 1: entries 2 and 3 of term 1
@@ -267,7 +267,7 @@ def test_a_late_write_never_vouches_for_an_entry_that_was_replaced() -> None:
 
 
 def test_a_leader_does_not_count_a_late_write_of_an_earlier_term() -> None:
-    """The same for a leader's own copy: it is durable when the write of this term ends, not when an older one does."""
+    """The leader's own copy is likewise only durable once this term's write completes, not an earlier one."""
     host = Host("a", log_of(THREE), settings=Settings(pre_vote=False, check_quorum=False), slow_disk=True)
     host.receive(Append(1, "b", "a", 1, 0, [command(1, 2), command(1, 3)], 0, 1))
     host.receive(Append(2, "b", "a", 1, 0, [command(2, 2)], 0, 1))

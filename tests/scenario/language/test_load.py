@@ -251,7 +251,10 @@ BROKEN = {
         "2:65: error: a duration needs a unit, such as 150ms or 5s, got 5",
     ],
     "name: x\nsettings: {lease_reads: true}\nsteps:\n  - crash: n1\n": [
-        "2:11: error: lease_reads can't be combined with fast_failover, because a lease must expire before an election starts"
+        (
+            "2:11: error: lease_reads can't be combined with fast_failover, because a lease must expire before an "
+            "election starts"
+        )
     ],
     # faults
     HEAD + "  - hold: {kind: apend}\n": [
@@ -329,7 +332,9 @@ def test_unreadable_files(tmp_path: Path) -> None:
 
 def test_lookalike_characters_are_reported_with_their_position() -> None:
     for text, problem in {
-        "name: a\ncluster:\n  nodes:\u00a03\nsteps: []\n": "a.yaml:3:3: error: found a special space character (U+00A0)",
+        "name: a\ncluster:\n  nodes:\u00a03\nsteps: []\n": (
+            "a.yaml:3:3: error: found a special space character (U+00A0)"
+        ),
         "name: a\ncluster:\n  nodes:\u00a03\n  acl: true\n": "a.yaml:3:1: error: not YAML: found a special space",
         "name: a\ncluster:\n  nodes: 3\n\tacl: true\n": "a.yaml:4:1: error: not YAML: a tab cannot indent a line",
         "name: a\nsteps:\n  - stop: \u201cn1\u201d\n": "a.yaml:3:11: error: \u201c is a typographic quote",
