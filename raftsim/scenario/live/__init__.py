@@ -1,1 +1,1 @@
-"""Runs scenarios on real server processes."""
+"""Run scenarios on live server processes."""

@@ -1,6 +1,6 @@
-"""Tracks the desired faults of real servers, sends them to the servers, and collects their effect counts.
+"""Track the desired faults of live servers, send them to the servers, and collect their effect counts.
 
-The faults are also stored in a file that a server reads on startup. A paused server receives them when it resumes.
+The faults are also stored in a file that each server reads on startup. A paused server receives them when it resumes.
 """
 
 from __future__ import annotations
@@ -19,13 +19,14 @@ from raftsim.server.faults.clock_model import TRUE, ClockModel
 from raftsim.server.faults.fault_json import plain_model
 from raftsim.server.faults.link_model import Link, NetworkModel
 
-ENDING_S: Final = 10.0  # for a process to end after it has stopped serving
-Counts = Counter[tuple[str, ...]]  # (link, src id, dst id, sign), (disk, name, fault), (slow, name), (messages,)
+ENDING_S: Final = 10.0  # how long a process may take to exit after it stops serving
+# Keys are (link, src ID, dst ID, effect), (disk, name, fault), (slow, name), and (messages,).
+Counts = Counter[tuple[str, ...]]
 
 
 @dataclass(slots=True)
 class DesiredFaults:
-    """The faults of one server. Links and models use server ids."""
+    """The faults of one server. Links and models identify servers by ID."""
 
     cuts: set[Link] = field(default_factory=set)
     clogs: dict[Link, float] = field(default_factory=dict)
@@ -36,7 +37,7 @@ class DesiredFaults:
     apply_s: float = 0.0
 
     def plain(self) -> dict[str, Any]:
-        """The faults as the HTTP API of a server takes them."""
+        """Return the faults in the format that a server's HTTP API accepts."""
         return {
             "links": {
                 "cuts": sorted(map(list, self.cuts)),
@@ -51,20 +52,20 @@ class DesiredFaults:
 
 
 class LiveFaultState:
-    """Methods raise ClusterError if a running server does not accept its faults."""
+    """The fault state of a live cluster. Methods raise ClusterError if a running server rejects its faults."""
 
     def __init__(self, cluster: LocalCluster, settings: Mapping[str, Any]) -> None:
-        self._settings = settings  # of every server, from its start
+        self._settings = settings  # applied to every server at startup
         self.desired: dict[str, DesiredFaults] = {}
         self._cluster = cluster
-        self._late: dict[str, set[str]] = {}  # the parts that paused servers have not been told yet
-        self._reports: dict[str, dict[str, Any]] = {}  # the last report of every running server
-        self._past: Counts = Counter()  # effects in processes that have ended
-        self._ended: set[str] = set()  # servers that a step has ended
-        self._fallen: Counter[str] = Counter()  # how often a server had ended by itself before its restart
+        self._late: dict[str, set[str]] = {}  # fault sections that haven't been sent to paused servers yet
+        self._reports: dict[str, dict[str, Any]] = {}  # the latest report from each running server
+        self._past: Counts = Counter()  # effects counted by processes that have exited
+        self._ended: set[str] = set()  # servers that a step killed or stopped
+        self._fallen: Counter[str] = Counter()  # each server's unexpected exits, as of its last restart
 
     def tell(self, names: Iterable[str], *parts: str) -> None:
-        """Send these parts of the faults to these servers."""
+        """Send the given sections of the desired faults to the given servers."""
         for name in names:
             self.write(name)
             state = self._cluster.nodes[name].state()
@@ -75,13 +76,14 @@ class LiveFaultState:
                 self._late.setdefault(name, set()).update(parts)
 
     def apply_pending(self, name: str) -> None:
-        """Send a server after a pause the changes that it has missed."""
+        """Send a resumed server the changes that it missed while paused."""
         self.tell([name], *self._late.pop(name, ()))
 
     def ask(self, name: str, desired: Mapping[str, Any]) -> None:
-        """Send a request to a running server that is not repeated after a restart, and keep its report of effects.
+        """Send a one-off request to a running server, and store the effect report that it returns.
 
-        A server that is ending, as after a failure of its disk, need not respond.
+        The request isn't repeated after a restart. A server that is exiting, such as after a disk failure, doesn't have
+        to respond.
         """
         node = self._cluster.nodes[name]
         try:
@@ -91,20 +93,20 @@ class LiveFaultState:
                 raise
 
     def write(self, name: str) -> None:
-        """Write the faults to the file that the server reads when it starts."""
+        """Write the faults to the file that the server reads on startup."""
         path = self._cluster.nodes[name].faults_path
         path.parent.mkdir(parents=True, exist_ok=True)
         write_whole(path, json.dumps({"settings": self._settings, **self.desired[name].plain()}))
 
-    # starts and ends of processes
+    # Process starts and exits
 
     def ends(self, name: str) -> None:
-        """Call this before a step ends the server: reads the effects so far."""
+        """Collect a server's effect counts. Call this before a step kills or stops the server."""
         self._look(name)
         self._ended.add(name)
 
     def starts(self, name: str) -> None:
-        """Call this before a server that is down starts again."""
+        """Carry over the counts from a server's previous process. Call this before restarting a server that is down."""
         if name not in self._ended:
             self._fallen[name] += 1
         self._ended.discard(name)
@@ -112,25 +114,25 @@ class LiveFaultState:
         self._past += _counts(name, self._reports.pop(name, {}))
 
     def fallen(self, name: str) -> int:
-        """How often this server has ended by itself."""
+        """Return how many times this server has exited on its own."""
         if name not in self._ended and self._cluster.nodes[name].state() == DEAD:
             return self._fallen[name] + 1
         return self._fallen[name]
 
-    # effects
+    # Effects
 
     def look(self) -> None:
-        """Read the effects from every running server."""
+        """Fetch the effect counts from every running server."""
         for name in self.desired:
             self._look(name)
 
     def counts(self) -> Counts:
-        """All effects so far."""
+        """Return the counts of all effects so far."""
         self.look()
         return sum((_counts(name, report) for name, report in self._reports.items()), self._past.copy())
 
     def held(self, hold: str) -> dict[str, dict[str, Any]]:
-        """The last report of each server on this hold."""
+        """Return each server's latest report for this hold."""
         said = {name: report["holds"].get(hold) for name, report in self._reports.items()}
         return {name: report for name, report in said.items() if report is not None}
 
@@ -140,7 +142,7 @@ class LiveFaultState:
 
 
 def _counts(name: str, report: Mapping[str, Any]) -> Counts:
-    """The report of one server as a counter."""
+    """Convert one server's report to a counter."""
     counts: Counts = Counter()
     if report:
         counts.update({("link", src, dst, sign): count for src, dst, sign, count in report["links"]})

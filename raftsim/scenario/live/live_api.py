@@ -1,4 +1,4 @@
-"""Sends HTTP requests to real servers: status queries and calls to the operator API."""
+"""Send HTTP requests to live servers: status queries and operator API calls."""
 
 from __future__ import annotations
 
@@ -16,19 +16,19 @@ from raftsim.scenario.model.operator_calls import OUTCOME, Call, Reply, outcome_
 from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, UNREACHABLE
 from raftsim.server.status_types import ServerStatus
 
-STATUS_TIMEOUT_S = 10.0  # on a busy machine a server may not respond for some seconds
-REQUEST_TIMEOUT_S = 40.0  # longer than the server's own limit, so that the server decides the outcome
+STATUS_TIMEOUT_S = 10.0  # on a busy machine, a server may not respond for several seconds
+REQUEST_TIMEOUT_S = 40.0  # longer than the server's own timeout, so that the server decides the outcome
 
 
 class StatusReader:
-    """Reads the status of one server repeatedly over one connection."""
+    """Polls one server's status over a persistent connection."""
 
     def __init__(self, port: int, credentials: Credentials) -> None:
         self._connection = credentials.connection(port, STATUS_TIMEOUT_S)
 
     def read(self) -> ServerStatus | None:
-        """The status, None if the server does not respond."""
-        return self._try() or self._try()  # the old connection may belong to a process that has ended
+        """Return the status, or None if the server doesn't respond."""
+        return self._try() or self._try()  # retry once, because the old connection may be to a process that has exited
 
     def _try(self) -> ServerStatus | None:
         try:
@@ -42,12 +42,12 @@ class StatusReader:
         return status
 
     def close(self) -> None:
-        """The next read opens a new connection."""
+        """Close the connection. The next read opens a new one."""
         self._connection.close()
 
 
 def call(node: ClusterNode, call: Call, credentials: Credentials) -> Reply:
-    """Send a request to the operator API and wait for the answer. Never raises."""
+    """Send a request to the operator API and wait for the response. Never raises."""
     try:
         if isinstance(node, ProductNode) and (answers := _as_product(node, call)):
             (status, content) = max(answers)
@@ -65,7 +65,10 @@ def call(node: ClusterNode, call: Call, credentials: Credentials) -> Reply:
 
 
 def _as_product(node: ProductNode, call: Call) -> list[Answer]:
-    """Make a request of a step in the product's own way. []: there is no such way, and nothing was sent."""
+    """Perform a step's request using the product's equivalent operation.
+
+    Returns an empty list, without sending anything, if the product has no equivalent.
+    """
     path, _, query = call.target.partition("?")
     id = dict(parse_qsl(query)).get("id", "")
     is_known = any(server.plan.id == id for server in (node, *node.peers))

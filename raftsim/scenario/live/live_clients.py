@@ -1,4 +1,4 @@
-"""Runs the simulator's clients against real servers, in an asyncio loop on a dedicated thread."""
+"""Run the simulator's clients against live servers, in an asyncio loop on a dedicated thread."""
 
 from __future__ import annotations
 
@@ -21,14 +21,17 @@ from raftsim.server.requests import INVALID, LINK_LOST, OK, REFUSED, UNKNOWN, UN
 from raftsim.sim.clients import Clients
 from raftsim.sim.sample_requests import Samples
 
-# longer than the server's own limit, so that the server decides the outcome
+# This is longer than the server's own timeout, so that the server decides the outcome.
 SETTINGS: Final = ClientSettings(answer_timeout_s=40.0)
-_AT_ONCE: Final = 256  # requests to a product, each in a thread; more of them wait
+_AT_ONCE: Final = 256  # maximum concurrent requests to a product, one per thread (the rest are queued)
 T = TypeVar("T")
 
 
 class LiveClients:
-    """Implements `sim.clients.Place`. `now` returns scenario time; `servers` tells clients the leader and the zones."""
+    """Implements `sim.clients.Place`.
+
+    `now` returns the scenario time. Clients use `servers` to look up the leader and the zones.
+    """
 
     def __init__(self, cluster: LocalCluster, now: Callable[[], float], servers: ServerDirectory) -> None:
         self._cluster = cluster
@@ -43,13 +46,13 @@ class LiveClients:
         self._thread.start()
 
     def begin(self, group: ClientGroup, name: str, seed: str, samples: Samples | None) -> LiveClientRun:
-        """Start the clients of a group."""
+        """Start a group's clients."""
         choose = group.choice(self._servers)
         clients = self.call(lambda: Clients(self, group.load(), seed, name=name, choose=choose, samples=samples))
         return LiveClientRun(clients, self)
 
     def call(self, act: Callable[[], T]) -> T:
-        """Call `act` in the loop and return its result."""
+        """Call `function` on the event loop and return its result."""
 
         async def calling() -> T:
             return act()
@@ -57,7 +60,7 @@ class LiveClients:
         return asyncio.run_coroutine_threadsafe(calling(), self._loop).result()
 
     def ask(self, name: str, request: Command | Query) -> LiveTicket:
-        """Send a request to a server once."""
+        """Send a request to a server, without retries."""
         ticket = LiveTicket()
         self._loop.call_soon_threadsafe(self.submit, name, request, ticket.end)
         return ticket
@@ -80,7 +83,7 @@ class LiveClients:
                 link.abort()
                 await link.wait_closed()
 
-    # implementation of `sim.clients.Place`
+    # Implementation of `sim.clients.Place`
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -95,7 +98,7 @@ class LiveClients:
 
     def submit(self, name: str, request: Command | Query, done: Callable[[Outcome], None]) -> None:
         if self._over:
-            return  # the loop is closing, and the client needs no outcome any more
+            return  # the loop is shutting down, so the client no longer needs an outcome
         task = self._loop.create_task(self._ask(name, request, done))
         self._requests.add(task)
         task.add_done_callback(self._requests.discard)
@@ -115,10 +118,10 @@ class LiveClients:
             done(Outcome(UNKNOWN, reason=LINK_LOST))
 
     async def _link(self, name: str, kind: type[Command | Query]) -> Link:
-        """The connection to a server, shared by all clients. Raises the exceptions of `Link.open`.
+        """Return the connection to a server that all clients share. Raises the same exceptions as `Link.open`.
 
-        Commands and queries have separate connections: a server with too many unanswered requests stops reading from a
-        connection, and queries come in thousands.
+        Commands and queries use separate connections, because a server stops reading from a connection that has too
+        many pending requests, and queries arrive by the thousands.
         """
         task = self._links.get((name, kind))
         if task is None or (task.done() and (task.cancelled() or task.exception() or not task.result().up)):
@@ -128,9 +131,10 @@ class LiveClients:
 
 
 def ask_product(node: ProductNode, request: Command | Query) -> Outcome:
-    """Read, write or delete a key, and answer as the machine of variables does.
+    """Read, write, or delete a key on a product, and return the outcome in the variable store's format.
 
-    No error of a product promises that nothing happened. Its versions are no places in one log, so there is no index.
+    An error from a product never guarantees that the request had no effect. Its version numbers aren't positions in a
+    single log, so the outcome has no index.
     """
     verb, _, key, *more = request.query if isinstance(request, Query) else decode_command(request.data)
     value = None

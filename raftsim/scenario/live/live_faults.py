@@ -1,4 +1,4 @@
-"""Injects a scenario's faults into real server processes, and counts their effects."""
+"""Inject a scenario's faults into live server processes, and count their effects."""
 
 from __future__ import annotations
 
@@ -27,12 +27,12 @@ from raftsim.server.node_settings import NodeSettings
 from raftsim.server.storage.data_dir import WAL
 from raftsim.sim.disk import DiskModel
 
-PERFECT: Final = NetworkModel(delay=Uniform(0.0, 0.0))  # added to the link between two processes
+PERFECT: Final = NetworkModel(delay=Uniform(0.0, 0.0))  # adds nothing to the real link between two processes
 FOREVER_S: Final = 1e12  # JSON has no infinity
 
 
 class LiveFaults:
-    """Implements `Faults`. The `network` and `disks` of a scenario are faults of real servers, too."""
+    """Implements `Faults`. On live servers, a scenario's `network` and `disks` sections are also injected as faults."""
 
     def __init__(self, cluster: LocalCluster, scenario: Scenario) -> None:
         servers = scenario.cluster
@@ -42,19 +42,19 @@ class LiveFaults:
         self.cluster = cluster
         self.zone_of = dict(servers.zone_of)
         self._network = scenario.network
-        self._changes: Mapping[tuple[str, str], Mapping[str, Any]] = {}  # of links, by faults
+        self._changes: Mapping[tuple[str, str], Mapping[str, Any]] = {}  # link model changes from active faults
         self._disk = scenario.disks.model if scenario.disks.given else None
         for name in cluster.nodes:
             self._expect(name)
 
-    # links
+    # Links
 
     def set_links(self, cuts: Pairs, changes: Mapping[tuple[str, str], Mapping[str, Any]]) -> None:
         self._changes = changes
         for name, desired in self._desired.items():
             desired.cuts = {self._link(*pair) for pair in cuts if name in pair}
             desired.models = self._models(name)
-        # Isolated servers first: each learns all of its cuts in one request.
+        # Update isolated servers first, because each of them receives all of its cuts in a single request.
         self.fault_state.tell(sorted(self._desired, key=lambda name: -len(self._desired[name].cuts)), "links")
 
     def usual_link(self, src: str, dst: str) -> NetworkModel:
@@ -62,7 +62,7 @@ class LiveFaults:
         return zoned(self.zone_of, self._network.zones).get((src, dst), usual)
 
     def clog(self, pairs: Pairs, for_s: float) -> None:
-        """A link that was clogged for longer stays so."""
+        """Clog the links. This never shortens an existing clog."""
         until = time.monotonic() + min(for_s, FOREVER_S)
         for src, dst in pairs:
             clogs = self._desired[dst].clogs
@@ -76,7 +76,11 @@ class LiveFaults:
         return [sum(counts["link", *link, effect] for link in links) for effect in effects]
 
     def hold(self, kinds: Any, src: Any, dst: Any, term: Any, index: Any, limit: int | None) -> LiveHold:
-        """`src` and `dst` are names, `term` and `index` comparisons. None matches every message."""
+        """Hold back matching messages.
+
+        `src` and `dst` are server names, and `term` and `index` are comparisons. A filter that is None matches every
+        message.
+        """
         match: dict[str, Any] = {}
         if kinds is not None:
             match["kinds"] = list(kinds)
@@ -96,22 +100,23 @@ class LiveFaults:
         self.fault_state.tell(dst or self._desired, "holds")
         return held
 
-    # disks and clocks
+    # Disks and clocks
 
     def disk(self, name: str, fault: str, value: Any) -> EffectCount:
-        """`fault` is a key of the step `disk`. Raises ValueError if this disk cannot have the fault."""
+        """Inject a disk fault. `fault` is a key of the `disk` step. Raises ValueError if the disk doesn't support it.
+        """
         fallen = self.fault_state.fallen(name)
         what = ("disk", name, fault)
         if fault == "rot":
             self._rot(name, value)
-            return lambda: self.fault_state.fallen(name) > fallen  # the next start fails on the damaged log
+            return lambda: self.fault_state.fallen(name) > fallen  # the next start fails on the corrupt log
         before = self.fault_state.counts()[what]
         sync = self._disk or DiskModel()
         wish = self._desired[name].disk
         match fault:
-            case "stall":  # a disk that was stalled for longer stays so
+            case "stall":  # never shorten an existing stall
                 wish["stalled_until"] = max(time.monotonic() + min(value, FOREVER_S), wish.get("stalled_until", 0))
-            case "slow" if value == 1:  # another fault has ended, and the disk keeps the rest
+            case "slow" if value == 1:  # one fault has ended, but the disk keeps its other faults
                 wish.pop("slow", None)
                 wish.pop("sync", None)
                 wish |= self._usual_disk()
@@ -128,7 +133,7 @@ class LiveFaults:
             case _:
                 raise ValueError("only a simulated disk does that")
         self.fault_state.tell([name], "disk")
-        # Most of these faults end the server, perhaps before it can report them.
+        # Most of these faults make the server exit, possibly before it can report them.
         return lambda: (
             fault == "mend" or self.fault_state.counts()[what] > before or self.fault_state.fallen(name) > fallen
         )
@@ -139,16 +144,16 @@ class LiveFaults:
         self.fault_state.tell([name], "clock")
         return lambda: self.cluster.nodes[name].state() != DEAD and time.monotonic() > now
 
-    # servers
+    # Servers
 
     def pause(self, name: str) -> EffectCount:
-        """Any time that passes during the pause is an effect."""
+        """Pause a server. This counts as an effect as soon as any time passes."""
         since = time.monotonic()
         self.cluster.pause(name)
         return lambda: time.monotonic() > since
 
     def resume(self, name: str) -> None:
-        """Does nothing if the server is not paused any more."""
+        """Resume a server. Does nothing if it's no longer paused."""
         if self.cluster.nodes[name].state() == PAUSED:
             self.cluster.resume(name)
             self.fault_state.apply_pending(name)
@@ -158,7 +163,7 @@ class LiveFaults:
         self.cluster.stop_node(name)
 
     def wipe(self, name: str) -> EffectCount:
-        """An effect if the server had a log."""
+        """Wipe a server's disk. This counts as an effect if the server had a log."""
         lost = self.cluster.nodes[name].raft_dir.is_dir()
         self.fault_state.ends(name)
         self.cluster.wipe(name)
@@ -193,7 +198,10 @@ class LiveFaults:
         return lambda: self.fault_state.counts()["slow", name] > before
 
     def write_peers_json(self, name: str, members: Mapping[str, bool]) -> EffectCount:
-        """Raises ValueError while any server is up: it would stay in the old cluster, and there would be two."""
+        """Write a peers.json for a server.
+
+        Raises ValueError if any server is up. That server would stay in the old cluster, leaving two separate clusters.
+        """
         nodes = self.cluster.nodes
         up = [other for other, node in nodes.items() if node.state() != DEAD]
         if up:
@@ -210,14 +218,14 @@ class LiveFaults:
         return lambda: not path.exists()
 
     def _expect(self, name: str) -> None:
-        """Write the first faults of a server that is about to start, and update those of the others."""
+        """Write the initial fault file for a server that is about to start, and update the other servers' files."""
         self._desired[name] = DesiredFaults(disk=self._usual_disk())
         for other, desired in self._desired.items():
             desired.models = self._models(other)
             self.fault_state.write(other)
 
     def _models(self, name: str) -> dict[str, NetworkModel]:
-        """The models of the links from this server that differ from perfect ones, by the id of the peer."""
+        """Return the models of this server's outgoing links, keyed by peer ID. Fault-free links are omitted."""
         peers = [peer for peer in self._desired if peer != name]
         models = {peer: replace(self.usual_link(name, peer), **self._changes.get((name, peer), {})) for peer in peers}
         return {self._id(peer): model for peer, model in models.items() if model != PERFECT}
@@ -227,7 +235,7 @@ class LiveFaults:
         return {} if disk is None else {"sync": plain_delay(Uniform(disk.sync_min_s, disk.sync_max_s))}
 
     def _rot(self, name: str, offset: int) -> None:
-        """Change a bit in the oldest file of the log."""
+        """Flip a bit in the oldest log file."""
         first = min((self.cluster.nodes[name].raft_dir / WAL).iterdir(), default=None)
         if first is None or offset >= first.stat().st_size:
             raise ValueError(f"no durable byte at {offset} in the log")
@@ -245,6 +253,6 @@ class LiveFaults:
 
 
 def _plain(settings: Settings | NodeSettings) -> dict[str, float]:
-    """The settings that are numbers or booleans, by name. Scenarios set no others."""
+    """Return the numeric and boolean settings by name. Scenarios can't set any others."""
     values = {field.name: getattr(settings, field.name) for field in fields(settings)}
     return {name: value for name, value in values.items() if isinstance(value, int | float)}

@@ -1,4 +1,4 @@
-"""Holds back messages in real servers. Each message waits in the server that received it."""
+"""Hold back messages on live servers. Each message is queued in the server that received it."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from raftsim.scenario.live.fault_state import LiveFaultState
 
 
 class LiveHold:
-    """Implements `Held`. `name` identifies the hold in the servers. A server that ends loses the messages it held."""
+    """Implements `Held`. `name` identifies the hold to the servers. A server loses its held messages when it exits."""
 
     def __init__(self, name: str, fault_state: LiveFaultState) -> None:
         self.name = name
@@ -22,7 +22,7 @@ class LiveHold:
 
     @property
     def held(self) -> list[tuple[float, str, int]]:
-        """The messages that wait, the oldest first: time of arrival, server, and number of the message there."""
+        """The held messages, oldest first, as (arrival time, server, message number on that server)."""
         said = self._fault_state.held(self.name)
         return sorted((since, server, number) for server, report in said.items() for number, since in report["held"])
 
@@ -48,7 +48,7 @@ class LiveHold:
         return len(chosen)
 
     def _end(self) -> None:
-        """Let the servers hold no more messages."""
+        """End the hold on all servers."""
         self._caught = self.caught
         self.over = True
         for desired in self._fault_state.desired.values():

@@ -1,4 +1,4 @@
-"""Runs scenarios on real server processes, on free ports of 127.0.0.1 and in a temporary directory."""
+"""Run scenarios on live server processes, using free ports on 127.0.0.1 and a temporary directory."""
 
 from __future__ import annotations
 
@@ -35,14 +35,15 @@ from raftsim.server.status_types import ServerStatus
 from raftsim.sim.sample_requests import Samples
 
 POLL_S = 0.02
-PRODUCT_POLL_S = 0.1  # a status costs the products some milliseconds
+PRODUCT_POLL_S = 0.1  # products take several milliseconds to report their status
 
 
 @contextmanager
 def live_target(scenario: Scenario, seed: int, slack: float) -> Iterator[LiveTarget]:
-    """A cluster for the scenario. The end of the block, also by an exception, ends all processes and removes all files.
+    """Start a cluster for the scenario.
 
-    Raises TargetError, also for failures of the cluster inside the block.
+    Leaving the block kills all processes and removes all files, even after an exception. Raises TargetError if the
+    cluster fails, either on startup or inside the block.
     """
     with (
         TemporaryDirectory(prefix="raftsim-run-", ignore_cleanup_errors=True) as directory,
@@ -64,9 +65,9 @@ def live_target(scenario: Scenario, seed: int, slack: float) -> Iterator[LiveTar
 
 
 class LiveTarget:
-    """Implements `Target` for a cluster that has been started."""
+    """Implements `Target` for a cluster that is already running."""
 
-    invariants = ()  # no checker sees all events of real servers
+    invariants = ()  # no checker sees every event on live servers
 
     def __init__(self, cluster: LocalCluster, faults: LiveFaults, seed: int, slack: float) -> None:
         program = cluster.plan.spec.program
@@ -81,13 +82,13 @@ class LiveTarget:
         self._requests = ThreadPoolExecutor(MAX_CLIENTS + 1)
         self._polls = ThreadPoolExecutor(MAX_SERVERS)
         self._statuses: dict[str, ServerStatus | None] = {}
-        self._polled = 0.0  # the time of the last status requests
+        self._polled = 0.0  # when the statuses were last polled
         self._started = time.monotonic()
         self._live_clients = LiveClients(cluster, self.now, self)
         self._poll()
 
     def close(self) -> None:
-        """End the servers and all running requests at once."""
+        """Kill the servers and cancel all in-flight requests immediately."""
         self._cluster.kill_all()
         self._live_clients.close()
         for pool in (self._requests, self._polls):
@@ -110,7 +111,7 @@ class LiveTarget:
         return time.monotonic() - self._started
 
     def statuses(self) -> Mapping[str, ServerStatus | None]:
-        if time.monotonic() - self._polled > self._poll_s:  # a longer call may have changed every status
+        if time.monotonic() - self._polled > self._poll_s:  # any status may have changed during a long call
             self._poll()
         statuses = {name: self._statuses.get(name) for name in self.names}
         if not self._cluster.plan.spec.program:
@@ -142,13 +143,13 @@ class LiveTarget:
         except ClusterError:
             if self.is_up(name):
                 raise
-            # The server found a problem on its disk and refuses to start; a scenario may expect that.
+            # The server found a problem on its disk and refused to start, which the scenario may expect.
 
     def lost(self) -> None:
         return None
 
     def caption(self, kind: str, text: str) -> None:
-        """Real servers have no trace."""
+        """Do nothing, because live servers have no trace."""
 
     def submit(self, name: str, request: Ask) -> LiveTicket:
         return self._live_clients.ask(name, request_of(request, time.time_ns(), self.samples))
@@ -169,7 +170,7 @@ class LiveTarget:
         return self.faults.zone_of.get(name)
 
     def messages(self) -> int:
-        """The number of Raft messages that have arrived so far."""
+        """Return the number of Raft messages received so far."""
         return self.faults.fault_state.counts()[("messages",)]
 
     def digest(self) -> str | None:
@@ -179,9 +180,9 @@ class LiveTarget:
         return None
 
     def _poll(self) -> None:
-        """Read the status of all servers in parallel.
+        """Poll the status of all servers in parallel.
 
-        After a new leader they are read again: its followers may have answered before they heard of it.
+        If there's a new leader, poll again, because its followers may have responded before they heard from it.
         """
         for _ in range(2):
             before = _ready_leaders(self._statuses)
@@ -194,7 +195,7 @@ class LiveTarget:
 
     def _status(self, name: str) -> ServerStatus | None:
         if self._cluster.nodes[name].state() != RUNNING:
-            return None  # a paused server would not respond
+            return None  # a paused server wouldn't respond
         if isinstance(node := self._cluster.nodes[name], ProductNode):
             # A product's status has only the keys that scenarios read.
             return cast("ServerStatus | None", node.status(self._cluster.credentials, STATUS_TIMEOUT_S))
@@ -204,7 +205,7 @@ class LiveTarget:
 
 
 class LiveCall:
-    """A request to the operator API that runs in a thread."""
+    """An operator API request that runs in a background thread."""
 
     def __init__(self, future: Future[Reply]) -> None:
         self._future = future
@@ -215,7 +216,10 @@ class LiveCall:
 
 
 def spec_of(scenario: Scenario) -> ClusterSpec:
-    """The local cluster for a scenario, on free ports. The servers read all other settings from their fault files."""
+    """Return the spec of a local cluster for the scenario, using free ports.
+
+    The servers read all other settings from their fault files.
+    """
     cluster = scenario.cluster
     settings = cluster.settings
     machine = {MACHINE: absolute(scenario.machine.name)} if isinstance(scenario.machine, NamedMachine) else {}
@@ -239,8 +243,11 @@ def spec_of(scenario: Scenario) -> ClusterSpec:
 
 @contextmanager
 def removed_after_kill(directory: str) -> Iterator[None]:
-    """If this process is killed in the block, another one removes the directory a second after the servers end."""
-    script = (  # the name is free for another cluster at once
+    """Make sure that the directory is removed even if this process is killed inside the block.
+
+    A helper process removes it one second after the servers exit.
+    """
+    script = (  # renaming first frees the name for another cluster immediately
         "import os, shutil, sys, time; sys.stdin.read(); gone = f'{sys.argv[1]}~{os.getpid()}';"
         " os.rename(sys.argv[1], gone); time.sleep(1); shutil.rmtree(gone, True)"
     )
@@ -253,7 +260,10 @@ def removed_after_kill(directory: str) -> Iterator[None]:
 
 
 def _with_followers(statuses: Mapping[str, ServerStatus | None], cuts: Pairs) -> dict[str, ServerStatus | None]:
-    """A leader of a product does not tell the progress of its followers, so their own accounts stand for it."""
+    """Fill in each leader's `followers` from the followers' own statuses.
+
+    A product's leader doesn't report its followers' progress.
+    """
 
     def followers_of(leader: str) -> list[dict[str, object]]:
         followers: list[dict[str, object]] = []

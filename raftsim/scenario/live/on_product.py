@@ -1,4 +1,4 @@
-"""Fits a scenario to a product's real servers, and lists the parts of the scenario that they can't run."""
+"""Adapt a scenario to a product's real servers, and list the parts of the scenario that they can't run."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ from raftsim.scenario.steps.final_checks import ExactlyOnce, Undisturbed
 from raftsim.scenario.steps.operator_actions import Change, Join, Operator
 from raftsim.scenario.steps.run_phases import Repeat
 
-# Steps that reach into a server, or need to read its messages.
+# Steps that need access to a server's internals or its messages.
 _INSIDE: Final = ("hold", "deliver", "drop", "duplicate", "disk", "clock", "slow", "save", "restore")
 _NOT_ON_TCP: Final = ("loss", "duplicate")
 _OWN_TERM: Final = "term without role: leader"
 _FOLLOWER: Final = "role: follower without pre-vote"
-# A product can do these, unless its adapter `lacks` them.
+# A product supports these unless its adapter lists them in `lacks`.
 _OPTIONAL: Final = {
     "transfer",
     "readdress",
@@ -39,13 +39,16 @@ _OPTIONAL: Final = {
 
 
 def product_of(program: str) -> Product:
-    """The facts of this program's release. Raises ClusterError."""
+    """Return the product facts for this program's version. Raises ClusterError."""
     adapter = adapter_of(program)
     return PRODUCTS[adapter.product].at(adapter.version(program))
 
 
 def on_product(scenario: Scenario, program: str) -> Scenario:
-    """The scenario for this program, "" for raftsim's own servers. Its steps no longer imitate a product."""
+    """Return the scenario adapted to run on `program`, or unchanged if `program` is "" (raftsim's own servers).
+
+    The adapted scenario's steps don't emulate a product.
+    """
     if not program:
         return scenario
     real, imitated = product_of(program), scenario.cluster.product
@@ -55,7 +58,7 @@ def on_product(scenario: Scenario, program: str) -> Scenario:
 
 
 def as_simulated(scenario: Scenario) -> Scenario:
-    """The scenario for simulated servers with the timeouts and the habits that its product has."""
+    """Return the scenario adapted to simulated servers that have its product's timeouts and behavior."""
     if not scenario.on:
         return scenario
     cluster, product = scenario.cluster, product_of(scenario.on)
@@ -67,12 +70,12 @@ def as_simulated(scenario: Scenario) -> Scenario:
 
 
 def slack_of(program: str) -> float:
-    """The factor for the limits of waits, which scenarios choose for raftsim's own servers."""
+    """Return the factor to scale wait timeouts by, since scenarios set them with raftsim's own servers in mind."""
     return adapter_of(program).slack if program else 1.0
 
 
 def settings_on(scenario: Scenario) -> str:
-    """The election timeouts that the product gets, and the settings of the scenario that it does not get."""
+    """Describe the election timeouts that the product will use, and the scenario settings that it ignores."""
     adapter, settings = adapter_of(scenario.on), scenario.cluster.settings
     least_s = adapter.election_s(settings.election_timeout_min_s)
     ignored = [key for key in scenario.cluster.settings_given if key != "autopilot"]
@@ -93,7 +96,7 @@ def pre_vote_on(scenario: Scenario) -> bool:
 
 
 def impossible(scenario: Scenario) -> list[str]:
-    """The keys of a scenario that its product does not support, beside those of `only_simulated`."""
+    """Return the scenario keys that the product doesn't support, apart from those that `only_simulated` reports."""
     if not scenario.on:
         return []
     adapter = adapter_of(scenario.on)
@@ -120,13 +123,13 @@ def impossible(scenario: Scenario) -> list[str]:
     lacks = set(adapter.lacks)
     if not product_of(scenario.on).commands["transfer"]:
         lacks.add("transfer")
-    if "role: candidate" in lacks and not pre_vote_on(scenario):  # a candidate would count as a follower
+    if "role: candidate" in lacks and not pre_vote_on(scenario):  # a candidate would look like a follower
         lacks.add(_FOLLOWER)
     return [key for key in dict.fromkeys(keys) if key in lacks or key not in _OPTIONAL]
 
 
 def refusal(scenario: Scenario) -> str:
-    """The sentence on the keys that are `impossible`, "" without any."""
+    """Return an error message that lists the keys the product doesn't support, or "" if there are none."""
     keys = impossible(scenario)
     return f"{', '.join(keys)} cannot be done on {product_of(scenario.on).name}" if keys else ""
 
@@ -165,7 +168,7 @@ def _of_conditions(conditions: Iterable[Condition], paths: tuple[str, ...]) -> I
             match part:
                 case Answered():
                     yield from _of_action(part.request, paths)
-                case ExactlyOnce():  # its checker compares the indexes of writes, which no product tells
+                case ExactlyOnce():  # this checker compares write indexes, which no product reports
                     yield "exactly_once"
                 case Role() if FOLLOWER in part.roles:
                     yield _FOLLOWER

@@ -1,1 +1,1 @@
-"""Runs scenarios on simulated servers."""
+"""Run scenarios on simulated servers."""

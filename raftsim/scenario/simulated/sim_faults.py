@@ -1,4 +1,4 @@
-"""Injects a scenario's faults into a simulated cluster, and counts their effects."""
+"""Inject a scenario's faults into a simulated cluster, and count their effects."""
 
 from __future__ import annotations
 
@@ -19,7 +19,10 @@ from raftsim.sim.world import World
 
 
 class SimFaults:
-    """Implements `Faults`. `zone_of`: the zones of the servers. `zones`: the models of links between two zones."""
+    """Implements `Faults`.
+
+    `zone_of` maps each server to its zone. `zones` maps each pair of zones to the model for the links between them.
+    """
 
     def __init__(self, world: World, zone_of: Mapping[str, str], zones: Mapping[tuple[str, str], NetworkModel]) -> None:
         self._world = world
@@ -49,7 +52,7 @@ class SimFaults:
         return self._world.network.usual.get(self._link(src, dst), self._world.network.model)
 
     def clog(self, pairs: Pairs, for_s: float) -> None:
-        """A link that was clogged for longer stays so."""
+        """Clog the links. This never shortens an existing clog."""
         clogs = self._world.network.clogs
         now = self._world.now
         for src, dst in sorted(pairs):
@@ -61,12 +64,12 @@ class SimFaults:
         return [sum(felt[link, effect] for link in links) for effect in effects]
 
     def disk(self, name: str, fault: str, value: Any) -> EffectCount:
-        """`fault` is a key of the step `disk`. Raises ValueError if the disk has no such byte."""
+        """Inject a disk fault. `fault` is a key of the `disk` step. Raises ValueError if the offset is out of range."""
         disk = self._world.disk(name)
         host = self._world.hosts[name]
         if fault == "rot":
             disk.rot_log(value)
-            life = host.life, host.halted  # the next start reads the damaged log
+            life = host.life, host.halted  # the next start reads the corrupt log
             return lambda: (host.life, host.halted) != life
         before = disk.felt(fault)
         act = getattr(disk, fault)
@@ -83,8 +86,8 @@ class SimFaults:
         return lambda: host.node is not None and self._world.now > since
 
     def wipe(self, name: str) -> EffectCount:
-        """An effect if the disk had more than the initial state of every server."""
-        lost = True  # a damaged disk
+        """Wipe a server's disk. This counts as an effect if the disk held more than a server's initial state."""
+        lost = True  # stays True if the disk is corrupt
         with suppress(StorageError):
             held = self._world.hosts[name].disk.restored()
             lost = held.hard.term > 0 or held.snapshot is not None or len(held.entries) > 1
@@ -92,12 +95,12 @@ class SimFaults:
         return lambda: lost
 
     def pause(self, name: str) -> EffectCount:
-        """Every input that waits is an effect."""
+        """Pause a server. Each input that queues up counts as an effect."""
         self._world.pause(name)
         return lambda: len(self._world.hosts[name].waiting)
 
     def resume(self, name: str) -> None:
-        """Does nothing if the server is not paused any more."""
+        """Resume a server. Does nothing if it's no longer paused."""
         if self._world.hosts[name].paused:
             self._world.resume(name)
 

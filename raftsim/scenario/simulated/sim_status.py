@@ -1,6 +1,6 @@
 """The lazily computed status of a simulated server.
 
-A full status costs as much as five events, and conditions read only a few of its keys.
+Computing a full status costs as much as five events, and conditions read only a few of its keys.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ def lazy_status(node: Node) -> ServerStatus:
 
 
 class PresentStatus(Mapping[str, Any]):
-    """Computes a key when it is read, so it is never out of date. `items` is the whole status of this moment."""
+    """A status that computes each key when it's read, so it's never stale. `items` returns the full current status."""
 
     def __init__(self, node: Node) -> None:
         self._node = node

@@ -1,1 +1,1 @@
-"""Carries out the steps of a scenario: the context of a run, an action for each step, final checks, and the report."""
+"""Scenario execution: the run context, an action for each step, the final checks, and the report."""

@@ -1,4 +1,4 @@
-"""Injects random background faults and clock drift until the step `calm`. Each random fault ends automatically."""
+"""Inject random background faults and clock drift until the `calm` step. Each random fault ends automatically."""
 
 from __future__ import annotations
 
@@ -10,17 +10,17 @@ from raftsim.scenario.model.partition_shapes import SHAPES, around
 from raftsim.scenario.model.scenario_model import Background, Chance, ClockDrift
 from raftsim.scenario.steps.run_context import RunContext
 
-USUAL_SYNC_S: Final = 0.0003  # the duration of a sync that the fault `slow` of a disk multiplies
+USUAL_SYNC_S: Final = 0.0003  # the baseline sync time, which a `slow` disk fault multiplies
 
 
 class BackgroundFaults:
     def __init__(self, context: RunContext, background: Background) -> None:
-        self._felt = 0  # faults that have ended and had an effect
+        self._felt = 0  # number of finished faults that took effect
         self._context = context
         self._background = background
         self._rng = context.random_for("background")
-        self._hit: dict[str, float] = {}  # server -> the time until which it has no other fault
-        self._present: list[Fault] = []  # until the drawn end of each, though a step may have repaired it before
+        self._hit: dict[str, float] = {}  # server -> the time until which it's exempt from new faults
+        self._present: list[Fault] = []  # A fault stays here until its scheduled end, even if a step clears it earlier.
         menu = background.menu
         if not background.all_of_them:
             menu = tuple(self._rng.sample(menu, self._rng.randint(1, len(menu))))
@@ -29,17 +29,17 @@ class BackgroundFaults:
         self._later()
 
     def seen(self) -> int:
-        """The number of faults that had an effect, including the present ones."""
+        """Return the number of faults that took effect, including the active ones."""
         return self._felt + sum(bool(fault.felt()) for fault in self._present if fault.report is not None)
 
     @property
     def _out(self) -> set[str]:
-        """The servers that this background has crashed, paused or isolated."""
+        """The servers that are crashed, paused, or isolated by a background fault."""
         return {fault.server for fault in self._present if fault.server and fault.kind != "disk"}
 
     @property
     def _troubled(self) -> bool:
-        """Whether this background has changed the network, which it does in one way at a time."""
+        """Whether a background network fault is active. Only one can be active at a time."""
         return any(fault.kind == "links" for fault in self._present)
 
     def _count(self, _text: str, felt: int, _unfelt: str) -> None:
@@ -51,7 +51,7 @@ class BackgroundFaults:
         context.timed_actions.at(context.target.now() + self._background.every.draw(self._rng), self._strike)
 
     def _strike(self) -> None:
-        """Cause one fault now, if the rules allow it, and schedule its end."""
+        """Inject one fault if the constraints allow it, and schedule its end."""
         self._later()
         chance = self._rng.choice(self._menu)
         lasts_s = max(self._background.min_down_s, chance.lasts.draw(self._rng))
@@ -72,7 +72,7 @@ class BackgroundFaults:
         context.timed_actions.at(context.target.now() + lasts_s, over)
 
     def _victim(self, chance: Chance) -> str | None:
-        """A server that may have a fault now."""
+        """Return a server that is eligible for a fault, or None."""
         context = self._context
         now = self._context.target.now()
         victims = [name for name in chance.server.find(context.view()) if self._hit.get(name, 0.0) <= now]
@@ -84,7 +84,7 @@ class BackgroundFaults:
         return name
 
     def _may_miss(self, name: str) -> bool:
-        """Whether a majority of the members remains in service without this one."""
+        """Return whether a majority of the members would stay in service without this server."""
         view = self._context.view()
         leader = view.leader()
         members = set(view.members(leader)) if leader is not None else set()
@@ -92,7 +92,7 @@ class BackgroundFaults:
         return len(well) > len(members) // 2
 
     def _cause(self, chance: Chance) -> Fault | None:
-        """Cause this fault, if the rules allow it now."""
+        """Inject the fault and return it, or return None if the constraints don't allow it."""
         context = self._context
         background = self._background
         kind = chance.kind
@@ -134,7 +134,7 @@ class BackgroundFaults:
                 slowness = max(2, round(sync_s / USUAL_SYNC_S))
                 felt = faults.disk(servers[0], "slow", slowness)
                 fault = Fault("disk", servers[0], f"{servers[0]}, {sync_s * 1000:.0f} ms a sync", felt, level=slowness)
-            case _:  # lose or duplicate more messages
+            case _:  # extra message loss or duplication
                 links = set(permutations(names, 2))
                 changes = {kind: chance.value}
                 fault = Fault("links", text=f"{chance.value:.0%}", links=links, changes=changes)
@@ -142,7 +142,7 @@ class BackgroundFaults:
 
 
 def wander(context: RunContext, clock: ClockDrift) -> None:
-    """Let a clock run fast until it is wrong by `max_error_s`, then slow, and so on."""
+    """Run a clock fast until it's off by `max_error_s`, then run it slow, and keep alternating."""
     table = context.fault_table
     name = clock.server
     before = [fault for fault in table.of("clock", name) if not fault.text]
@@ -151,6 +151,6 @@ def wander(context: RunContext, clock: ClockDrift) -> None:
     context.target.faults.clock(name, table.clock_rate(name), 0.0)
     if clock.drift and clock.max_error_s is not None:
         turned = ClockDrift(name, -clock.drift, clock.max_error_s)
-        # From one limit to the other; the first time only from the middle.
+        # Each swing goes from one limit to the other, except the first, which starts in the middle.
         way_s = clock.max_error_s * (2 if before else 1)
         context.timed_actions.at(context.target.now() + way_s / abs(clock.drift), lambda: wander(context, turned))

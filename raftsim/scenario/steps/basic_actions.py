@@ -1,4 +1,4 @@
-"""The steps that wait, check, write, read, and start, end and isolate servers. `take` carries each of them out."""
+"""Basic steps: wait, check, write, read, and crash, restart, or isolate servers. Each step's `take` method runs it."""
 
 from __future__ import annotations
 
@@ -39,7 +39,8 @@ class Until:
         context.report.expectations += 1
         named = ""
         if self.bind is not None:
-            # Not simply the highest term: the condition may exclude servers that still claim to lead.
+            # This isn't always the leader with the highest term, because the condition may exclude servers that still
+            # claim leadership.
             leader = self.condition.leader(context.view())
             named = f": {leader}" + context.bind(self.bind, (leader,))
         context.say(f"until {self.condition.text}  ok{named}", verb="until")
@@ -83,7 +84,10 @@ class Check:
 
 
 async def expect(context: RunContext, conditions: tuple[Condition, ...], word: str) -> None:
-    """Raises Ended for the first condition that does not hold now. `word`: `check` or `expect`, for messages."""
+    """Check the conditions in order, and raise Ended at the first one that doesn't hold.
+
+    `keyword` is `check` or `expect`, and is used in messages.
+    """
     for condition in conditions:
         context.report.line = condition.line
         if not condition.holds(context.view()):
@@ -112,8 +116,8 @@ class Crash(ServerStep):
 class Restart:
     server: Selector
     within_s: float
-    starts: bool  # False: the server must refuse to start, or end soon, because of its disk
-    peer_protocol: int | None  # the version that it speaks from now on; None: as before
+    starts: bool  # if False, the server must fail to start or exit soon after, because of its disk
+    peer_protocol: int | None  # the version to use from this start on, or None to keep the current one
 
     async def take(self, context: RunContext) -> None:
         servers = context.find(self.server, of=lambda name: not context.target.is_up(name), wish=" that is down")
@@ -144,7 +148,7 @@ class Restart:
 
 
 async def _add_again(context: RunContext, name: str, within_s: float) -> None:
-    """Add a removed server that runs again, without a vote, as a leader does when the gossip finds it."""
+    """Re-add a removed server as a non-voter after it restarts, as a leader does when gossip rediscovers it."""
     id = context.target.ids[name]
     leader = context.view().leader()
     if leader is not None and context.view().membership(id) == REMOVE:
@@ -175,14 +179,15 @@ class Heal:
 @dataclass(frozen=True, slots=True)
 class Pick(ServerStep):
     async def take_for(self, context: RunContext, name: str) -> None:
-        """Nothing: the step only gives the servers a name."""
+        """Do nothing. This step only binds a name to the servers."""
 
 
 @dataclass(frozen=True, slots=True)
 class Caption:
-    """A text of a lecture. `kind`: `say` for the audience, `ask` for a question to it, `note` for the lecturer.
+    """A lecture caption.
 
-    `{chief}` in the text stands for the servers that were bound to this name.
+    `kind` is `say` for a statement to the audience, `ask` for a question, or `note` for a speaker note. A placeholder
+    such as `{chief}` in the text is replaced with the servers bound to that name.
     """
 
     kind: str
@@ -197,7 +202,7 @@ class Caption:
 
 
 def _sender(context: RunContext, via: Selector) -> Callable[[Ask], Ticket | None]:
-    """Sends requests to the server that `via` selects at that time."""
+    """Return a function that sends each request to whichever server `via` selects at that time."""
 
     def send(request: Ask) -> Ticket | None:
         servers = via.find(context.view())
@@ -208,18 +213,18 @@ def _sender(context: RunContext, via: Selector) -> Callable[[Ask], Ticket | None
 
 @dataclass(frozen=True, slots=True)
 class Put:
-    """`count` writes to `keys` keys by `clients` clients; each key has one writer, so its last value is known.
+    """Send `count` writes to `keys` keys from `clients` clients.
 
-    `only`: the single write of a step that names its variable.
+    Each key has a single writer, so its last value is known. If the step specifies a variable, `only` is its one write.
     """
 
     count: int
     keys: int
     clients: int
     via: Selector
-    wait: bool  # False: the next steps begin while clients still write
+    wait: bool  # if False, later steps start while the clients are still writing
     within_s: float
-    acked: Comparison  # the required number of acknowledged writes, only with `wait`
+    acked: Comparison  # the required number of acknowledged writes, checked only with `wait`
     only: WriteVariable | None = None
 
     async def take(self, context: RunContext) -> None:
@@ -229,7 +234,7 @@ class Put:
         context.batches.append(batch)
         if not self.wait:
             if self.only:
-                batch.pump()  # a caption may follow, before time passes
+                batch.pump()  # send the write now, because a caption may follow before any time passes
             context.say(f"put {self._what} by {self.clients} clients, in the background", verb="put")
             return
         if not await context.wait(lambda _: batch.done, self.within_s):
@@ -248,9 +253,10 @@ class Put:
 
 @dataclass(frozen=True, slots=True)
 class Get:
-    """`count` linearizable reads, one every `every_s`, without waiting for earlier ones.
+    """Send `count` linearizable reads, one every `every_s` seconds, without waiting for earlier reads.
 
-    `path`: the variable; by default one that the first `put` writes. `value`: the value that it must have.
+    `path` is the variable to read. It defaults to a variable that the first `put` writes. `value` is the expected
+    value.
     """
 
     count: int
@@ -285,7 +291,7 @@ class Get:
 
 @dataclass(frozen=True, slots=True)
 class ControlClients:
-    """Start or stop groups of clients."""
+    """Start or stop client groups."""
 
     clients: tuple[str, ...]
     works: bool
@@ -302,10 +308,10 @@ class ControlClients:
 
 @dataclass(frozen=True, slots=True)
 class EndFaults:
-    """End the background, repair all links, disks and clocks, and start or resume all servers."""
+    """Stop the background faults, clear all link, disk, and clock faults, and start or resume all servers."""
 
     async def take(self, context: RunContext) -> None:
-        """End the background faults and repair everything, also what steps have broken."""
+        """Clear all faults, including those that steps injected."""
         context.timed_actions.clear()
         table = context.fault_table
         target = context.target
@@ -313,7 +319,7 @@ class EndFaults:
             table.end(sorted(table.of(kind), key=lambda fault: fault.server))
         down = [name for name in target.names if not target.is_up(name)]
         table.forget(table.of("down"))
-        for name in down:  # some may have stopped by themselves
+        for name in down:  # some of these may have exited on their own
             target.restart(name)
         started = f": started {', '.join(down)}" if down else ""
         context.say(f"calm{started}", verb="calm")

@@ -1,4 +1,4 @@
-"""Runs steps, which are coroutines, without an event loop.
+"""Run steps, which are coroutines, without an event loop.
 
 A waiting step is suspended if the target has other work to do, such as handling user requests.
 """
@@ -14,12 +14,12 @@ T = TypeVar("T")
 
 @coroutine
 def suspend(meanwhile: Callable[[], None]) -> Generator[Callable[[], None], None, None]:
-    """Suspend the steps. A caller that waits for their end calls `meanwhile` before they go on."""
+    """Suspend the running steps. A caller that blocks until they finish calls `on_suspend` before resuming them."""
     yield meanwhile
 
 
 def run_until_complete(steps: Coroutine[Callable[[], None], None, T]) -> T:
-    """Run steps to their end, and return their result."""
+    """Run the steps to completion and return their result."""
     while True:
         try:
             meanwhile = steps.send(None)

@@ -1,4 +1,4 @@
-"""The final checks that `check` and `expect` may demand: they send requests, or check the histories of clients."""
+"""The final checks available to `check` and `expect`. They send requests or verify client histories."""
 
 from __future__ import annotations
 
@@ -16,17 +16,17 @@ from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, Ended, RunConte
 from raftsim.scenario.steps.run_report import DURABILITY, INVALID, LIVENESS, UNDECIDED
 from raftsim.server.requests import OK, Outcome
 
-IDLE_S: Final = 20.0  # limit for the last operations of clients to end
+IDLE_S: Final = 20.0  # how long to wait for the clients' last operations to finish
 NOT_LIVE: Final = "is checked in virtual time only for an own state machine"
-AGAIN_S: Final = 0.05  # between two tries of a request
+AGAIN_S: Final = 0.05  # delay between retries of a request
 FRESH: Final = "scenario/fresh"
 
 
 @dataclass(frozen=True, slots=True)
 class Durable:
-    """Every acknowledged write can be read from any server, unless a later write has replaced it.
+    """Check that every acknowledged write can be read from any server, unless a later write replaced it.
 
-    `on`: only writes that this server knew to be committed when it last went down.
+    If `on` is set, check only the writes that this server knew were committed when it last went down.
     """
 
     on: Selector | None = None
@@ -55,9 +55,12 @@ class Durable:
 
 
 async def _durable_commands(context: RunContext) -> None:
-    """The same for an own machine, whose values cannot be read back: the leader must have applied the commands."""
+    """Check durability for a custom state machine.
+
+    Its values can't be read back, so this verifies that the leader applied every acknowledged command.
+    """
     await _rested_histories(context)
-    await _ask(context, WriteVariable(FRESH, ""))  # the leader has applied everything before it
+    await _ask(context, WriteVariable(FRESH, ""))  # once this succeeds, the leader has applied all earlier entries
     lost = context.target.lost()
     if lost is None:
         raise Ended(UNDECIDED, f"'acked: present' {NOT_LIVE}", DURABILITY)
@@ -68,9 +71,9 @@ async def _durable_commands(context: RunContext) -> None:
 
 @dataclass(frozen=True, slots=True)
 class Linearizable:
-    """The operations of all clients form a linearizable history.
+    """Check that the operations of all clients form a linearizable history.
 
-    `since`: operations before this step are not checked, but their effects may be seen.
+    If `since` is set, operations before that step aren't checked, but their effects may be visible.
     """
 
     since: str | None = None
@@ -81,7 +84,7 @@ class Linearizable:
             _compared(context, len(histories[-1]))
             return
         past = context.server_groups.history
-        recovered = tuple(past.recoveries)  # writes that these servers did not know to be committed may be lost
+        recovered = tuple(past.recoveries)  # these servers may have lost writes that they didn't know were committed
         known_index = context.committed_by(recovered) if recovered else inf
         for history in histories:
             if self.since is not None:
@@ -95,18 +98,22 @@ class Linearizable:
 
 
 def _compared(context: RunContext, operations: int) -> None:
-    """The simulator has compared every answer of an own machine with that of a machine that never restarts."""
+    """Record the linearizability result for a custom state machine.
+
+    The simulator has already compared each of its responses with the response of a reference machine that never
+    restarts.
+    """
     if context.target.lost() is not None:
         context.report.judgement = Judgement(OK, operations, {"comparison": 1})
     elif context.report.line:
         raise Ended(UNDECIDED, f"'linearizable' {NOT_LIVE}", LINEARIZABILITY)
-    else:  # every scenario with clients demands it
+    else:  # This is the implicit check that every scenario with clients gets.
         context.say("the answers of the state machine are checked in virtual time only")
 
 
 @dataclass(frozen=True, slots=True)
 class ExactlyOnce:
-    """No operation was applied twice."""
+    """Check that no operation was applied twice."""
 
     async def take(self, context: RunContext) -> None:
         if context.target.samples is not None:
@@ -120,7 +127,7 @@ class ExactlyOnce:
 
 @dataclass(frozen=True, slots=True)
 class FreshWrite:
-    """The cluster acknowledges a new write within the default limit."""
+    """Check that the cluster acknowledges a new write within the default timeout."""
 
     async def take(self, context: RunContext) -> None:
         await _ask(context, WriteVariable(FRESH, f"{context.target.now():.6f}"))
@@ -128,7 +135,7 @@ class FreshWrite:
 
 @dataclass(frozen=True, slots=True)
 class FreshRead:
-    """The cluster answers a linearizable read within the default limit."""
+    """Check that the cluster serves a linearizable read within the default timeout."""
 
     async def take(self, context: RunContext) -> None:
         await _ask(context, ReadVariable(FRESH))
@@ -136,7 +143,10 @@ class FreshRead:
 
 @dataclass(frozen=True, slots=True)
 class Undisturbed:
-    """The server causes no election for `for_s`: no new term begins, and its own term is not higher."""
+    """Check that a server doesn't trigger an election for `for_s` seconds.
+
+    No server, including this one, may have a higher term than the leader had at the start.
+    """
 
     server: Selector
     for_s: float
@@ -157,7 +167,7 @@ class Undisturbed:
 
 @dataclass(frozen=True, slots=True)
 class Watched:
-    """Checkers watch this invariant of Raft during the whole run; a violation ends the run at once."""
+    """Verify that a Raft invariant is checked throughout the run. A violation ends the run immediately."""
 
     invariant: str
 
@@ -168,7 +178,7 @@ class Watched:
 
 @dataclass(frozen=True, slots=True)
 class Consumed:
-    """A start has used every peers.json, so that none is left for the next start."""
+    """Check that every peers.json was used at startup, so that none is left over for the next start."""
 
     async def take(self, context: RunContext) -> None:
         waiting = [name for name, taken in context.server_groups.history.recoveries.items() if not taken()]
@@ -177,7 +187,7 @@ class Consumed:
 
 
 def _histories(context: RunContext) -> list[list[Operation]]:
-    """The operations of all groups in each of the `periods`. Raises Ended if there never was one."""
+    """Return the operations of all client groups, split into `periods`. Raises Ended if there are no operations."""
     client_results = context.server_groups.history.client_results.values()
     operations = sorted(
         (operation for results in client_results for operation in results.history()),
@@ -189,7 +199,7 @@ def _histories(context: RunContext) -> list[list[Operation]]:
 
 
 async def _rested_histories(context: RunContext) -> list[list[Operation]]:
-    """The same after the clients have stopped and every operation has ended."""
+    """Stop the clients, wait for their operations to finish, and return the same as `_histories`."""
     client_results = context.server_groups.history.client_results.values()
     if not client_results:
         return [[]]
@@ -212,9 +222,9 @@ async def _end_batches(context: RunContext) -> None:
 
 
 async def _ask(context: RunContext, request: WriteVariable | ReadVariable) -> Outcome:
-    """Send a request to servers in service until one has done it.
+    """Send a request to the servers in service, retrying until it succeeds.
 
-    Raises Ended when none has in time.
+    Raises Ended if it doesn't succeed in time.
     """
     deadline = context.target.now() + DEFAULT_WITHIN_S * context.target.slack
     reason = "no server is in service"
@@ -235,6 +245,6 @@ async def _ask(context: RunContext, request: WriteVariable | ReadVariable) -> Ou
 
 
 async def _read(context: RunContext, path: str) -> str | None:
-    """The value of a variable by a linearizable read, None if there is none."""
+    """Return a variable's value from a linearizable read, or None if it doesn't exist."""
     variable = (await _ask(context, ReadVariable(path))).value["variable"]
     return None if variable is None else str(variable["Items"][ITEM])

@@ -1,4 +1,4 @@
-"""Brings a new cluster into the state that `cluster` describes: non-voters, the leader, and servers that are down."""
+"""Put a new cluster into the state that `cluster` describes: its non-voters, its leader, and its down servers."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from raftsim.scenario.steps.operator_actions import Change, RetryPolicy, Transfe
 from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, RunContext
 from raftsim.scenario.steps.run_report import LIVENESS
 
-ELECTIONS: Final = 10  # the first leader is elected within so many of the longest election timeouts
+ELECTIONS: Final = 10  # how long to wait for the first leader, in multiples of the maximum election timeout
 
 
 async def give_roles(context: RunContext, cluster: Cluster) -> None:
-    """Does nothing for a cluster in which all servers are voters and up, and any of them may lead."""
+    """Assign the initial roles. Does nothing if all servers are voters, all are up, and no leader is specified."""
     if not (cluster.non_voters or cluster.leader or cluster.down):
         return
     within_s = max(DEFAULT_WITHIN_S, ELECTIONS * cluster.settings.election_timeout_max_s)

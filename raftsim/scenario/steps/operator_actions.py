@@ -1,4 +1,4 @@
-"""Carries out the steps of operators, as requests to the operator API of a server."""
+"""Operator steps, which send requests to a server's operator API."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ from raftsim.scenario.steps.run_context import Ended, RunContext, SavedState
 from raftsim.scenario.steps.run_report import INVALID, LIVENESS
 from raftsim.server.requests import OK, REFUSED
 
-AGAIN_S: Final = 0.5  # between two tries with `retry`
-AUTOPILOT_S: Final = 15.0  # an autopilot gives a vote to a server that has been healthy for 10 s
+AGAIN_S: Final = 0.5  # delay between attempts when `retry` is set
+AUTOPILOT_S: Final = 15.0  # autopilot promotes a server after it has been healthy for 10 s
 
 
 @dataclass(frozen=True, slots=True)
 class RetryPolicy:
-    """The server to ask, the limit `within_s` for one response, and for how long a refused request is repeated."""
+    """Which server to send a request to, how long to wait for each response, and how long to retry if it's rejected."""
 
     via: Selector
     within_s: float
@@ -35,7 +35,7 @@ class RetryPolicy:
 
 
 async def _select(context: RunContext, server: Selector, retry_policy: RetryPolicy) -> tuple[str, ...]:
-    """The selected servers. With `retry`, waits until the selector finds one, as for a leader."""
+    """Return the selected servers. With `retry`, wait until the selector matches, such as when a leader is elected."""
     if retry_policy.retry_s:
         await context.wait(lambda view: bool(server.find(view)), retry_policy.retry_s)
     return context.find(server)
@@ -66,7 +66,7 @@ async def _remove(context: RunContext, name: str, retry_policy: RetryPolicy) -> 
 
 @dataclass(frozen=True, slots=True)
 class Leave:
-    """Each server hands over its leadership, is removed, and stops."""
+    """Make each server transfer its leadership, remove it from the cluster, and stop it."""
 
     server: Selector
     retry_policy: RetryPolicy
@@ -87,11 +87,11 @@ class Leave:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """Change the membership in one step: each server becomes a voter or a non-voter, or is removed."""
+    """Change the membership in one step. Each server becomes a voter, becomes a non-voter, or is removed."""
 
-    changes: tuple[tuple[str, Selector], ...]  # an op of raft/config.py, and the servers it applies to
+    changes: tuple[tuple[str, Selector], ...]  # an operation from raft/change_ops.py, and the servers it applies to
     retry_policy: RetryPolicy
-    wait: bool  # False: continue without waiting for the response
+    wait: bool  # if False, continue without waiting for the response
     text: str
     bind: str | None = None
 
@@ -114,14 +114,15 @@ class Change:
 class Join:
     """Start new servers and add them to the cluster.
 
-    Without `member` they only start. `voter`: they get a vote at the end. `zones`: one for each, or none.
+    If `member` is False, the servers are only started. If `voter` is True, they're promoted once they catch up. `zones`
+    either has one zone per server or is empty.
     """
 
     names: tuple[str, ...]
     zones: tuple[str, ...]
     member: bool
     voter: bool
-    raft_protocol: int | None  # None: as the other servers
+    raft_protocol: int | None  # None means the same version as the other servers
     retry_policy: RetryPolicy
     bind: str | None
 
@@ -156,7 +157,7 @@ class Join:
 
 
 def _replace(context: RunContext, name: str, *, keeps: bool) -> None:
-    """Start a removed server with an empty disk. `keeps`: the step gives it no other zone or protocol."""
+    """Restart a removed server with an empty disk. `keeps` is True if the step doesn't set a zone or protocol."""
     if context.view().membership(context.target.ids[name]) != REMOVE:
         raise Ended(INVALID, f"{name} cannot join: it is a member")
     if not keeps:
@@ -168,7 +169,7 @@ def _replace(context: RunContext, name: str, *, keeps: bool) -> None:
 
 @dataclass(frozen=True, slots=True)
 class SaveSnapshot:
-    """Save the state of the cluster, as an operator does. Later writes are not in it."""
+    """Save a snapshot of the cluster's state, as an operator would. It doesn't include later writes."""
 
     name: str
     retry_policy: RetryPolicy
@@ -182,7 +183,7 @@ class SaveSnapshot:
 
 @dataclass(frozen=True, slots=True)
 class RestoreSnapshot:
-    """Replace the state of the cluster by a saved one. Writes since then are gone, acknowledged or not."""
+    """Restore the cluster's state from a saved snapshot. All later writes are lost, even acknowledged ones."""
 
     name: str
     retry_policy: RetryPolicy
@@ -202,7 +203,7 @@ class RestoreSnapshot:
 async def _ask_about_snapshot(
     context: RunContext, verb: str, snapshot: str, retry_policy: RetryPolicy, method: str, archive: bytes = b""
 ) -> bytes:
-    """The content of the response. Raises Ended unless the request succeeds."""
+    """Send a snapshot request and return the response body. Raises Ended if the request fails."""
     what = f"{verb} {snapshot}"
     call = Call(method, "/v1/operator/snapshot", archive)
     via, reply = await _repeat_until_done(context, what, retry_policy, call, lambda *_: True, verb=verb)
@@ -214,7 +215,7 @@ async def _ask_about_snapshot(
 
 @dataclass(frozen=True, slots=True)
 class Promote:
-    """Give non-voters a vote after they have followed with nearly all entries for `after_stable_s`."""
+    """Promote non-voters to voters once they've kept up with the leader for `after_stable_s` seconds."""
 
     server: Selector
     after_stable_s: float
@@ -243,7 +244,9 @@ async def _promote(context: RunContext, servers: tuple[str, ...], retry_policy: 
 
 
 async def _wait_stable(context: RunContext, servers: tuple[str, ...], step: Promote) -> None:
-    """Wait until the servers have followed without a break for `after_stable_s`, with nearly all committed entries."""
+    """Wait until the servers have followed the leader, with nearly all committed entries, for `after_stable_s`
+    straight.
+    """
     since = context.target.now()
 
     def stable(view: View) -> bool:
@@ -258,7 +261,7 @@ async def _wait_stable(context: RunContext, servers: tuple[str, ...], step: Prom
 
 @dataclass(frozen=True, slots=True)
 class Transfer:
-    """Transfer leadership to this server."""
+    """Transfer leadership to the selected server."""
 
     server: Selector
     retry_policy: RetryPolicy
@@ -289,20 +292,20 @@ class Transfer:
 
 @dataclass(frozen=True, slots=True)
 class Operator:
-    """Any request to the operator API, and the expected response. `target` may contain `${name}`."""
+    """Send an arbitrary request to the operator API and check the response. `target` may contain `${name}`."""
 
     server: Selector
     method: str
     target: str
-    send: str  # JSON, "" for no body
+    send: str  # the JSON body, or "" for none
     token: str
-    reset_index: int  # the content of the reset file for a lost management token; 0: there is no such file
+    reset_index: int  # contents of the reset file for a lost management token, or 0 if there's no file
     status: int | None
-    body: Any  # for `response_matching.fits`; None accepts every body
+    body: Any  # the expected body for `response_matching.body_matches`, or None to accept any body
     within_s: float
     retry_s: float
     text: str
-    keep: tuple[tuple[str, str], ...] = ()  # names for values of the response, and their paths in it
+    keep: tuple[tuple[str, str], ...] = ()  # the response values to save, as (name, path) pairs
 
     async def take(self, context: RunContext) -> None:
         end = context.target.now() + self.retry_s * context.target.slack
@@ -319,7 +322,7 @@ class Operator:
             await context.spend(lambda _: False, AGAIN_S)
 
     def _keep(self, context: RunContext, reply: Reply) -> str:
-        """Keep values of the response for later steps. Returns the reason if one is missing."""
+        """Save values from the response for later steps. Returns an error message if one is missing, or else ""."""
         for name, path in self.keep:
             try:
                 context.kept[name] = value_at(reply, path)
@@ -329,7 +332,7 @@ class Operator:
 
 
 async def ask(context: RunContext, step: Operator) -> tuple[str, Reply]:
-    """Send the request and wait for the response. Returns the server and the response."""
+    """Send the request and wait for the response. Returns the server's name and the response."""
     name = context.find(step.server)[0]
     target = filled(step.target, context, partial(quote, safe=""))
     body = filled(step.send, context, lambda value: json.dumps(value)[1:-1]).encode()
@@ -340,13 +343,13 @@ async def ask(context: RunContext, step: Operator) -> tuple[str, Reply]:
 
 
 def _check_product(context: RunContext, changes: tuple[tuple[str, str], ...], *, stops: bool = False) -> None:
-    """End the run if the product that the cluster stands for does not make these changes."""
+    """End the run if the emulated product would reject these changes."""
     if reason := context.product.refuses(changes, _membership(context), stops=stops):
         raise context.violated(reason)
 
 
 def _membership(context: RunContext) -> Membership:
-    """The members in the leader's configuration."""
+    """Return the members of the leader's configuration."""
     view = context.view()
     ids = context.target.ids
     names = context.target.names
@@ -379,9 +382,10 @@ async def _repeat_until_done(
     *,
     verb: str = "",
 ) -> tuple[str, Reply]:
-    """Send a request until it is done. Returns the last server and its response. Without `retry_s` there is one try.
+    """Send a request until it succeeds, and return the last server tried and its response.
 
-    `done` checks the cluster after a response that is not a refusal. `verb` labels the output lines about retries.
+    Without `retry_s`, there's only one attempt. After any response that isn't a rejection, `is_done` checks whether the
+    request took effect. `verb` labels the output lines that report retries.
     """
     end = context.target.now() + retry_policy.retry_s * context.target.slack
     while True:
@@ -401,7 +405,10 @@ async def _repeat_until_done(
 async def _try(
     context: RunContext, retry_policy: RetryPolicy, call: Call, done: Callable[[View, Reply], bool]
 ) -> tuple[str, Reply | None]:
-    """The server that was asked, "" if there is none, and the response, None if none came in time."""
+    """Make one attempt, and return the server's name and its response.
+
+    The name is "" if no server is available. The response is None if the attempt timed out.
+    """
     servers = retry_policy.via.find(context.view()) if retry_policy.retry_s else context.find(retry_policy.via)
     if not servers:
         return "", None

@@ -1,4 +1,4 @@
-"""Sends the writes and reads of the steps `put` and `get`, and records every outcome.
+"""Send the writes and reads for the `put` and `get` steps, and record every outcome.
 
 Within one `put`, every variable has exactly one writer, which sends the next value only after the previous write has
 finished. So a variable must hold either its last acknowledged value or a value whose write had an unknown outcome,
@@ -21,8 +21,8 @@ from raftsim.server.requests import OK, REFUSED, UNKNOWN, Outcome
 
 PATH = "scenario/put-1/key-0"  # a variable that the first `put` writes
 NOT_SENT = "not sent"
-Send = Callable[[WriteVariable], Ticket | None]  # None if no server can be asked now
-SendRead = Callable[[ReadVariable], Ticket | None]  # None if no server can be asked now
+Send = Callable[[WriteVariable], Ticket | None]  # returns None if no server is available
+SendRead = Callable[[ReadVariable], Ticket | None]  # returns None if no server is available
 Outstanding = tuple[WriteVariable, Ticket]
 
 
@@ -33,7 +33,7 @@ class Client:
 
 
 def numbered_writes(number: int, count: int, keys: int) -> list[WriteVariable]:
-    """The writes of the step `put` with this number, to variables of its own."""
+    """Return the writes for the `put` step with this number. Each step writes to a separate set of variables."""
     return [
         WriteVariable(f"scenario/put-{number}/key-{write_number % keys}", f"{number}-{write_number}")
         for write_number in range(count)
@@ -41,9 +41,10 @@ def numbered_writes(number: int, count: int, keys: int) -> list[WriteVariable]:
 
 
 class Batch:
-    """The writes of one `put`, by several clients.
+    """The writes of one `put` step, spread across several clients.
 
-    `before`: the earlier batches. Their values are replaced if they were acknowledged before this batch began.
+    `before` holds the earlier batches. This batch overwrites any of their values that were acknowledged before it
+    started.
     """
 
     def __init__(self, writes: Sequence[WriteVariable], clients: int, send: Send, before: Iterable[Batch] = ()) -> None:
@@ -54,7 +55,7 @@ class Batch:
         paths = {path: place for place, path in enumerate(dict.fromkeys(write.path for write in writes))}
         for write in writes:
             self._clients[paths[write.path] % clients].queue.append(write)
-        self._clients = [client for client in self._clients if client.queue]  # a client leaves after its last write
+        self._clients = [client for client in self._clients if client.queue]  # a client is removed after its last write
         self._replaced = {
             (path, value)
             for batch in before
@@ -62,11 +63,11 @@ class Batch:
             for value, kind in batch._ended.get(path, ())
             if kind == OK
         }
-        self._since: dict[str, int] = {}  # path -> how many writes had ended when an operator last replaced the state
-        self._amid: set[str] = set()  # the values whose writes were running then
+        self._since: dict[str, int] = {}  # path -> number of writes completed at the last snapshot restore
+        self._amid: set[str] = set()  # values whose writes were in flight during that restore
 
     def pump(self) -> None:
-        """Record the outcomes of ended writes, and send the next ones."""
+        """Record the outcomes of completed writes, and send the next writes."""
         for client in self._clients:
             if client.outstanding is not None:
                 write, ticket = client.outstanding
@@ -84,7 +85,7 @@ class Batch:
         return not self._clients
 
     def give_up(self) -> None:
-        """Send no more writes. The outcome of a running write is unknown."""
+        """Stop sending writes, and record the outcome of any in-flight write as unknown."""
         for client in self._clients:
             if client.outstanding is not None:
                 self._end(client.outstanding[0], Outcome(UNKNOWN, reason="no answer in time"))
@@ -93,11 +94,14 @@ class Batch:
         self._clients = []
 
     def counts(self) -> Counter[str]:
-        """The number of writes by outcome."""
+        """Return the number of writes with each outcome."""
         return Counter(kind for ended in self._ended.values() for _, kind in ended)
 
     def expect(self, values: dict[str, list[str]]) -> None:
-        """Add the possible values of every path with an acknowledged write, the last acknowledged one first."""
+        """Add to `values` the possible values of every path that has an acknowledged write.
+
+        The last acknowledged value comes first in each list.
+        """
         for path, ended in sorted(self._ended.items()):
             later = ended[self._since.get(path, 0) :]
             acked = [value for value, kind in later if kind == OK and value not in self._amid]
@@ -110,14 +114,14 @@ class Batch:
                 values[path] = [*before, *unknown]
 
     def ended(self) -> dict[str, int]:
-        """For every path, how many writes have ended."""
+        """Return the number of completed writes for each path."""
         return {path: len(ended) for path, ended in self._ended.items()}
 
     def restored(self, before: dict[str, int]) -> None:
-        """An operator has replaced the state: writes that had ended are gone.
+        """Record that a snapshot restore discarded the writes that had already completed.
 
-        `before`: what `ended` returned when the restore began. A write that was running since then may come before or
-        after it.
+        `counts_before` is what `completed_counts` returned when the restore started. Any write in flight since then may
+        be ordered either before or after the restore.
         """
         self._since = before
         self._amid = {value for path, ended in self._ended.items() for value, _ in ended[before.get(path, 0) :]}
@@ -130,7 +134,7 @@ class Batch:
 
 
 def tell(counts: Counter[str]) -> str:
-    """`20 writes: 18 acknowledged, 1 refused, 1 unknown`."""
+    """Summarize write outcomes, as in `20 writes: 18 acknowledged, 1 refused, 1 unknown`."""
     words = ((OK, "acknowledged"), (REFUSED, "refused"), (UNKNOWN, "unknown"), (NOT_SENT, "not sent"))
     parts = [f"{counts[kind]} {word}" for kind, word in words if counts[kind]]
     total = counts.total()
@@ -139,7 +143,7 @@ def tell(counts: Counter[str]) -> str:
 
 
 class Reads:
-    """The reads of one `get`. `next_at`: the time of the next one."""
+    """The reads of one `get` step. `next_at` is when the next read is due."""
 
     def __init__(self, count: int, every_s: float, now: float, send: SendRead, path: str = PATH) -> None:
         self.next_at = now
@@ -165,7 +169,7 @@ class Reads:
 
     @property
     def values(self) -> list[str | None]:
-        """The values that were read, None for a variable that does not exist."""
+        """The values that were read, with None for a variable that didn't exist."""
         found = [
             ticket.outcome.value["variable"] for ticket in self._tickets if ticket.outcome and ticket.outcome.kind == OK
         ]
@@ -173,5 +177,5 @@ class Reads:
 
     @property
     def acked(self) -> int:
-        """The number of answered reads."""
+        """The number of successful reads."""
         return sum(ticket.outcome is not None and ticket.outcome.kind == OK for ticket in self._tickets)

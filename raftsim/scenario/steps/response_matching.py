@@ -1,4 +1,4 @@
-"""Fills in `${name}` references in `operator` steps, and compares the responses with the expected ones."""
+"""Expand `${name}` references in `operator` steps, and compare responses with the expected ones."""
 
 from __future__ import annotations
 
@@ -11,14 +11,17 @@ from raftsim.scenario.model.operator_calls import REFERENCE, Reply
 from raftsim.scenario.steps.run_context import RunContext
 
 MAX_SHOWN: Final = 120
-GZIP: Final = b"\x1f\x8b"  # begins a compressed file
+GZIP: Final = b"\x1f\x8b"  # the magic number at the start of a gzip file
 
 
 def filled(text: str, context: RunContext, encode: Callable[[str], str] = str) -> str:
-    """Replaces `${n1}` or `${old}` in `text` by the Raft id of that server, and `${kept}` by a value that was kept.
+    """Expand the `${...}` references in `text`.
 
-    `${lost.1}` is the second of several servers; `${old.address}` is an address, `${old.name}` a name. `encode`: writes
-    a kept value so that it cannot end its place in `text`.
+    `${n1}` or `${old}` becomes that server's Raft ID, and `${kept}` becomes the value that `keep` saved under that
+    name. `${lost.1}` refers to the second of several servers. `${old.address}` becomes an address, and `${old.name}` a
+    name.
+
+    `encode` escapes a saved value so that it can't break out of its position in `text`.
     """
 
     def fill(reference: re.Match[str]) -> str:
@@ -29,7 +32,7 @@ def filled(text: str, context: RunContext, encode: Callable[[str], str] = str) -
         index = int(number or 0)
         name = servers[index] if index < len(servers) else servers[0]
         if name not in context.target.ids:
-            return reference[0]  # text of the user that only looks like a reference
+            return reference[0]  # user text that only looks like a reference
         if reference[2] == "address":
             return context.target.address(name)
         return name if reference[2] == "name" else context.target.ids[name]
@@ -38,7 +41,7 @@ def filled(text: str, context: RunContext, encode: Callable[[str], str] = str) -
 
 
 def filled_in(wish: Any, context: RunContext) -> Any:
-    """`filled` for every string in an expected body."""
+    """Expand the references in every string of an expected body."""
     if isinstance(wish, str):
         return filled(wish, context)
     if isinstance(wish, dict):
@@ -47,7 +50,7 @@ def filled_in(wish: Any, context: RunContext) -> Any:
 
 
 def shown_reply(reply: Reply | None) -> str:
-    """The response on one line, as in `500 No cluster leader`."""
+    """Format the response on one line, as in `500 No cluster leader`."""
     if reply is None:
         return "no answer"
     if reply.content.startswith(GZIP):
@@ -58,9 +61,9 @@ def shown_reply(reply: Reply | None) -> str:
 
 
 def mismatch(reply: Reply, status: int | None, body: Any) -> str:
-    """The difference between a response and the expected one, "" if there is none.
+    """Describe how a response differs from the expected one, or return "" if it matches.
 
-    Without a `status`, every status below 300 is right.
+    If `status` is None, any 2xx status is accepted.
     """
     is_expected = 200 <= reply.status < 300 if status is None else reply.status == status
     if not is_expected:
@@ -78,7 +81,7 @@ def mismatch(reply: Reply, status: int | None, body: Any) -> str:
 
 
 def value_at(reply: Reply, path: str) -> str:
-    """The value at a path such as `Servers.0.ID` in the JSON of a response, as text. Raises ValueError."""
+    """Return the value at a path such as `Servers.0.ID` in a JSON response, as a string. Raises ValueError."""
     value = json.loads(reply.body)
     for key in path.split("."):
         if isinstance(value, dict) and key in value:
@@ -91,7 +94,10 @@ def value_at(reply: Reply, path: str) -> str:
 
 
 def fits(value: Any, wish: Any) -> bool:
-    """Whether `value` contains all of `wish`: every key of a mapping, and a fitting item for every item of a list."""
+    """Return whether `value` contains everything in `expected`.
+
+    Every key of an expected mapping must match, and every item of an expected list must match some item in `value`.
+    """
     if isinstance(wish, dict):
         return isinstance(value, dict) and all(key in value and fits(value[key], wish[key]) for key in wish)
     if isinstance(wish, list):

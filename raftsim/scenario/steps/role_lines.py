@@ -1,4 +1,4 @@
-"""Decides which role changes appear in a run's output. An election that no server wins can repeat for minutes."""
+"""Decide which role changes appear in a run's output. Failed elections can repeat for minutes."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from raftsim.raft.roles import FOLLOWER, LEADER
 
 
 class RoleLines:
-    """Between two other lines, each role of a server is told once. The elections that follow are counted."""
+    """Reports each of a server's roles only once between two other output lines, and counts any further elections."""
 
     def __init__(self) -> None:
         self._told: set[tuple[str, str]] = set()
         self._elections: Counter[str] = Counter()  # by server
 
     def tells(self, name: str, role: str, before: str) -> bool:
-        """Whether this change has a line of its own."""
+        """Record a role change, and return whether it gets its own output line."""
         if role == LEADER or (name, role) not in self._told:
             self._told.add((name, role))
             return True
@@ -24,7 +24,10 @@ class RoleLines:
         return False
 
     def sum_up(self) -> str:
-        """The elections without lines since the last call, "" if there were none. Call it before any other line."""
+        """Summarize the elections omitted since the last call, or return "" if there were none.
+
+        Call this before printing any other line.
+        """
         sentences = []
         for name, count in sorted(self._elections.items()):
             times = "times" if count > 1 else "time"

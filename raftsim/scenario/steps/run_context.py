@@ -1,4 +1,4 @@
-"""The context of a run, which all steps use to observe the cluster, to wait, to find servers and to report."""
+"""The run context, which steps use to observe the cluster, wait, select servers, and report results."""
 
 from __future__ import annotations
 
@@ -27,8 +27,8 @@ from raftsim.scenario.steps.timed_actions import TimedActions
 from raftsim.server.status_types import ServerStatus
 
 _BINDING: Final = " (as %s)"
-DEFAULT_WITHIN_S: Final = 10.0  # the limit of a wait without `within`
-Look = Callable[[float, int, View], None]  # called with every observation: the time, the line of the file, the state
+DEFAULT_WITHIN_S: Final = 10.0  # the timeout for a wait that doesn't set `within`
+Look = Callable[[float, int, View], None]  # receives each observation: the time, file line, and cluster state
 
 
 class RunContext:
@@ -54,11 +54,11 @@ class RunContext:
         self.server_groups = ServerGroups(target.names, self.random_for("scenario"), self.fault_table.rows)
         self.server_groups.zone_of = {name: target.zone_of(name) for name in target.names}
         self.batches: list[Batch] = []
-        self.vacuous: list[str] = []  # messages about faults without effect
+        self.vacuous: list[str] = []  # messages about faults that had no effect
         self.holds: dict[str, Held] = {}
-        self.kept: dict[str, str] = {}  # values of responses, by the names that steps gave them
+        self.kept: dict[str, str] = {}  # response values saved with `keep`, by name
         self.snapshots: dict[str, SavedState] = {}
-        self.restored: dict[str, list[str]] = {}  # the variables in the snapshot that was restored last
+        self.restored: dict[str, list[str]] = {}  # the variables in the most recently restored snapshot
         self.reads: list[Reads] = []
         self.always: tuple[Condition, ...] = ()
         self.product = PRODUCTS[RAFTSIM]
@@ -69,16 +69,16 @@ class RunContext:
         self._until_s = until_s
         self._seen: dict[str, tuple[str, int] | None] = dict.fromkeys(target.names)
         self._role_lines = RoleLines()
-        self._view = View({}, self._names_by_id, self.server_groups)  # the last observation
-        self._configured = 0, frozenset[str]()  # index and members of the last committed configuration seen
+        self._view = View({}, self._names_by_id, self.server_groups)  # the latest observation
+        self._configured = 0, frozenset[str]()  # index and members of the latest committed configuration seen
 
     def random_for(self, of: str) -> Random:
-        """The random generator for one purpose."""
+        """Create a random generator dedicated to one purpose."""
         rng = self._chances[of] = Random(f"{self.report.seed}/{of}")
         return rng
 
     def redraw(self, seed: str) -> None:
-        """From now on, draw all random choices of the scenario from another seed."""
+        """Reseed all of the scenario's random generators."""
         for of, rng in self._chances.items():
             rng.seed(f"{seed}/{of}")
 
@@ -98,16 +98,16 @@ class RunContext:
         self._tell(Line(self.target.now(), text, self.report.line, verb=verb, servers=servers, subject=subject))
 
     def sum_up_elections(self) -> None:
-        """Tell how many elections were left out since the last line."""
+        """Report how many elections were omitted from the output since the last line."""
         if text := self._role_lines.sum_up():
             self._tell(Line(self.target.now(), text, self.report.line))
 
     def view(self) -> View:
-        """Observe the cluster as it is now."""
+        """Observe the current state of the cluster."""
         statuses = self.target.statuses()
         before = self._view.statuses
         if statuses is not before:
-            for name in self.target.names[len(self.server_groups.names) :]:  # a user of the page may have added servers
+            for name in self.target.names[len(self.server_groups.names) :]:  # a web UI user may have added servers
                 self.joined(name)
             self._view = View(statuses, self._names_by_id, self.server_groups)
             for name, status in statuses.items():
@@ -121,14 +121,14 @@ class RunContext:
         return self._view
 
     async def wait(self, holds: Callable[[View], bool], within_s: float) -> bool:
-        """Let time pass until `holds`. A slow machine may extend the limit."""
+        """Wait until `holds` returns True. The timeout is scaled by the target's slack, to allow for slow machines."""
         return await self.spend(holds, within_s * self.target.slack)
 
     async def spend(self, holds: Callable[[View], bool], limit_s: float) -> bool:
-        """Let time pass until `holds`, and send the requests of clients meanwhile.
+        """Advance time until `holds` returns True, sending client requests along the way.
 
-        Returns False after `limit_s` seconds. A simulated run tests the conditions after every event: some depend on
-        the time alone. A test is cheap, because a status computes only the keys that are read.
+        Returns False after `limit_s` seconds. A simulated run evaluates the conditions after every event, because some
+        of them depend only on the time. This is cheap, because a status computes only the keys that are read.
         """
 
         def predicate() -> bool:
@@ -157,14 +157,15 @@ class RunContext:
                 return False
 
     def expected_values(self) -> dict[str, list[str]]:
-        """The possible values of every variable with an acknowledged write of `put`."""
+        """Return the possible values of every variable that has an acknowledged write from a `put` step."""
         values = dict(self.restored)
         for batch in self.batches:
             batch.expect(values)
         return values
 
     def watch(self, fault: Fault) -> Fault:
-        """Add a new fault to the table, unless it changes nothing, and report its effect when it or the run ends."""
+        """Add a fault to the table, unless it changes nothing. Its effect is reported when the fault or the run ends.
+        """
         fault.report = self.report_effect
         if self.fault_table.adds_nothing(fault):
             self.vacuous.append(f"{fault.text}: these links were cut already")
@@ -172,7 +173,7 @@ class RunContext:
         return self.fault_table.begin(fault)
 
     def report_effect(self, fault: str, felt: int, unfelt: str) -> None:
-        """Report how often a fault had an effect. A run with a fault without effect proves nothing."""
+        """Report how many times a fault took effect. A run proves nothing if one of its faults had no effect."""
         self.report.faults.append((fault, felt))
         if felt:
             times = f", {felt:,} times" if felt > 1 else ""
@@ -183,9 +184,10 @@ class RunContext:
     def find(
         self, selector: Selector, *, of: Callable[[str], bool] = lambda _: True, wish: str = ""
     ) -> tuple[str, ...]:
-        """The servers that a selector finds now and for which `of` is true; `wish` describes `of` in messages.
+        """Return the servers that currently match the selector and pass the `where` filter.
 
-        A selector that finds no server ends the run: the step would test nothing.
+        `qualifier` describes the filter in messages. If no server matches, the run ends, because the step would test
+        nothing.
         """
         view = self.view()
         servers = tuple(name for name in selector.find(view) if of(name))
@@ -194,7 +196,7 @@ class RunContext:
         return servers
 
     def joined(self, name: str) -> None:
-        """Note that the cluster has one more server."""
+        """Record that a server was added to the cluster."""
         self.fault_table.joined(name)
         self.server_groups.names = self.target.names
         self.server_groups.zone_of[name] = self.target.zone_of(name)
@@ -202,9 +204,9 @@ class RunContext:
         self._seen[name] = None
 
     def start_clients(self, groups: Iterable[ClientGroup]) -> None:
-        """Start these groups of clients."""
+        """Start the given client groups."""
         for group in groups:
-            assert self.target.clients is not None  # scenarios with clients were refused before the start
+            assert self.target.clients is not None  # otherwise the scenario would have been rejected up front
             begin = partial(self.target.clients, group)
             self.server_groups.history.client_results[group.name] = ClientGroupResults(
                 group.name, begin, self.target.now
@@ -213,25 +215,25 @@ class RunContext:
             self.say(f"{group.count} {noun} {group.name}: {group.rate:g} calls a second")
 
     def goes_down(self, name: str) -> Fault:
-        """Call this before a server is crashed or stopped. Returns the row of this fault."""
+        """Record that a server is about to be killed or stopped, and return the new fault table entry."""
         self.fault_table.forget(self.fault_table.of("pause", name))
-        for fault in self.fault_table.of("clock", name):  # a server that is down looks at no clock
+        for fault in self.fault_table.of("clock", name):  # a server can't read its clock while it's down
             fault.tell()
         if (status := self._view.statuses.get(name)) is not None:
             self.server_groups.history.committed[name] = status["commit_index"]
         return self.fault_table.begin(Fault("down", name))
 
     def wipe(self, name: str) -> EffectCount:
-        """Kill a server and give it an empty disk, which has none of the faults of the old one."""
+        """Kill a server and give it an empty disk. The old disk's faults don't carry over."""
         self.fault_table.forget(self.fault_table.of("disk", name))
         return self.target.faults.wipe(name)
 
     def committed_by(self, servers: tuple[str, ...]) -> int:
-        """The highest index that one of these servers knew to be committed when it last went down."""
+        """Return the highest index that any of these servers knew was committed when it last went down."""
         return max((self.server_groups.history.committed.get(name, 0) for name in servers), default=0)
 
     def bind(self, name: str | None, servers: tuple[str, ...]) -> str:
-        """Bind the name of an `as` to `servers`. Returns the words for the account."""
+        """Bind the name from a step's `as` key to `servers`. Returns the suffix for the step's output line."""
         if name is None:
             return ""
         self.server_groups.bound[name] = servers
@@ -242,9 +244,9 @@ class RunContext:
         return Ended(VIOLATED, reason, judge, state=self.view().describe())
 
     def _note_members(self, status: ServerStatus) -> None:
-        """Note which servers the committed configuration of this server has added or removed, by any request.
+        """Record which servers were added or removed in this server's committed configuration.
 
-        The autopilot removes servers without a step.
+        This catches changes from any source, including autopilot, which removes servers without a step.
         """
         configuration = status["configuration"]
         index, before = self._configured
@@ -270,7 +272,7 @@ class RunContext:
         if role == LEADER:
             self.report.elections += 1
             self.server_groups.history.elections.append(self.target.now())
-        # Not reported: a follower that learns of a new term, and the first role of a server, follower.
+        # Don't report a follower that only learns of a new term, or a server's initial follower role.
         old = before[0] if before else FOLLOWER
         if role != old and self._role_lines.tells(name, role, old):
             if role == LEADER:
@@ -281,7 +283,7 @@ class RunContext:
 class Ended(Exception):
     """Ends a run before its last step.
 
-    `reason` is the full message, made of the `problem` and the cluster `state`. `Report` describes the fields.
+    `reason` is the full message, which combines the `problem` and the cluster `state`. See `Report` for the fields.
     """
 
     def __init__(self, verdict: str, reason: str, judge: str = "", *, state: str = "") -> None:
@@ -295,13 +297,13 @@ class Ended(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """One line of a run's output. `text` is for users; code should read the other fields instead of parsing it.
+    """One line of a run's output. `text` is for users. Code should read the other fields instead of parsing it.
 
-    - `step`: the line of the current step in the file.
+    - `step`: the current step's line number in the file.
     - `verb`: the scenario keyword of the step or check that this line announces. Empty for all other lines.
     - `servers`: the servers that the announced step selected, if it has a selector.
     - `subject`: what the announced step acted on, as `text` shows it, such as `n1, n2` or `n1 -> n2`.
-    - `role`: the new role of a server, if this line reports a role change.
+    - `role`: a server's new role, if this line reports a role change.
     """
 
     time_s: float
@@ -314,16 +316,17 @@ class Line:
 
     @property
     def text_without_binding(self) -> str:
-        """`text` without the note about the name that the step's `as` has bound."""
+        """`text` without the suffix that shows the name bound by the step's `as` key."""
         before, _, after = _BINDING.partition("%s")
         return re.sub(rf"{re.escape(before)}\S+{re.escape(after)}$", "", self.text)
 
 
 @dataclass(frozen=True, slots=True)
 class SavedState:
-    """A snapshot that an operator saved. `writes`: the possible values of each variable that `put` had written.
+    """A snapshot that an operator saved.
 
-    The request to save it began at `began` and ended at `ended`.
+    `writes` holds the possible values of each variable that `put` had written. `began` and `ended` are the start and
+    end times of the save request.
     """
 
     archive: bytes

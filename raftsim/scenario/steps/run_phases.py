@@ -1,4 +1,4 @@
-"""The phases of a run: set up the cluster, take each step, and check the final conditions."""
+"""The phases of a run: set up the cluster, run each step, and check the final conditions."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from raftsim.scenario.steps.run_report import VACUOUS
 
 
 async def begin(context: RunContext, scenario: Scenario) -> None:
-    """Give the servers their first roles, and start the clients, the wrong clocks and the background faults."""
+    """Assign the initial roles, and start the clients, the clock drift, and the background faults."""
     context.say(f"{len(context.target.names)} servers started")
     for name, value in scenario.varies.items():
         context.say(f"vary {name} = {value}")
@@ -32,7 +32,7 @@ async def begin(context: RunContext, scenario: Scenario) -> None:
 
 
 async def take(context: RunContext, step: Step) -> None:
-    """Take one step. Raises Ended."""
+    """Run one step. Raises Ended."""
     now = context.target.now()
     context.report.line = step.line
     context.report.taken.append((step.line, now))
@@ -42,7 +42,7 @@ async def take(context: RunContext, step: Step) -> None:
 
 @dataclass(frozen=True, slots=True)
 class Repeat:
-    """Take all `steps`, `count` times."""
+    """Run `steps` `count` times."""
 
     count: int
     steps: tuple[Step, ...]
@@ -57,7 +57,7 @@ class Repeat:
 
 
 async def finish(context: RunContext, scenario: Scenario) -> None:
-    """Check the final conditions, and that every fault had an effect. Raises Ended."""
+    """Check the final conditions, and check that every fault took effect. Raises Ended."""
     context.report.line = 0
     await expect(context, demanded(scenario), "expect")
     context.report.line = 0
@@ -71,7 +71,7 @@ async def finish(context: RunContext, scenario: Scenario) -> None:
 
 
 def demanded(scenario: Scenario) -> tuple[Condition, ...]:
-    """The conditions for the end: those of the file, and a linearizable history if there are clients."""
+    """Return the final conditions: the scenario's own, plus linearizability if it has clients."""
     judged = any(
         isinstance(final_check, Linearizable) for condition in scenario.expect for final_check in condition.final_checks
     )

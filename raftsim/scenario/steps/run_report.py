@@ -1,4 +1,4 @@
-"""The report of a run: its verdict, and the numbers that support it."""
+"""A run's report: its verdict and the supporting numbers."""
 
 from __future__ import annotations
 
@@ -10,16 +10,16 @@ from raftsim.check import Judgement, Operation
 from raftsim.check.violation import Violation
 
 PASS = "pass"
-VIOLATED = "violated"  # an invariant or a condition does not hold, a wait timed out, or an acknowledged write is lost
-INVALID = "invalid"  # a step could not be taken, as its selector found no server
-VACUOUS = "vacuous"  # a fault had no effect, so that the run proves nothing
-UNDECIDED = "unknown"  # a checker could not decide whether a history of clients is correct
-STOPPED = "stopped"  # the run was stopped before its last step, so that some conditions were not checked
-UNREACHABLE = "unreachable"  # the cluster could not be started or reached
+VIOLATED = "violated"  # an invariant or condition failed, a wait timed out, or an acknowledged write was lost
+INVALID = "invalid"  # a step couldn't run, for example because its selector matched no server
+VACUOUS = "vacuous"  # a fault had no effect, so the run proves nothing
+UNDECIDED = "unknown"  # a checker couldn't determine whether a client history is correct
+STOPPED = "stopped"  # the run was stopped before its last step, so some conditions weren't checked
+UNREACHABLE = "unreachable"  # the cluster couldn't be started or reached
 
 LIVENESS = "liveness"  # a wait timed out
-DURABILITY = "acknowledged writes"  # an acknowledged write cannot be read any more
-EXPECTATION = "expectation"  # any other condition of the file does not hold
+DURABILITY = "acknowledged writes"  # an acknowledged write can no longer be read
+EXPECTATION = "expectation"  # any other condition in the file failed
 
 
 @dataclass(slots=True)
@@ -29,13 +29,13 @@ class Report:
     `reason` is the full message for users. Code should read these fields instead of parsing it:
 
     - `problem`: why the verdict isn't `pass`, without the cluster state. Empty if the run passed.
-    - `state`: a description of the servers at the time of the failure. Empty if the failure has none.
-    - `judge`: the check that failed, which is the name of an invariant, LIVENESS, DURABILITY or EXPECTATION.
-    - `violation`: the violation of an invariant, or None if no invariant was violated.
+    - `state`: a description of the servers at the time of the failure. Empty if the failure doesn't include one.
+    - `judge`: the check that failed, which is an invariant's name, LIVENESS, DURABILITY, or EXPECTATION.
+    - `violation`: the invariant violation, or None if no invariant was violated.
     - `detail`: the same as `problem`, but without the name of the violated invariant.
-    - `line`: the line of the step in the file, or 0 if there's none.
+    - `line`: the step's line number in the file, or 0 if there's none.
 
-    `taken` holds the line and the time of every step.
+    `taken` holds the line number and start time of every step that ran.
     """
 
     name: str
@@ -48,19 +48,21 @@ class Report:
     line: int = 0
     violation: Violation | None = None
     taken: list[tuple[int, float]] = field(default_factory=list)
-    expectations: int = 0  # conditions that were checked and held
-    faults: list[tuple[str, int]] = field(default_factory=list)  # the number of effects of each; 0 makes a run vacuous
-    judgement: Judgement | None = None  # on the histories of clients
-    histories: dict[str, list[Operation]] = field(default_factory=dict)  # the operations of each group of clients
-    elections: int = 0  # leaders seen, each term counted once
+    expectations: int = 0  # number of conditions that were checked and held
+    # Each fault's effect count, where 0 makes the run vacuous.
+    faults: list[tuple[str, int]] = field(default_factory=list)
+    judgement: Judgement | None = None  # the result of checking the client histories
+    histories: dict[str, list[Operation]] = field(default_factory=dict)  # each client group's operations
+    elections: int = 0  # number of leaders seen, counting each term once
     writes: Counter[str] = field(default_factory=Counter)
     digest: str | None = None
     events: int | None = None
     virtual_s: float | None = None  # simulated runs only
-    judged: dict[str, float] = field(default_factory=dict)  # the time at which each invariant was first checked
+    judged: dict[str, float] = field(default_factory=dict)  # when each invariant was first checked
     wall_s: float = 0.0
-    story: str = ""  # a sentence on the times without a leader and without a write, if the caller observed the run
-    page: Any = None  # set by callers that write an HTML report; this package never reads it
+    # A one-sentence summary of the leaderless periods and write downtime, if the caller observed the run.
+    story: str = ""
+    page: Any = None  # set by callers that write an HTML report, and never read by this package
 
     @property
     def reason(self) -> str:
@@ -75,7 +77,7 @@ class Report:
         return f"at {self.violation.time:.6f} s: {self.violation.sentence}"
 
     def plain(self) -> dict[str, object]:
-        """For `-json`."""
+        """Return the report as JSON data for `-json`."""
         return {
             "schema": "raftsim.run/1",
             "name": self.name,

@@ -11,9 +11,9 @@ from raftsim.scenario.steps.run_context import RunContext
 
 @dataclass(frozen=True, slots=True)
 class ServerStep(ABC):
-    """A step that is taken for each of the servers that it selects. Its class has the name of the verb.
+    """A step that runs once for each server that it selects.
 
-    `bind`: the name that these servers get.
+    A subclass must be named after its scenario keyword. `bind` is the name to bind to the selected servers.
     """
 
     server: Selector
@@ -31,4 +31,4 @@ class ServerStep(ABC):
 
     @abstractmethod
     async def take_for(self, context: RunContext, name: str) -> None:
-        """Take the step for one server."""
+        """Run the step for one server."""

@@ -1,4 +1,4 @@
-"""Schedules functions that a run calls at given times, concurrently with its steps."""
+"""Schedule callbacks that a run invokes at given times, concurrently with its steps."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ ROUNDING_S: Final = 1e-9
 
 
 class TimedActions:
-    """Functions that a run calls at certain times, beside its steps."""
+    """A queue of callbacks, ordered by the time they're due."""
 
     def __init__(self) -> None:
         self._due: list[tuple[float, Callable[[], None]]] = []
@@ -21,13 +21,13 @@ class TimedActions:
         return self._due[0][0] if self._due else inf
 
     def at(self, time: float, act: Callable[[], None]) -> None:
-        insort(self._due, (time, act), key=lambda due: due[0])  # behind those of the same time
+        insort(self._due, (time, act), key=lambda due: due[0])  # goes after any callbacks due at the same time
 
     def pump(self, now: float) -> None:
-        """Call the functions that are due."""
+        """Invoke the callbacks that are due."""
         while self._due and self._due[0][0] <= now + ROUNDING_S:
             self._due.pop(0)[1]()
 
     def clear(self) -> None:
-        """Cancel all functions."""
+        """Cancel all callbacks."""
         self._due.clear()
