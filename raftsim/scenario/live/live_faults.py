@@ -103,8 +103,7 @@ class LiveFaults:
     # Disks and clocks
 
     def disk(self, name: str, fault: str, value: Any) -> EffectCount:
-        """Inject a disk fault. `fault` is a key of the `disk` step. Raises ValueError if the disk doesn't support it.
-        """
+        """Inject a disk fault. `fault` is a key of the `disk` step. Raises ValueError if the disk doesn't support it."""
         fallen = self.fault_state.fallen(name)
         what = ("disk", name, fault)
         if fault == "rot":
@@ -131,7 +130,7 @@ class LiveFaults:
             case "mend":
                 self._desired[name].disk = self._usual_disk()
             case _:
-                raise ValueError("only a simulated disk does that")
+                raise ValueError("only simulated disks support this fault")
         self.fault_state.tell([name], "disk")
         # Most of these faults make the server exit, possibly before it can report them.
         return lambda: (
@@ -172,7 +171,7 @@ class LiveFaults:
         return lambda: lost
 
     def add(self, name: str, zone: str | None, raft_protocol: int | None) -> None:
-        assert raft_protocol is None, "refused before the start"
+        assert raft_protocol is None, "the scenario should have been rejected before the run"
         if zone is not None:
             self.zone_of[name] = zone
         self.cluster.add(name, prepare=lambda: self._expect(name))
@@ -205,7 +204,7 @@ class LiveFaults:
         nodes = self.cluster.nodes
         up = [other for other, node in nodes.items() if node.state() != DEAD]
         if up:
-            raise ValueError(f"{', '.join(up)} must be stopped first, or there would be two clusters")
+            raise ValueError(f"stop {', '.join(up)} first, or you'll end up with two clusters")
         plans = [(nodes[member].plan, is_voter) for member, is_voter in members.items()]
         path = nodes[name].raft_dir / PEERS_JSON
         if self.cluster.plan.spec.raft_protocol == 2:
@@ -238,7 +237,7 @@ class LiveFaults:
         """Flip a bit in the oldest log file."""
         first = min((self.cluster.nodes[name].raft_dir / WAL).iterdir(), default=None)
         if first is None or offset >= first.stat().st_size:
-            raise ValueError(f"no durable byte at {offset} in the log")
+            raise ValueError(f"the log has no durable byte at offset {offset}")
         with first.open("r+b") as file:
             file.seek(offset)
             byte = file.read(1)[0]

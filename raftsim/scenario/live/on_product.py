@@ -83,9 +83,9 @@ def settings_on(scenario: Scenario) -> str:
         ignored.append("prevote")
     if not settings.check_quorum:
         ignored.append("check_quorum")
-    text = f"election timeouts of {least_s:g} to {2 * least_s:g} s, every 'within' times {adapter.slack:g}"
+    text = f"election timeouts of {least_s:g} to {2 * least_s:g} s and every 'within' multiplied by {adapter.slack:g}"
     if ignored:
-        text += f"; it keeps its own {', '.join(ignored)}"
+        text += f" (ignored settings: {', '.join(ignored)})"
     return text
 
 
@@ -131,7 +131,7 @@ def impossible(scenario: Scenario) -> list[str]:
 def refusal(scenario: Scenario) -> str:
     """Return an error message that lists the keys the product doesn't support, or "" if there are none."""
     keys = impossible(scenario)
-    return f"{', '.join(keys)} cannot be done on {product_of(scenario.on).name}" if keys else ""
+    return f"{product_of(scenario.on).name} doesn't support {', '.join(keys)}" if keys else ""
 
 
 def _of_steps(steps: Iterable[Step], paths: tuple[str, ...]) -> Iterator[str]:

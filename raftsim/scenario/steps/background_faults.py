@@ -133,7 +133,9 @@ class BackgroundFaults:
                 sync_s = chance.value.draw(self._rng)
                 slowness = max(2, round(sync_s / USUAL_SYNC_S))
                 felt = faults.disk(servers[0], "slow", slowness)
-                fault = Fault("disk", servers[0], f"{servers[0]}, {sync_s * 1000:.0f} ms a sync", felt, level=slowness)
+                fault = Fault(
+                    "disk", servers[0], f"{servers[0]}, {sync_s * 1000:.0f} ms per sync", felt, level=slowness
+                )
             case _:  # extra message loss or duplication
                 links = set(permutations(names, 2))
                 changes = {kind: chance.value}

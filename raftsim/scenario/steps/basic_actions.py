@@ -22,7 +22,7 @@ from raftsim.scenario.steps.server_step import ServerStep
 from raftsim.server.faults.message_match import Comparison
 from raftsim.server.requests import OK
 
-NO_LOSS: Final = "no message was lost to the cut"
+NO_LOSS: Final = "no messages were dropped"
 ENDED_BY_CALM: Final[tuple[Kind, ...]] = ("background", "links", "disk", "clock", "pause")
 
 
@@ -35,7 +35,9 @@ class Until:
     async def take(self, context: RunContext) -> None:
         if not await context.wait(self.condition.holds, self.within_s):
             measured = self.condition.measured(context.view())
-            raise context.violated(f"until {self.condition.text} ran out after {self.within_s:g} s{measured}", LIVENESS)
+            raise context.violated(
+                f"until {self.condition.text} timed out after {self.within_s:g} s{measured}", LIVENESS
+            )
         context.report.expectations += 1
         named = ""
         if self.bind is not None:
@@ -57,7 +59,11 @@ class Run:
         for condition in self.throughout:
             pinned = condition.pinned(view)
             if pinned is None:
-                raise Ended(INVALID, f"throughout {condition.text} has nothing to begin with", state=view.describe())
+                raise Ended(
+                    INVALID,
+                    f"throughout {condition.text} has no initial value to compare against",
+                    state=view.describe(),
+                )
             throughout.append(pinned)
         context.say(f"run {self.for_s:g} s", verb="run")
         broken: list[Condition] = []
@@ -67,9 +73,7 @@ class Run:
             return bool(broken)
 
         if await context.spend(breaks, self.for_s):
-            raise context.violated(
-                f"throughout {broken[0].text} does not hold any more{broken[0].measured(context.view())}"
-            )
+            raise context.violated(f"throughout {broken[0].text} no longer holds{broken[0].measured(context.view())}")
         context.report.expectations += len(throughout)
         for condition in throughout:
             context.say(f"throughout {condition.text}  ok", verb="throughout")
@@ -102,7 +106,7 @@ async def expect(context: RunContext, conditions: tuple[Condition, ...], word: s
 class Crash(ServerStep):
     async def take_for(self, context: RunContext, name: str) -> None:
         if not context.target.is_up(name):
-            context.vacuous.append(f"crash {self.server.text}: {name} was down already")
+            context.vacuous.append(f"crash {self.server.text}: {name} was already down")
             return
         context.goes_down(name)
         context.target.crash(name)
@@ -132,16 +136,16 @@ class Restart:
             return not any(context.target.is_up(name) for name in servers)
 
         if not self.starts and not await context.wait(all_exited, self.within_s):
-            raise context.violated(f"restart {self.server.text}: it starts, and must not")
+            raise context.violated(f"restart {self.server.text}: the server started, but was expected to fail")
         version = "" if self.peer_protocol is None else f", with peer protocol {self.peer_protocol}"
-        ending = "" if self.starts else ", which ends"
+        ending = "" if self.starts else ", exited as expected"
         context.announce("restart", self.server.text, servers, version + ending)
         if not self.starts:
             context.report.expectations += 1
             return
         if not await context.wait(lambda view: all(view.statuses[name] for name in servers), self.within_s):
             why = "".join(f" ({name}: {reason})" for name in servers if (reason := context.target.halted(name)))
-            raise context.violated(f"restart {self.server.text}: no answer within {self.within_s:g} s{why}", LIVENESS)
+            raise context.violated(f"restart {self.server.text}: no response within {self.within_s:g} s{why}", LIVENESS)
         if context.product.adds_again:
             for name in servers:
                 await _add_again(context, name, self.within_s)
@@ -154,7 +158,7 @@ async def _add_again(context: RunContext, name: str, within_s: float) -> None:
     if leader is not None and context.view().membership(id) == REMOVE:
         context.target.call(leader, change_members([(LEARNER, id, context.target.address(name))]))
         if await context.wait(lambda view: view.membership(id) == LEARNER, within_s):
-            context.say(f"{context.product.title} adds {name} again, without a vote at first")
+            context.say(f"{context.product.title} re-added {name}, initially as a non-voter")
 
 
 @dataclass(frozen=True, slots=True)
@@ -172,7 +176,7 @@ class Heal:
         if not faults:
             context.vacuous.append("heal all: no server was isolated")
         context.fault_table.end(faults)
-        without_isolation = "links" if faults else "nobody"
+        without_isolation = "links" if faults else "nothing"
         context.announce("heal", "all", tuple(isolated), subject=", ".join(isolated) or without_isolation)
 
 
@@ -235,7 +239,8 @@ class Put:
         if not self.wait:
             if self.only:
                 batch.pump()  # send the write now, because a caption may follow before any time passes
-            context.say(f"put {self._what} by {self.clients} clients, in the background", verb="put")
+            noun = "client" if self.clients == 1 else "clients"
+            context.say(f"put {self._what} from {self.clients} {noun}, in the background", verb="put")
             return
         if not await context.wait(lambda _: batch.done, self.within_s):
             batch.give_up()
@@ -271,7 +276,7 @@ class Get:
     async def take(self, context: RunContext) -> None:
         context.find(self.via)
         if self.path != PATH and context.target.samples is not None:
-            raise Ended(INVALID, f"get {self.path}: this state machine has no variables")
+            raise Ended(INVALID, f"get {self.path}: this state machine doesn't support variables")
         reads = Reads(self.count, self.every_s, context.target.now(), _sender(context, self.via), self.path)
         context.reads.append(reads)
         what = self.count if self.path == PATH else self.path
@@ -280,13 +285,13 @@ class Get:
             return
         await context.wait(lambda _: reads.done, self.within_s)
         if not self.acked.holds(reads.acked):
-            raise context.violated(f"get {what}: {reads.acked} answered, but acked must be {self.acked}")
+            raise context.violated(f"get {what}: {reads.acked} succeeded, but acked must be {self.acked}")
         wrong = [value for value in reads.values if value != self.value] if self.value is not None else []
         if wrong:
-            raise context.violated(f"get {what}: it is {wrong[0] or 'missing'}, but must be {self.value}")
+            raise context.violated(f"get {what}: expected {self.value}, got {wrong[0] or 'no value'}")
         context.report.expectations += 1
-        values = "" if self.path == PATH else "".join(f": {value or 'missing'}" for value in reads.values)
-        context.say(f"get {what} via {self.via.text}  {reads.acked} answered{values}", verb="get")
+        values = "" if self.path == PATH else "".join(f": {value or 'no value'}" for value in reads.values)
+        context.say(f"get {what} via {self.via.text}  {reads.acked} succeeded{values}", verb="get")
 
 
 @dataclass(frozen=True, slots=True)
@@ -303,7 +308,7 @@ class ControlClients:
                 results.start()
             else:
                 results.stop()
-        context.say(f"clients {', '.join(self.clients)} {'work again' if self.works else 'stop'}")
+        context.say(f"clients {', '.join(self.clients)} {'resumed' if self.works else 'stopped'}")
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ from raftsim.scenario.steps.run_report import DURABILITY, INVALID, LIVENESS, UND
 from raftsim.server.requests import OK, Outcome
 
 IDLE_S: Final = 20.0  # how long to wait for the clients' last operations to finish
-NOT_LIVE: Final = "is checked in virtual time only for an own state machine"
+NOT_LIVE: Final = "can only be checked in virtual time when you use a custom state machine"
 AGAIN_S: Final = 0.05  # delay between retries of a request
 FRESH: Final = "scenario/fresh"
 
@@ -40,11 +40,11 @@ class Durable:
         expected = context.expected_values()
         history = (await _rested_histories(context))[-1]
         if not expected and not any(operation.returned is not None for operation in history):
-            raise Ended(INVALID, "'acked: present' has nothing to read back: no write was acknowledged")
+            raise Ended(INVALID, "'acked: present' has nothing to verify, because no write was acknowledged")
         for path, values in expected.items():
             held = await _read(context, path)
             if held not in values:
-                lost = f"the acknowledged write {path} = {values[0]} is lost: it reads {held or 'nothing'}"
+                lost = f"acknowledged write {path} = {values[0]} was lost: a read returned {held or 'nothing'}"
                 raise context.violated(lost, DURABILITY)
         if with_index is not None:
             history = [as_open(operation) if operation.index > with_index else operation for operation in history]
@@ -65,7 +65,7 @@ async def _durable_commands(context: RunContext) -> None:
     if lost is None:
         raise Ended(UNDECIDED, f"'acked: present' {NOT_LIVE}", DURABILITY)
     if lost:
-        raise context.violated(f"the acknowledged command '{lost[0]}' is lost", DURABILITY)
+        raise context.violated(f"acknowledged command '{lost[0]}' was lost", DURABILITY)
     _resume(context)
 
 
@@ -108,7 +108,7 @@ def _compared(context: RunContext, operations: int) -> None:
     elif context.report.line:
         raise Ended(UNDECIDED, f"'linearizable' {NOT_LIVE}", LINEARIZABILITY)
     else:  # This is the implicit check that every scenario with clients gets.
-        context.say("the answers of the state machine are checked in virtual time only")
+        context.say("the state machine's responses are only checked in virtual time")
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,7 +117,7 @@ class ExactlyOnce:
 
     async def take(self, context: RunContext) -> None:
         if context.target.samples is not None:
-            raise Ended(INVALID, "'exactly_once' reads variables, which this state machine does not have")
+            raise Ended(INVALID, "'exactly_once' requires variables, which this state machine doesn't support")
         for history in _histories(context):
             ended = [operation for operation in history if operation.returned is not None]
             ended.sort(key=lambda operation: operation.returned or 0.0)
@@ -155,14 +155,14 @@ class Undisturbed:
         names = context.find(self.server)
         status = context.view().leader_status()
         if status is None:
-            raise context.violated(f"{', '.join(names)} could disturb nobody: there is no leader", LIVENESS)
+            raise context.violated(f"can't check for disruption by {', '.join(names)}: there's no leader", LIVENESS)
         term = status["term"]
 
         def has_new_term(view: View) -> bool:
             return any(other is not None and other["term"] > term for other in view.statuses.values())
 
         if await context.spend(has_new_term, self.for_s):
-            raise context.violated(f"{', '.join(names)} disturbs the others: a new term has begun")
+            raise context.violated(f"{', '.join(names)} disrupted the cluster: a new term started")
 
 
 @dataclass(frozen=True, slots=True)
@@ -173,7 +173,7 @@ class Watched:
 
     async def take(self, context: RunContext) -> None:
         if self.invariant not in context.target.invariants:
-            raise Ended(INVALID, f"nobody watches here: {self.invariant}")
+            raise Ended(INVALID, f"the invariant '{self.invariant}' isn't checked on this cluster")
 
 
 @dataclass(frozen=True, slots=True)
@@ -182,8 +182,10 @@ class Consumed:
 
     async def take(self, context: RunContext) -> None:
         waiting = [name for name, taken in context.server_groups.history.recoveries.items() if not taken()]
-        if waiting or not context.server_groups.history.recoveries:
-            raise context.violated(f"a peers.json still waits for {', '.join(waiting) or 'nobody: there was none'}")
+        if waiting:
+            raise context.violated(f"peers.json hasn't been used yet by {', '.join(waiting)}")
+        if not context.server_groups.history.recoveries:
+            raise context.violated("no peers.json was written")
 
 
 def _histories(context: RunContext) -> list[list[Operation]]:
@@ -194,7 +196,7 @@ def _histories(context: RunContext) -> list[list[Operation]]:
         key=lambda operation: operation.called,
     )
     if not operations:
-        raise Ended(INVALID, "there is no history to judge: no client has done anything")
+        raise Ended(INVALID, "no history to check: the clients haven't run any operations")
     return list(periods(operations, context.server_groups.history.restores))
 
 
@@ -206,7 +208,7 @@ async def _rested_histories(context: RunContext) -> list[list[Operation]]:
     for results in client_results:
         results.rest()
     if not await context.wait(lambda _: all(results.idle for results in client_results), IDLE_S):
-        raise context.violated("a client never has an answer, not even that there is none", LIVENESS)
+        raise context.violated("a client operation never completed, not even with an error", LIVENESS)
     return _histories(context)
 
 
@@ -240,8 +242,8 @@ async def _ask(context: RunContext, request: WriteVariable | ReadVariable) -> Ou
             return ticket.outcome
         reason = ticket.outcome.reason
         await context.spend(lambda _: False, min(left, AGAIN_S))
-    what = "read" if isinstance(request, ReadVariable) else "written"
-    raise context.violated(f"{request.path} could not be {what} within {DEFAULT_WITHIN_S:g} s ({reason})", LIVENESS)
+    what = "read" if isinstance(request, ReadVariable) else "write"
+    raise context.violated(f"can't {what} {request.path} within {DEFAULT_WITHIN_S:g} s ({reason})", LIVENESS)
 
 
 async def _read(context: RunContext, path: str) -> str | None:

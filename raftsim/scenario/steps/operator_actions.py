@@ -61,7 +61,7 @@ async def _remove(context: RunContext, name: str, retry_policy: RetryPolicy) -> 
     via, reply = await _repeat_until_done(
         context, f"remove {name}", retry_policy, remove_peer(id), lambda view, _: view.is_removed(id)
     )
-    context.say(f"{via} answers {reply.outcome}: {name} is removed")
+    context.say(f"removed {name} via {via} (outcome: {reply.outcome})")
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ class Leave:
         named = context.bind(self.bind, servers)
         for name in servers:
             if not context.target.is_up(name):
-                raise Ended(INVALID, f"leave {name}: it is down; 'remove {name}' removes it")
+                raise Ended(INVALID, f"leave {name}: the server is down, so use 'remove {name}' instead")
             _check_product(context, ((REMOVE, name),), stops=True)
             await hand_over(context, name)
             await _remove(context, name, self.retry_policy)
@@ -145,23 +145,25 @@ class Join:
             ids = [context.target.ids[name] for name in names]
             if not await context.wait(lambda view: all(map(view.keeps_up, ids)), self.retry_policy.within_s):
                 raise context.violated(
-                    f"{', '.join(names)} did not catch up in {self.retry_policy.within_s:g} s", LIVENESS
+                    f"{', '.join(names)} didn't catch up within {self.retry_policy.within_s:g} s", LIVENESS
                 )
             patient = replace(self.retry_policy, retry_s=max(self.retry_policy.retry_s, self.retry_policy.within_s))
             await _promote(context, names, patient)
-        context.say(f"{', '.join(names)} joined {'with' if self.voter else 'without'} a vote")
+        noun = "voter" if self.voter else "non-voter"
+        role = f"a {noun}" if len(names) == 1 else f"{noun}s"
+        context.say(f"{', '.join(names)} joined as {role}")
         if self.voter and context.product.adds_before_start:
             for name in names:
                 await end(context, name)
-            context.say(f"{context.product.title} adds a voter before it runs: start {' '.join(names)}")
+            context.say(f"{context.product.title} adds a voter before it starts, so start {' '.join(names)} next")
 
 
 def _replace(context: RunContext, name: str, *, keeps: bool) -> None:
     """Restart a removed server with an empty disk. `keeps` is True if the step doesn't set a zone or protocol."""
     if context.view().membership(context.target.ids[name]) != REMOVE:
-        raise Ended(INVALID, f"{name} cannot join: it is a member")
+        raise Ended(INVALID, f"{name} can't join because it's already a member")
     if not keeps:
-        raise Ended(INVALID, f"{name} joins again, and keeps its zone and raft protocol")
+        raise Ended(INVALID, f"{name} can't change its zone or Raft protocol when it rejoins")
     context.wipe(name)
     context.target.restart(name)
     context.fault_table.forget(context.fault_table.of("down", name))
@@ -256,7 +258,9 @@ async def _wait_stable(context: RunContext, servers: tuple[str, ...], step: Prom
         return context.target.now() - since >= step.after_stable_s
 
     if not await context.wait(stable, step.retry_policy.within_s + step.after_stable_s):
-        raise context.violated(f"{', '.join(servers)} did not follow for {step.after_stable_s:g} s", LIVENESS)
+        raise context.violated(
+            f"{', '.join(servers)} didn't keep up with the leader for {step.after_stable_s:g} s", LIVENESS
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -272,7 +276,7 @@ class Transfer:
         name = (await _select(context, self.server, self.retry_policy))[0]
         named = context.bind(self.bind, (name,))
         if not context.product.commands["transfer"]:
-            raise context.violated(f"{context.product.name} has no command that transfers the leadership")
+            raise context.violated(f"{context.product.name} has no command to transfer leadership")
         call = transfer_leadership(context.target.ids[name])
 
         def done(view: View, reply: Reply) -> bool:
@@ -327,7 +331,7 @@ class Operator:
             try:
                 context.kept[name] = value_at(reply, path)
             except ValueError as error:
-                return f"{error} to keep in {shown_reply(reply)}"
+                return f"can't keep {name}: {error} in {shown_reply(reply)}"
         return ""
 
 
@@ -338,7 +342,7 @@ async def ask(context: RunContext, step: Operator) -> tuple[str, Reply]:
     body = filled(step.send, context, lambda value: json.dumps(value)[1:-1]).encode()
     ticket = context.target.call(name, Call(step.method, target, body, step.token, step.reset_index))
     if not await context.wait(lambda _: ticket.reply is not None, step.within_s) or ticket.reply is None:
-        raise context.violated(f"operator {step.text} was not answered within {step.within_s:g} s", LIVENESS)
+        raise context.violated(f"operator {step.text}: no response within {step.within_s:g} s", LIVENESS)
     return name, ticket.reply
 
 
@@ -394,11 +398,10 @@ async def _repeat_until_done(
             return name, reply
         if context.target.now() >= end:
             if reply is not None:
-                raise context.violated(f"{what} via {name} was refused: {shown_reply(reply)}")
-            raise context.violated(
-                f"{what} via {name or 'nobody'} was not done within {retry_policy.within_s:g} s", LIVENESS
-            )
-        context.say(f"{what}: {shown_reply(reply)}, again", verb=verb)
+                raise context.violated(f"{what} via {name} was rejected: {shown_reply(reply)}")
+            via = f"via {name}" if name else "(no server available)"
+            raise context.violated(f"{what} {via} didn't complete within {retry_policy.within_s:g} s", LIVENESS)
+        context.say(f"{what}: {shown_reply(reply)}, retrying", verb=verb)
         await context.spend(lambda _: False, AGAIN_S)
 
 

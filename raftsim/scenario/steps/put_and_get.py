@@ -88,7 +88,7 @@ class Batch:
         """Stop sending writes, and record the outcome of any in-flight write as unknown."""
         for client in self._clients:
             if client.outstanding is not None:
-                self._end(client.outstanding[0], Outcome(UNKNOWN, reason="no answer in time"))
+                self._end(client.outstanding[0], Outcome(UNKNOWN, reason="timed out"))
             for write in client.queue:
                 self._ended.setdefault(write.path, []).append((write.value, NOT_SENT))
         self._clients = []

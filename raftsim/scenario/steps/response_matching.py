@@ -52,9 +52,9 @@ def filled_in(wish: Any, context: RunContext) -> Any:
 def shown_reply(reply: Reply | None) -> str:
     """Format the response on one line, as in `500 No cluster leader`."""
     if reply is None:
-        return "no answer"
+        return "no response"
     if reply.content.startswith(GZIP):
-        return f"{reply.status} (an archive of {len(reply.content):,} bytes)"
+        return f"{reply.status} ({len(reply.content):,}-byte archive)"
     text = " ".join(reply.body.split())
     short = text if len(text) <= MAX_SHOWN else text[:MAX_SHOWN] + "..."
     return f"{reply.status} {short}".rstrip() if reply.status else short
@@ -69,14 +69,14 @@ def mismatch(reply: Reply, status: int | None, body: Any) -> str:
     if not is_expected:
         return f"expected status {status or '2xx'}, got {shown_reply(reply)}"
     if isinstance(body, str):
-        return "" if body in reply.body else f"{body!r} is not in the answer: {shown_reply(reply)}"
+        return "" if body in reply.body else f"expected the body to contain {body!r}, got {shown_reply(reply)}"
     if body is not None:
         try:
             document = json.loads(reply.body)
         except ValueError:
             return f"expected JSON, got {shown_reply(reply)}"
         if not fits(document, body):
-            return f"expected {json.dumps(body)} in it, got {shown_reply(reply)}"
+            return f"expected the body to contain {json.dumps(body)}, got {shown_reply(reply)}"
     return ""
 
 
@@ -89,7 +89,7 @@ def value_at(reply: Reply, path: str) -> str:
         elif isinstance(value, list) and key.isascii() and key.isdigit() and int(key[:9]) < len(value):
             value = value[int(key[:9])]
         else:
-            raise ValueError(f"there is no {path}")
+            raise ValueError(f"{path} not found")
     return value if isinstance(value, str) else json.dumps(value)
 
 

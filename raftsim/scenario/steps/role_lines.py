@@ -31,7 +31,7 @@ class RoleLines:
         sentences = []
         for name, count in sorted(self._elections.items()):
             times = "times" if count > 1 else "time"
-            sentences.append(f"{name} stands for election {count} more {times}")
+            sentences.append(f"{name} campaigned {count} more {times}")
         self._told.clear()
         self._elections.clear()
         return "; ".join(sentences)

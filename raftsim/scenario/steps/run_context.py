@@ -142,7 +142,7 @@ class RunContext:
             for condition in self.always:
                 if not condition.holds(view):
                     self.report.line = condition.line
-                    raise self.violated(f"always {condition.text} does not hold any more{condition.measured(view)}")
+                    raise self.violated(f"always {condition.text} no longer holds{condition.measured(view)}")
             return holds(view)
 
         wanted = self.target.now() + limit_s
@@ -153,7 +153,7 @@ class RunContext:
                 return True
             if due >= end:
                 if end < wanted:
-                    raise Ended(STOPPED, f"it was stopped after {self._until_s:g} s")
+                    raise Ended(STOPPED, f"the run was stopped after {self._until_s:g} s")
                 return False
 
     def expected_values(self) -> dict[str, list[str]]:
@@ -164,11 +164,10 @@ class RunContext:
         return values
 
     def watch(self, fault: Fault) -> Fault:
-        """Add a fault to the table, unless it changes nothing. Its effect is reported when the fault or the run ends.
-        """
+        """Add a fault to the table, unless it changes nothing. Its effect is reported when the fault or the run ends."""
         fault.report = self.report_effect
         if self.fault_table.adds_nothing(fault):
-            self.vacuous.append(f"{fault.text}: these links were cut already")
+            self.vacuous.append(f"{fault.text}: these links were already cut")
             return fault
         return self.fault_table.begin(fault)
 
@@ -176,8 +175,8 @@ class RunContext:
         """Report how many times a fault took effect. A run proves nothing if one of its faults had no effect."""
         self.report.faults.append((fault, felt))
         if felt:
-            times = f", {felt:,} times" if felt > 1 else ""
-            self.say(f"felt: {fault}{times}")
+            times = f" ({felt:,} times)" if felt > 1 else ""
+            self.say(f"took effect: {fault}{times}")
         else:
             self.vacuous.append(f"{fault}: {unfelt}")
 
@@ -192,7 +191,7 @@ class RunContext:
         view = self.view()
         servers = tuple(name for name in selector.find(view) if of(name))
         if not servers:
-            raise Ended(INVALID, f"'{selector.text}' finds no such server{wish}", state=view.describe())
+            raise Ended(INVALID, f"'{selector.text}' doesn't match any server{wish}", state=view.describe())
         return servers
 
     def joined(self, name: str) -> None:
@@ -212,7 +211,7 @@ class RunContext:
                 group.name, begin, self.target.now
             )
             noun = "clients" if group.count > 1 else "client"
-            self.say(f"{group.count} {noun} {group.name}: {group.rate:g} calls a second")
+            self.say(f"{group.name}: {group.count} {noun}, {group.rate:g} calls/s")
 
     def goes_down(self, name: str) -> Fault:
         """Record that a server is about to be killed or stopped, and return the new fault table entry."""
@@ -262,7 +261,7 @@ class RunContext:
         for wish in wishes:
             name = self._names_by_id.get(wish["id"], "")
             if wish["does"] == "remove" and name in before - members:
-                self.say(f"the autopilot has removed {name}")
+                self.say(f"autopilot removed {name}")
 
     def _note_role(self, name: str, role: str, term: int) -> None:
         before = self._seen[name]

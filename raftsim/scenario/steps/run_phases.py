@@ -28,7 +28,9 @@ async def begin(context: RunContext, scenario: Scenario) -> None:
         wander(context, clock)
     if scenario.background is not None:
         weather = BackgroundFaults(context, scenario.background)
-        context.watch(Fault("background", text="background", felt=weather.seen, unfelt="none of its faults was felt"))
+        context.watch(
+            Fault("background", text="background", felt=weather.seen, unfelt="none of the faults took effect")
+        )
 
 
 async def take(context: RunContext, step: Step) -> None:
@@ -65,7 +67,7 @@ async def finish(context: RunContext, scenario: Scenario) -> None:
         fault.tell()
     for name, results in context.server_groups.history.client_results.items():
         if not results.acked(0.0):
-            context.vacuous.append(f"clients {name}: none of them ever had an answer")
+            context.vacuous.append(f"clients {name}: no operation was ever acknowledged")
     if context.vacuous and not scenario.violates:
         raise Ended(VACUOUS, "; ".join(context.vacuous))
 

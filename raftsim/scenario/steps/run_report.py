@@ -98,4 +98,4 @@ class Report:
 
 def with_state(problem: str, state: str) -> str:
     """Append the description of the cluster state, if there is one, to a failure message."""
-    return f"{problem}; there is: {state}" if state else problem
+    return f"{problem.removesuffix('.')}. State: {state}" if state else problem
