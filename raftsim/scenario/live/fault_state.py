@@ -64,16 +64,16 @@ class LiveFaultState:
         self._ended: set[str] = set()  # servers that a step killed or stopped
         self._fallen: Counter[str] = Counter()  # each server's unexpected exits, as of its last restart
 
-    def tell(self, names: Iterable[str], *parts: str) -> None:
+    def tell(self, names: Iterable[str], *sections: str) -> None:
         """Send the given sections of the desired faults to the given servers."""
         for name in names:
             self.write(name)
             state = self._cluster.nodes[name].state()
             if state == RUNNING:
                 desired = self.desired[name].plain()
-                self.ask(name, {part: desired[part] for part in parts})
+                self.ask(name, {section: desired[section] for section in sections})
             elif state != DEAD:
-                self._late.setdefault(name, set()).update(parts)
+                self._late.setdefault(name, set()).update(sections)
 
     def apply_pending(self, name: str) -> None:
         """Send a resumed server the changes that it missed while paused."""
@@ -133,8 +133,8 @@ class LiveFaultState:
 
     def held(self, hold: str) -> dict[str, dict[str, Any]]:
         """Return each server's latest report for this hold."""
-        said = {name: report["holds"].get(hold) for name, report in self._reports.items()}
-        return {name: report for name, report in said.items() if report is not None}
+        reports = {name: report["holds"].get(hold) for name, report in self._reports.items()}
+        return {name: report for name, report in reports.items() if report is not None}
 
     def _look(self, name: str) -> None:
         if self._cluster.nodes[name].state() == RUNNING:
@@ -145,7 +145,7 @@ def _counts(name: str, report: Mapping[str, Any]) -> Counts:
     """Convert one server's report to a counter."""
     counts: Counts = Counter()
     if report:
-        counts.update({("link", src, dst, sign): count for src, dst, sign, count in report["links"]})
+        counts.update({("link", src, dst, effect): count for src, dst, effect, count in report["links"]})
         counts.update({("disk", name, fault): count for fault, count in report["disk"].items()})
         counts.update({("slow", name): report["applied_slowly"], ("messages",): report["messages"]})
     return counts

@@ -49,14 +49,14 @@ class StatusReader:
 def call(node: ClusterNode, call: Call, credentials: Credentials) -> Reply:
     """Send a request to the operator API and wait for the response. Never raises."""
     try:
-        if isinstance(node, ProductNode) and (answers := _as_product(node, call)):
-            (status, content) = max(answers)
+        if isinstance(node, ProductNode) and (responses := _as_product(node, call)):
+            (status, content) = max(responses)
             outcome = None
         else:
-            status, content, said = node.send(
+            status, content, headers = node.send(
                 call.method, call.target, call.body or None, credentials, REQUEST_TIMEOUT_S
             )
-            outcome = said.get(OUTCOME)
+            outcome = headers.get(OUTCOME)
     except ConnectionRefusedError:
         return Reply(0, UNREACHABLE.encode(), REFUSED)
     except (*FAILURES, ClusterError) as error:
@@ -77,8 +77,12 @@ def _as_product(node: ProductNode, call: Call) -> list[Answer]:
     if is_known and path == "/v1/operator/raft/transfer-leadership":
         return [node.transfer(id)]
     if path == "/v1/raftsim/members":
-        ways: dict[str, Callable[[str], Answer]]
-        ways = {"remove": node.remove, "voter": node.promote, "non-voter": partial(node.await_member, voter=False)}
-        return [ways[change["op"]](change["id"]) for change in json.loads(call.body)["changes"]]
+        operations: dict[str, Callable[[str], Answer]]
+        operations = {
+            "remove": node.remove,
+            "voter": node.promote,
+            "non-voter": partial(node.await_member, voter=False),
+        }
+        return [operations[change["op"]](change["id"]) for change in json.loads(call.body)["changes"]]
     others = [node.id_at(address) for _, address in parse_qsl(query) if path == "/v1/agent/join"]
     return [node.join(node.node_of(other).plan) for other in others if other]

@@ -51,13 +51,13 @@ class LiveClients:
         clients = self.call(lambda: Clients(self, group.load(), seed, name=name, choose=choose, samples=samples))
         return LiveClientRun(clients, self)
 
-    def call(self, act: Callable[[], T]) -> T:
+    def call(self, function: Callable[[], T]) -> T:
         """Call `function` on the event loop and return its result."""
 
-        async def calling() -> T:
-            return act()
+        async def wrapper() -> T:
+            return function()
 
-        return asyncio.run_coroutine_threadsafe(calling(), self._loop).result()
+        return asyncio.run_coroutine_threadsafe(wrapper(), self._loop).result()
 
     def ask(self, name: str, request: Command | Query) -> LiveTicket:
         """Send a request to a server, without retries."""
@@ -93,8 +93,8 @@ class LiveClients:
     def now(self) -> float:
         return self._now()
 
-    def after(self, delay_s: float, act: Callable[[], None]) -> None:
-        self._loop.call_later(delay_s, act)
+    def after(self, delay_s: float, callback: Callable[[], None]) -> None:
+        self._loop.call_later(delay_s, callback)
 
     def submit(self, name: str, request: Command | Query, done: Callable[[Outcome], None]) -> None:
         if self._over:
@@ -136,15 +136,15 @@ def ask_product(node: ProductNode, request: Command | Query) -> Outcome:
     An error from a product never guarantees that the request had no effect. Its version numbers aren't positions in a
     single log, so the outcome has no index.
     """
-    verb, _, key, *more = request.query if isinstance(request, Query) else decode_command(request.data)
+    verb, _, key, *arguments = request.query if isinstance(request, Query) else decode_command(request.data)
     value = None
     version = 0
     try:
         if verb == "get":
             value, version = node.get(key)
         elif verb == "put":
-            value = more[0][ITEM]
-            version = node.put(key, more[0][ITEM], more[1])
+            value = arguments[0][ITEM]
+            version = node.put(key, arguments[0][ITEM], arguments[1])
         elif verb == "delete":
             node.delete(key)
         else:

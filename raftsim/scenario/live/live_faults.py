@@ -104,29 +104,34 @@ class LiveFaults:
 
     def disk(self, name: str, fault: str, value: Any) -> EffectCount:
         """Inject a disk fault. `fault` is a key of the `disk` step. Raises ValueError if the disk doesn't support it."""
-        fallen = self.fault_state.fallen(name)
-        what = ("disk", name, fault)
+        exits_before = self.fault_state.fallen(name)
+        count_key = ("disk", name, fault)
         if fault == "rot":
             self._rot(name, value)
-            return lambda: self.fault_state.fallen(name) > fallen  # the next start fails on the corrupt log
-        before = self.fault_state.counts()[what]
+            return lambda: self.fault_state.fallen(name) > exits_before  # the next start fails on the corrupt log
+        count_before = self.fault_state.counts()[count_key]
         sync = self._disk or DiskModel()
-        wish = self._desired[name].disk
+        desired = self._desired[name].disk
         match fault:
             case "stall":  # never shorten an existing stall
-                wish["stalled_until"] = max(time.monotonic() + min(value, FOREVER_S), wish.get("stalled_until", 0))
+                desired["stalled_until"] = max(
+                    time.monotonic() + min(value, FOREVER_S), desired.get("stalled_until", 0)
+                )
             case "slow" if value == 1:  # one fault has ended, but the disk keeps its other faults
-                wish.pop("slow", None)
-                wish.pop("sync", None)
-                wish |= self._usual_disk()
+                desired.pop("slow", None)
+                desired.pop("sync", None)
+                desired |= self._usual_disk()
             case "slow":
-                wish |= {"sync": plain_delay(Uniform(sync.sync_min_s * value, sync.sync_max_s * value)), "slow": value}
+                desired |= {
+                    "sync": plain_delay(Uniform(sync.sync_min_s * value, sync.sync_max_s * value)),
+                    "slow": value,
+                }
             case "fail":
-                wish.setdefault("failing", {})[value] = "EIO"
+                desired.setdefault("failing", {})[value] = "EIO"
             case "read_only":
-                wish["failing"] = dict.fromkeys(MUTATING, "EROFS")
+                desired["failing"] = dict.fromkeys(MUTATING, "EROFS")
             case "fill":
-                wish["room"] = value
+                desired["room"] = value
             case "mend":
                 self._desired[name].disk = self._usual_disk()
             case _:
@@ -134,7 +139,9 @@ class LiveFaults:
         self.fault_state.tell([name], "disk")
         # Most of these faults make the server exit, possibly before it can report them.
         return lambda: (
-            fault == "mend" or self.fault_state.counts()[what] > before or self.fault_state.fallen(name) > fallen
+            fault == "mend"
+            or self.fault_state.counts()[count_key] > count_before
+            or self.fault_state.fallen(name) > exits_before
         )
 
     def clock(self, name: str, rate: float, jump_s: float) -> EffectCount:
@@ -163,12 +170,12 @@ class LiveFaults:
 
     def wipe(self, name: str) -> EffectCount:
         """Wipe a server's disk. This counts as an effect if the server had a log."""
-        lost = self.cluster.nodes[name].raft_dir.is_dir()
+        had_log = self.cluster.nodes[name].raft_dir.is_dir()
         self.fault_state.ends(name)
         self.cluster.wipe(name)
         self._desired[name].disk = self._usual_disk()
         self.fault_state.write(name)
-        return lambda: lost
+        return lambda: had_log
 
     def add(self, name: str, zone: str | None, raft_protocol: int | None) -> None:
         assert raft_protocol is None, "the scenario should have been rejected before the run"
@@ -187,8 +194,8 @@ class LiveFaults:
             return
         others = [node.plan for other, node in self.cluster.nodes.items() if other != name and node.state() == RUNNING]
         if others:
-            where = "&".join(f"address={plan.rpc_address}" for plan in others)
-            call(self.cluster.nodes[name], Call("PUT", f"/v1/agent/join?{where}"), self.cluster.credentials)
+            query = "&".join(f"address={plan.rpc_address}" for plan in others)
+            call(self.cluster.nodes[name], Call("PUT", f"/v1/agent/join?{query}"), self.cluster.credentials)
 
     def slow_apply(self, name: str, apply_s: float) -> EffectCount:
         before = self.fault_state.counts()["slow", name]

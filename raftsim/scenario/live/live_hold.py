@@ -23,8 +23,8 @@ class LiveHold:
     @property
     def held(self) -> list[tuple[float, str, int]]:
         """The held messages, oldest first, as (arrival time, server, message number on that server)."""
-        said = self._fault_state.held(self.name)
-        return sorted((since, server, number) for server, report in said.items() for number, since in report["held"])
+        reports = self._fault_state.held(self.name)
+        return sorted((since, server, number) for server, report in reports.items() for number, since in report["held"])
 
     def deliver(self, count: int | None = None, *, newest: bool = False) -> int:
         return self._release("deliver", count, newest=newest)

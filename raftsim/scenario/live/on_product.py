@@ -51,9 +51,9 @@ def on_product(scenario: Scenario, program: str) -> Scenario:
     """
     if not program:
         return scenario
-    real, imitated = product_of(program), scenario.cluster.product
+    real, emulated = product_of(program), scenario.cluster.product
     plain = replace(PRODUCTS[RAFTSIM], title=real.title, version=real.version)
-    product = replace(plain, adds_before_start=imitated.adds_before_start)
+    product = replace(plain, adds_before_start=emulated.adds_before_start)
     return replace(scenario, on=program, cluster=replace(scenario.cluster, product=product, raft_protocol=3))
 
 
@@ -62,8 +62,8 @@ def as_simulated(scenario: Scenario) -> Scenario:
     if not scenario.on:
         return scenario
     cluster, product = scenario.cluster, product_of(scenario.on)
-    least_s = adapter_of(scenario.on).election_s(cluster.settings.election_timeout_min_s)
-    times = replace(cluster.settings, election_timeout_min_s=least_s, election_timeout_max_s=2 * least_s)
+    min_timeout_s = adapter_of(scenario.on).election_s(cluster.settings.election_timeout_min_s)
+    times = replace(cluster.settings, election_timeout_min_s=min_timeout_s, election_timeout_max_s=2 * min_timeout_s)
     settings = replace(times, pre_vote=pre_vote_on(scenario), check_quorum=True, fast_failover=False)
     product = replace(product, adds_before_start=cluster.product.adds_before_start)
     return replace(scenario, on="", cluster=replace(cluster, settings=settings, product=product))
@@ -77,13 +77,16 @@ def slack_of(program: str) -> float:
 def settings_on(scenario: Scenario) -> str:
     """Describe the election timeouts that the product will use, and the scenario settings that it ignores."""
     adapter, settings = adapter_of(scenario.on), scenario.cluster.settings
-    least_s = adapter.election_s(settings.election_timeout_min_s)
+    min_timeout_s = adapter.election_s(settings.election_timeout_min_s)
     ignored = [key for key in scenario.cluster.settings_given if key != "autopilot"]
     if pre_vote_on(scenario) != settings.pre_vote:
         ignored.append("prevote")
     if not settings.check_quorum:
         ignored.append("check_quorum")
-    text = f"election timeouts of {least_s:g} to {2 * least_s:g} s and every 'within' multiplied by {adapter.slack:g}"
+    text = (
+        f"election timeouts of {min_timeout_s:g} to {2 * min_timeout_s:g} s and every 'within' multiplied by "
+        f"{adapter.slack:g}"
+    )
     if ignored:
         text += f" (ignored settings: {', '.join(ignored)})"
     return text
@@ -163,7 +166,7 @@ def _of_action(action: Action, paths: tuple[str, ...]) -> Iterator[str]:
 
 def _of_conditions(conditions: Iterable[Condition], paths: tuple[str, ...]) -> Iterator[str]:
     for condition in conditions:
-        leads = any(isinstance(part, Role) and part.roles == (LEADER,) for part in condition.clauses)
+        requires_leader = any(isinstance(part, Role) and part.roles == (LEADER,) for part in condition.clauses)
         for part in (*condition.clauses, *condition.unchanged, *condition.final_checks):
             match part:
                 case Answered():
@@ -176,7 +179,7 @@ def _of_conditions(conditions: Iterable[Condition], paths: tuple[str, ...]) -> I
                     yield "role: pre-candidate" if part.roles == (PRE_CANDIDATE,) else "role: candidate"
                 case Undisturbed():
                     yield _OWN_TERM
-                case Number(field="term") | Unchanged(field="term") if part.server is not None and not leads:
+                case Number(field="term") | Unchanged(field="term") if part.server is not None and not requires_leader:
                     yield _OWN_TERM
                 case Number(field="last_index") | Unchanged(field="last_index"):
                     yield "last_index"

@@ -32,8 +32,8 @@ class SimFaults:
         self._changes: Mapping[tuple[str, str], Mapping[str, Any]] = {}
 
     def hold(self, kinds: Any, src: Any, dst: Any, term: Any, index: Any, limit: int | None) -> Hold:
-        fits = (None if wish is None else wish.holds for wish in (term, index))
-        return self._world.hold(Match(kinds, self._ids(src), self._ids(dst), *fits), limit)
+        predicates = (None if comparison is None else comparison.holds for comparison in (term, index))
+        return self._world.hold(Match(kinds, self._ids(src), self._ids(dst), *predicates), limit)
 
     def set_links(self, cuts: Pairs, changes: Mapping[tuple[str, str], Mapping[str, Any]]) -> None:
         world = self._world
@@ -59,9 +59,9 @@ class SimFaults:
             self._world.clog(src, dst, max(for_s, clogs.get(self._link(src, dst), now) - now))
 
     def link_effects(self, pairs: Pairs, effects: Sequence[str]) -> list[int]:
-        felt = self._world.network.effect_counts
+        counts = self._world.network.effect_counts
         links = [self._link(src, dst) for src, dst in pairs]
-        return [sum(felt[link, effect] for link in links) for effect in effects]
+        return [sum(counts[link, effect] for link in links) for effect in effects]
 
     def disk(self, name: str, fault: str, value: Any) -> EffectCount:
         """Inject a disk fault. `fault` is a key of the `disk` step. Raises ValueError if the offset is out of range."""
@@ -69,14 +69,14 @@ class SimFaults:
         host = self._world.hosts[name]
         if fault == "rot":
             disk.rot_log(value)
-            life = host.life, host.halted  # the next start reads the corrupt log
-            return lambda: (host.life, host.halted) != life
+            incarnation = host.life, host.halted  # the next start reads the corrupt log
+            return lambda: (host.life, host.halted) != incarnation
         before = disk.felt(fault)
-        act = getattr(disk, fault)
+        inject = getattr(disk, fault)
         if value is True:
-            act()
+            inject()
         else:
-            act(value)
+            inject(value)
         return lambda: disk.felt(fault) - before
 
     def clock(self, name: str, rate: float, jump_s: float) -> EffectCount:
@@ -87,12 +87,12 @@ class SimFaults:
 
     def wipe(self, name: str) -> EffectCount:
         """Wipe a server's disk. This counts as an effect if the disk held more than a server's initial state."""
-        lost = True  # stays True if the disk is corrupt
+        had_data = True  # stays True if the disk is corrupt
         with suppress(StorageError):
-            held = self._world.hosts[name].disk.restored()
-            lost = held.hard.term > 0 or held.snapshot is not None or len(held.entries) > 1
+            stored = self._world.hosts[name].disk.restored()
+            had_data = stored.hard.term > 0 or stored.snapshot is not None or len(stored.entries) > 1
         self._world.wipe(name)
-        return lambda: lost
+        return lambda: had_data
 
     def pause(self, name: str) -> EffectCount:
         """Pause a server. Each input that queues up counts as an effect."""
@@ -109,12 +109,12 @@ class SimFaults:
 
     def add(self, name: str, zone: str | None, raft_protocol: int | None) -> None:
         network = self._world.network
-        before = set(self._world.names)
+        existing = set(self._world.names)
         if zone is not None:
             self.zone_of[name] = zone
         self._world.add(name, raft_protocol)
         for (src, dst), model in zoned(self.zone_of, self._zones).items():
-            if not {src, dst} <= before:
+            if not {src, dst} <= existing:
                 network.usual[self._link(src, dst)] = network.models[self._link(src, dst)] = model
 
     def speak(self, name: str, peer_protocol: int) -> None:
@@ -131,8 +131,8 @@ class SimFaults:
     def write_peers_json(self, name: str, members: Mapping[str, bool]) -> EffectCount:
         self._world.write_peers_json(name, members)
         host = self._world.hosts[name]
-        life = host.life
-        return lambda: host.life > life
+        incarnation = host.life
+        return lambda: host.life > incarnation
 
     def _link(self, src: str, dst: str) -> Link:
         return self._world.ids[src], self._world.ids[dst]

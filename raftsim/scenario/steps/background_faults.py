@@ -42,8 +42,8 @@ class BackgroundFaults:
         """Whether a background network fault is active. Only one can be active at a time."""
         return any(fault.kind == "links" for fault in self._present)
 
-    def _count(self, _text: str, felt: int, _unfelt: str) -> None:
-        if felt:
+    def _count(self, _text: str, effect_count: int, _no_effect_reason: str) -> None:
+        if effect_count:
             self._felt += 1
 
     def _later(self) -> None:
@@ -54,7 +54,7 @@ class BackgroundFaults:
         """Inject one fault if the constraints allow it, and schedule its end."""
         self._later()
         chance = self._rng.choice(self._menu)
-        lasts_s = max(self._background.min_down_s, chance.lasts.draw(self._rng))
+        duration_s = max(self._background.min_down_s, chance.lasts.draw(self._rng))
         fault = self._cause(chance)
         if fault is None:
             return
@@ -62,14 +62,14 @@ class BackgroundFaults:
         self._present.append(fault)
         context = self._context
 
-        def over() -> None:
+        def end_fault() -> None:
             self._present.remove(fault)
             context.fault_table.end([fault])
             if fault.kind != "disk":
                 self._hit[fault.server] = context.target.now() + self._background.min_up_s
 
-        context.say(f"background {chance.kind} {fault.text or fault.server} for {lasts_s:.3f} s")
-        context.timed_actions.at(context.target.now() + lasts_s, over)
+        context.say(f"background {chance.kind} {fault.text or fault.server} for {duration_s:.3f} s")
+        context.timed_actions.at(context.target.now() + duration_s, end_fault)
 
     def _victim(self, chance: Chance) -> str | None:
         """Return a server that is eligible for a fault, or None."""
@@ -88,8 +88,8 @@ class BackgroundFaults:
         view = self._context.view()
         leader = view.leader()
         members = set(view.members(leader)) if leader is not None else set()
-        well = members & set(self._context.server_groups.in_service()) - self._out - {name}
-        return len(well) > len(members) // 2
+        remaining = members & set(self._context.server_groups.in_service()) - self._out - {name}
+        return len(remaining) > len(members) // 2
 
     def _cause(self, chance: Chance) -> Fault | None:
         """Inject the fault and return it, or return None if the constraints don't allow it."""
@@ -124,17 +124,17 @@ class BackgroundFaults:
                 if len(names) < 2 or (background.keep_quorum and self._out):
                     return None
                 shape = self._rng.choice(chance.value)
-                dealt = self._rng.sample(names, len(names))
-                fault = Fault("links", text=f"{shape} = {' '.join(dealt)}", links=SHAPES[shape](dealt))
+                shuffled = self._rng.sample(names, len(names))
+                fault = Fault("links", text=f"{shape} = {' '.join(shuffled)}", links=SHAPES[shape](shuffled))
             case "slow_disk":
                 servers = chance.server.find(context.view())
                 if not servers:
                     return None
                 sync_s = chance.value.draw(self._rng)
                 slowness = max(2, round(sync_s / USUAL_SYNC_S))
-                felt = faults.disk(servers[0], "slow", slowness)
+                effect_count = faults.disk(servers[0], "slow", slowness)
                 fault = Fault(
-                    "disk", servers[0], f"{servers[0]}, {sync_s * 1000:.0f} ms per sync", felt, level=slowness
+                    "disk", servers[0], f"{servers[0]}, {sync_s * 1000:.0f} ms per sync", effect_count, level=slowness
                 )
             case _:  # extra message loss or duplication
                 links = set(permutations(names, 2))
@@ -147,12 +147,14 @@ def wander(context: RunContext, clock: ClockDrift) -> None:
     """Run a clock fast until it's off by `max_error_s`, then run it slow, and keep alternating."""
     table = context.fault_table
     name = clock.server
-    before = [fault for fault in table.of("clock", name) if not fault.text]
-    drift = before[0] if before else table.begin(Fault("clock", name))
+    existing = [fault for fault in table.of("clock", name) if not fault.text]
+    drift = existing[0] if existing else table.begin(Fault("clock", name))
     drift.level = 1 + clock.drift
     context.target.faults.clock(name, table.clock_rate(name), 0.0)
     if clock.drift and clock.max_error_s is not None:
-        turned = ClockDrift(name, -clock.drift, clock.max_error_s)
+        reversed_drift = ClockDrift(name, -clock.drift, clock.max_error_s)
         # Each swing goes from one limit to the other, except the first, which starts in the middle.
-        way_s = clock.max_error_s * (2 if before else 1)
-        context.timed_actions.at(context.target.now() + way_s / abs(clock.drift), lambda: wander(context, turned))
+        swing_s = clock.max_error_s * (2 if existing else 1)
+        context.timed_actions.at(
+            context.target.now() + swing_s / abs(clock.drift), lambda: wander(context, reversed_drift)
+        )

@@ -39,13 +39,13 @@ class Until:
                 f"until {self.condition.text} timed out after {self.within_s:g} s{measured}", LIVENESS
             )
         context.report.expectations += 1
-        named = ""
+        suffix = ""
         if self.bind is not None:
             # This isn't always the leader with the highest term, because the condition may exclude servers that still
             # claim leadership.
             leader = self.condition.leader(context.view())
-            named = f": {leader}" + context.bind(self.bind, (leader,))
-        context.say(f"until {self.condition.text}  ok{named}", verb="until")
+            suffix = f": {leader}" + context.bind(self.bind, (leader,))
+        context.say(f"until {self.condition.text}  ok{suffix}", verb="until")
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,14 +66,14 @@ class Run:
                 )
             throughout.append(pinned)
         context.say(f"run {self.for_s:g} s", verb="run")
-        broken: list[Condition] = []
+        failed: list[Condition] = []
 
-        def breaks(view: View) -> bool:
-            broken[:] = [condition for condition in throughout if not condition.holds(view)]
-            return bool(broken)
+        def any_failed(view: View) -> bool:
+            failed[:] = [condition for condition in throughout if not condition.holds(view)]
+            return bool(failed)
 
-        if await context.spend(breaks, self.for_s):
-            raise context.violated(f"throughout {broken[0].text} no longer holds{broken[0].measured(context.view())}")
+        if await context.spend(any_failed, self.for_s):
+            raise context.violated(f"throughout {failed[0].text} no longer holds{failed[0].measured(context.view())}")
         context.report.expectations += len(throughout)
         for condition in throughout:
             context.say(f"throughout {condition.text}  ok", verb="throughout")
@@ -87,7 +87,7 @@ class Check:
         await expect(context, self.conditions, "check")
 
 
-async def expect(context: RunContext, conditions: tuple[Condition, ...], word: str) -> None:
+async def expect(context: RunContext, conditions: tuple[Condition, ...], keyword: str) -> None:
     """Check the conditions in order, and raise Ended at the first one that doesn't hold.
 
     `keyword` is `check` or `expect`, and is used in messages.
@@ -95,11 +95,11 @@ async def expect(context: RunContext, conditions: tuple[Condition, ...], word: s
     for condition in conditions:
         context.report.line = condition.line
         if not condition.holds(context.view()):
-            raise context.violated(f"{word} {condition.text} does not hold{condition.measured(context.view())}")
+            raise context.violated(f"{keyword} {condition.text} does not hold{condition.measured(context.view())}")
         for final_check in condition.final_checks:
             await final_check.take(context)
         context.report.expectations += 1
-        context.say(f"{word} {condition.text}  ok", verb=word)
+        context.say(f"{keyword} {condition.text}  ok", verb=keyword)
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,9 +110,9 @@ class Crash(ServerStep):
             return
         context.goes_down(name)
         context.target.crash(name)
-        gone = not context.target.is_up(name)
-        context.report.faults.append((f"crash {name}", int(gone)))
-        if not gone:
+        is_down = not context.target.is_up(name)
+        context.report.faults.append((f"crash {name}", int(is_down)))
+        if not is_down:
             raise Ended(VACUOUS, f"crash {self.server.text}: {name} is still up")
 
 
@@ -138,14 +138,18 @@ class Restart:
         if not self.starts and not await context.wait(all_exited, self.within_s):
             raise context.violated(f"restart {self.server.text}: the server started, but was expected to fail")
         version = "" if self.peer_protocol is None else f", with peer protocol {self.peer_protocol}"
-        ending = "" if self.starts else ", exited as expected"
-        context.announce("restart", self.server.text, servers, version + ending)
+        exit_note = "" if self.starts else ", exited as expected"
+        context.announce("restart", self.server.text, servers, version + exit_note)
         if not self.starts:
             context.report.expectations += 1
             return
         if not await context.wait(lambda view: all(view.statuses[name] for name in servers), self.within_s):
-            why = "".join(f" ({name}: {reason})" for name in servers if (reason := context.target.halted(name)))
-            raise context.violated(f"restart {self.server.text}: no response within {self.within_s:g} s{why}", LIVENESS)
+            halt_reasons = "".join(
+                f" ({name}: {reason})" for name in servers if (reason := context.target.halted(name))
+            )
+            raise context.violated(
+                f"restart {self.server.text}: no response within {self.within_s:g} s{halt_reasons}", LIVENESS
+            )
         if context.product.adds_again:
             for name in servers:
                 await _add_again(context, name, self.within_s)
@@ -245,11 +249,11 @@ class Put:
         if not await context.wait(lambda _: batch.done, self.within_s):
             batch.give_up()
         counts = batch.counts()
-        why = f" ({', '.join(sorted(batch.failures))})" if batch.failures else ""
+        failure_reasons = f" ({', '.join(sorted(batch.failures))})" if batch.failures else ""
         if not self.acked.holds(counts[OK]):
-            raise context.violated(f"put {self._what}: {tell(counts)}{why}, but acked must be {self.acked}")
+            raise context.violated(f"put {self._what}: {tell(counts)}{failure_reasons}, but acked must be {self.acked}")
         context.report.expectations += 1
-        context.say(f"put {self._what} via {self.via.text}  {tell(counts)}{why}", verb="put")
+        context.say(f"put {self._what} via {self.via.text}  {tell(counts)}{failure_reasons}", verb="put")
 
     @property
     def _what(self) -> str:
@@ -279,19 +283,19 @@ class Get:
             raise Ended(INVALID, f"get {self.path}: this state machine doesn't support variables")
         reads = Reads(self.count, self.every_s, context.target.now(), _sender(context, self.via), self.path)
         context.reads.append(reads)
-        what = self.count if self.path == PATH else self.path
+        label = self.count if self.path == PATH else self.path
         if not self.wait:
-            context.say(f"get {what}, one every {self.every_s:g} s, in the background", verb="get")
+            context.say(f"get {label}, one every {self.every_s:g} s, in the background", verb="get")
             return
         await context.wait(lambda _: reads.done, self.within_s)
         if not self.acked.holds(reads.acked):
-            raise context.violated(f"get {what}: {reads.acked} succeeded, but acked must be {self.acked}")
-        wrong = [value for value in reads.values if value != self.value] if self.value is not None else []
-        if wrong:
-            raise context.violated(f"get {what}: expected {self.value}, got {wrong[0] or 'no value'}")
+            raise context.violated(f"get {label}: {reads.acked} succeeded, but acked must be {self.acked}")
+        mismatches = [value for value in reads.values if value != self.value] if self.value is not None else []
+        if mismatches:
+            raise context.violated(f"get {label}: expected {self.value}, got {mismatches[0] or 'no value'}")
         context.report.expectations += 1
         values = "" if self.path == PATH else "".join(f": {value or 'no value'}" for value in reads.values)
-        context.say(f"get {what} via {self.via.text}  {reads.acked} succeeded{values}", verb="get")
+        context.say(f"get {label} via {self.via.text}  {reads.acked} succeeded{values}", verb="get")
 
 
 @dataclass(frozen=True, slots=True)

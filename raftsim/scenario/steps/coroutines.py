@@ -13,17 +13,17 @@ T = TypeVar("T")
 
 
 @coroutine
-def suspend(meanwhile: Callable[[], None]) -> Generator[Callable[[], None], None, None]:
+def suspend(on_suspend: Callable[[], None]) -> Generator[Callable[[], None], None, None]:
     """Suspend the running steps. A caller that blocks until they finish calls `on_suspend` before resuming them."""
-    yield meanwhile
+    yield on_suspend
 
 
 def run_until_complete(steps: Coroutine[Callable[[], None], None, T]) -> T:
     """Run the steps to completion and return their result."""
     while True:
         try:
-            meanwhile = steps.send(None)
-        except StopIteration as end:
-            result: T = end.value
+            on_suspend = steps.send(None)
+        except StopIteration as stop:
+            result: T = stop.value
             return result
-        meanwhile()
+        on_suspend()

@@ -36,18 +36,18 @@ class Durable:
         if context.target.samples is not None:
             await _durable_commands(context)
             return
-        with_index = context.committed_by(context.find(self.on)) if self.on is not None else None
+        committed_index = context.committed_by(context.find(self.on)) if self.on is not None else None
         expected = context.expected_values()
         history = (await _rested_histories(context))[-1]
         if not expected and not any(operation.returned is not None for operation in history):
             raise Ended(INVALID, "'acked: present' has nothing to verify, because no write was acknowledged")
         for path, values in expected.items():
-            held = await _read(context, path)
-            if held not in values:
-                lost = f"acknowledged write {path} = {values[0]} was lost: a read returned {held or 'nothing'}"
-                raise context.violated(lost, DURABILITY)
-        if with_index is not None:
-            history = [as_open(operation) if operation.index > with_index else operation for operation in history]
+            actual = await _read(context, path)
+            if actual not in values:
+                message = f"acknowledged write {path} = {values[0]} was lost: a read returned {actual or 'nothing'}"
+                raise context.violated(message, DURABILITY)
+        if committed_index is not None:
+            history = [as_open(operation) if operation.index > committed_index else operation for operation in history]
         final = {key: await _read(context, key) for key in sorted({operation.key for operation in history})}
         for violation in lost_writes(history, final, context.target.now(), Map()):
             raise context.violated(violation.sentence, DURABILITY)
@@ -83,18 +83,20 @@ class Linearizable:
         if context.target.samples is not None:
             _compared(context, len(histories[-1]))
             return
-        past = context.server_groups.history
-        recovered = tuple(past.recoveries)  # these servers may have lost writes that they didn't know were committed
+        run_history = context.server_groups.history
+        recovered = tuple(
+            run_history.recoveries
+        )  # these servers may have lost writes that they didn't know were committed
         known_index = context.committed_by(recovered) if recovered else inf
         for history in histories:
             if self.since is not None:
-                history = judged_since(past.since(self.since), history, known_index)
-            judgement = linearizable(history, Map())
-            context.report.judgement = judgement
-            if judgement.verdict == VIOLATED:
-                raise context.violated(str(judgement), LINEARIZABILITY)
-            if judgement.verdict == UNKNOWN:
-                raise Ended(UNDECIDED, str(judgement), LINEARIZABILITY)
+                history = judged_since(run_history.since(self.since), history, known_index)
+            result = linearizable(history, Map())
+            context.report.judgement = result
+            if result.verdict == VIOLATED:
+                raise context.violated(str(result), LINEARIZABILITY)
+            if result.verdict == UNKNOWN:
+                raise Ended(UNDECIDED, str(result), LINEARIZABILITY)
 
 
 def _compared(context: RunContext, operations: int) -> None:
@@ -119,9 +121,9 @@ class ExactlyOnce:
         if context.target.samples is not None:
             raise Ended(INVALID, "'exactly_once' requires variables, which this state machine doesn't support")
         for history in _histories(context):
-            ended = [operation for operation in history if operation.returned is not None]
-            ended.sort(key=lambda operation: operation.returned or 0.0)
-            for violation in exactly_once(ended, Map()):
+            completed = [operation for operation in history if operation.returned is not None]
+            completed.sort(key=lambda operation: operation.returned or 0.0)
+            for violation in exactly_once(completed, Map()):
                 raise context.violated(violation.sentence, violation.invariant)
 
 
@@ -181,9 +183,9 @@ class Consumed:
     """Check that every peers.json was used at startup, so that none is left over for the next start."""
 
     async def take(self, context: RunContext) -> None:
-        waiting = [name for name, taken in context.server_groups.history.recoveries.items() if not taken()]
-        if waiting:
-            raise context.violated(f"peers.json hasn't been used yet by {', '.join(waiting)}")
+        unused = [name for name, was_used in context.server_groups.history.recoveries.items() if not was_used()]
+        if unused:
+            raise context.violated(f"peers.json hasn't been used yet by {', '.join(unused)}")
         if not context.server_groups.history.recoveries:
             raise context.violated("no peers.json was written")
 
@@ -230,20 +232,20 @@ async def _ask(context: RunContext, request: WriteVariable | ReadVariable) -> Ou
     """
     deadline = context.target.now() + DEFAULT_WITHIN_S * context.target.slack
     reason = "no server is in service"
-    while (left := deadline - context.target.now()) > 0:
+    while (remaining_s := deadline - context.target.now()) > 0:
         servers = context.server_groups.in_service()
         if not servers:
             break
         ticket = context.target.submit(context.server_groups.rng.choice(servers), request)
-        await context.spend(lambda _, ticket=ticket: ticket.outcome is not None, left)  # type: ignore[misc]
+        await context.spend(lambda _, ticket=ticket: ticket.outcome is not None, remaining_s)  # type: ignore[misc]
         if ticket.outcome is None:
             break
         if ticket.outcome.kind == OK:
             return ticket.outcome
         reason = ticket.outcome.reason
-        await context.spend(lambda _: False, min(left, AGAIN_S))
-    what = "read" if isinstance(request, ReadVariable) else "write"
-    raise context.violated(f"can't {what} {request.path} within {DEFAULT_WITHIN_S:g} s ({reason})", LIVENESS)
+        await context.spend(lambda _: False, min(remaining_s, AGAIN_S))
+    verb = "read" if isinstance(request, ReadVariable) else "write"
+    raise context.violated(f"can't {verb} {request.path} within {DEFAULT_WITHIN_S:g} s ({reason})", LIVENESS)
 
 
 async def _read(context: RunContext, path: str) -> str | None:

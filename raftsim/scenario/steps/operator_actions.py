@@ -49,8 +49,8 @@ class Remove:
 
     async def take(self, context: RunContext) -> None:
         servers = await _select(context, self.server, self.retry_policy)
-        named = context.bind(self.bind, servers)
-        context.announce("remove", self.server.text, servers, named)
+        binding = context.bind(self.bind, servers)
+        context.announce("remove", self.server.text, servers, binding)
         for name in servers:
             _check_product(context, ((REMOVE, name),))
             await _remove(context, name, self.retry_policy)
@@ -74,7 +74,7 @@ class Leave:
 
     async def take(self, context: RunContext) -> None:
         servers = await _select(context, self.server, self.retry_policy)
-        named = context.bind(self.bind, servers)
+        binding = context.bind(self.bind, servers)
         for name in servers:
             if not context.target.is_up(name):
                 raise Ended(INVALID, f"leave {name}: the server is down, so use 'remove {name}' instead")
@@ -82,7 +82,7 @@ class Leave:
             await hand_over(context, name)
             await _remove(context, name, self.retry_policy)
             await end(context, name)
-        context.announce("leave", self.server.text, servers, named)
+        context.announce("leave", self.server.text, servers, binding)
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,17 +97,17 @@ class Change:
 
     async def take(self, context: RunContext) -> None:
         changes = tuple((op, name) for op, selector in self.changes for name in context.find(selector))
-        what = f"change {self.text}" + context.bind(self.bind, tuple(name for _, name in changes))
+        label = f"change {self.text}" + context.bind(self.bind, tuple(name for _, name in changes))
         _check_product(context, changes)
         if self.wait:
-            context.say(what, verb="change")
-            await _change(context, what, changes, self.retry_policy)
+            context.say(label, verb="change")
+            await _change(context, label, changes, self.retry_policy)
             context.report.expectations += 1
             context.say("done")
         else:
             via = context.find(self.retry_policy.via)[0]
             context.target.call(via, _members(context, changes))
-            context.say(f"{what} via {via}", verb="change")
+            context.say(f"{label} via {via}", verb="change")
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,7 +127,9 @@ class Join:
     bind: str | None
 
     async def take(self, context: RunContext) -> None:
-        names = tuple(name for given in self.names for name in context.server_groups.bound.get(given, (given,)))
+        names = tuple(
+            name for requested in self.names for name in context.server_groups.bound.get(requested, (requested,))
+        )
         _check_product(context, tuple((VOTER if self.voter else LEARNER, name) for name in names))
         for name, zone in zip(names, self.zones or (None,) * len(names), strict=True):
             if name in context.target.names:
@@ -135,9 +137,9 @@ class Join:
             else:
                 context.target.faults.add(name, zone, self.raft_protocol)
                 context.joined(name)
-        named = context.bind(self.bind, names)
+        binding = context.bind(self.bind, names)
         verb = "join" if self.member else "start"
-        context.say(f"{verb} {', '.join(names)}{named}", verb=verb)
+        context.say(f"{verb} {', '.join(names)}{binding}", verb=verb)
         if not self.member:
             return
         await _change(context, f"join {', '.join(names)}", tuple((LEARNER, name) for name in names), self.retry_policy)
@@ -147,8 +149,10 @@ class Join:
                 raise context.violated(
                     f"{', '.join(names)} didn't catch up within {self.retry_policy.within_s:g} s", LIVENESS
                 )
-            patient = replace(self.retry_policy, retry_s=max(self.retry_policy.retry_s, self.retry_policy.within_s))
-            await _promote(context, names, patient)
+            longer_policy = replace(
+                self.retry_policy, retry_s=max(self.retry_policy.retry_s, self.retry_policy.within_s)
+            )
+            await _promote(context, names, longer_policy)
         noun = "voter" if self.voter else "non-voter"
         role = f"a {noun}" if len(names) == 1 else f"{noun}s"
         context.say(f"{', '.join(names)} joined as {role}")
@@ -178,9 +182,9 @@ class SaveSnapshot:
 
     async def take(self, context: RunContext) -> None:
         writes = context.expected_values()
-        began = context.target.now()
+        started_s = context.target.now()
         archive = await _ask_about_snapshot(context, "save", self.name, self.retry_policy, "GET")
-        context.snapshots[self.name] = SavedState(archive, writes, began, context.target.now())
+        context.snapshots[self.name] = SavedState(archive, writes, started_s, context.target.now())
 
 
 @dataclass(frozen=True, slots=True)
@@ -192,11 +196,11 @@ class RestoreSnapshot:
 
     async def take(self, context: RunContext) -> None:
         saved = context.snapshots[self.name]
-        before = [batch.ended() for batch in context.batches]
+        completed_counts = [batch.ended() for batch in context.batches]
         sent_s = context.target.now()
         await _ask_about_snapshot(context, "restore", self.name, self.retry_policy, "PUT", saved.archive)
-        for batch, ended in zip(context.batches, before, strict=True):
-            batch.restored(ended)
+        for batch, completed in zip(context.batches, completed_counts, strict=True):
+            batch.restored(completed)
         context.restored = saved.writes
         restore = Restore(saved.began, saved.ended, sent_s, context.target.now())
         context.server_groups.history.restores.append(restore)
@@ -206,12 +210,12 @@ async def _ask_about_snapshot(
     context: RunContext, verb: str, snapshot: str, retry_policy: RetryPolicy, method: str, archive: bytes = b""
 ) -> bytes:
     """Send a snapshot request and return the response body. Raises Ended if the request fails."""
-    what = f"{verb} {snapshot}"
+    label = f"{verb} {snapshot}"
     call = Call(method, "/v1/operator/snapshot", archive)
-    via, reply = await _repeat_until_done(context, what, retry_policy, call, lambda *_: True, verb=verb)
+    via, reply = await _repeat_until_done(context, label, retry_policy, call, lambda *_: True, verb=verb)
     if reply.outcome != OK:
-        raise context.violated(f"{what} via {via}: {shown_reply(reply)}")
-    context.say(f"{what} via {via}  {shown_reply(reply)}", verb=verb)
+        raise context.violated(f"{label} via {via}: {shown_reply(reply)}")
+    context.say(f"{label} via {via}  {shown_reply(reply)}", verb=verb)
     return reply.content
 
 
@@ -226,19 +230,19 @@ class Promote:
 
     async def take(self, context: RunContext) -> None:
         servers = await _select(context, self.server, self.retry_policy)
-        named = context.bind(self.bind, servers)
+        binding = context.bind(self.bind, servers)
         _check_product(context, tuple((VOTER, name) for name in servers))
         if self.after_stable_s:
             await _wait_stable(context, servers, self)
         ids = [context.target.ids[name] for name in servers]
 
-        def all_vote(view: View) -> bool:
+        def all_are_voters(view: View) -> bool:
             return all(view.membership(id) == VOTER for id in ids)
 
-        by_autopilot = context.product.has_autopilot and await context.wait(all_vote, AUTOPILOT_S)
+        by_autopilot = context.product.has_autopilot and await context.wait(all_are_voters, AUTOPILOT_S)
         if not by_autopilot:
             await _promote(context, servers, self.retry_policy)
-        context.announce("promote", self.server.text, servers, named)
+        context.announce("promote", self.server.text, servers, binding)
 
 
 async def _promote(context: RunContext, servers: tuple[str, ...], retry_policy: RetryPolicy) -> None:
@@ -251,13 +255,13 @@ async def _wait_stable(context: RunContext, servers: tuple[str, ...], step: Prom
     """
     since = context.target.now()
 
-    def stable(view: View) -> bool:
+    def is_stable(view: View) -> bool:
         nonlocal since
         if not all(name in view.followers() and view.keeps_up(context.target.ids[name]) for name in servers):
             since = context.target.now()
         return context.target.now() - since >= step.after_stable_s
 
-    if not await context.wait(stable, step.retry_policy.within_s + step.after_stable_s):
+    if not await context.wait(is_stable, step.retry_policy.within_s + step.after_stable_s):
         raise context.violated(
             f"{', '.join(servers)} didn't keep up with the leader for {step.after_stable_s:g} s", LIVENESS
         )
@@ -274,22 +278,22 @@ class Transfer:
 
     async def take(self, context: RunContext) -> None:
         name = (await _select(context, self.server, self.retry_policy))[0]
-        named = context.bind(self.bind, (name,))
+        binding = context.bind(self.bind, (name,))
         if not context.product.commands["transfer"]:
             raise context.violated(f"{context.product.name} has no command to transfer leadership")
         call = transfer_leadership(context.target.ids[name])
 
-        def done(view: View, reply: Reply) -> bool:
+        def is_done(view: View, reply: Reply) -> bool:
             return reply.outcome == OK or view.leader() == name
 
         if not self.wait:
             via = context.find(self.retry_policy.via)[0]
             context.target.call(via, call)
-            context.announce("transfer", self.server.text, (name,), f"{named}, via {via}")
+            context.announce("transfer", self.server.text, (name,), f"{binding}, via {via}")
             return
-        context.announce("transfer", self.server.text, (name,), named)
-        what = f"transfer {self.server.text} = {name}{named}"
-        await _repeat_until_done(context, what, self.retry_policy, call, done)
+        context.announce("transfer", self.server.text, (name,), binding)
+        label = f"transfer {self.server.text} = {name}{binding}"
+        await _repeat_until_done(context, label, self.retry_policy, call, is_done)
         context.report.expectations += 1
         context.say("done")
 
@@ -312,17 +316,17 @@ class Operator:
     keep: tuple[tuple[str, str], ...] = ()  # the response values to save, as (name, path) pairs
 
     async def take(self, context: RunContext) -> None:
-        end = context.target.now() + self.retry_s * context.target.slack
+        deadline = context.target.now() + self.retry_s * context.target.slack
         while True:
             name, reply = await ask(context, self)
-            wrong = mismatch(reply, self.status, filled_in(self.body, context))
-            wrong = wrong or self._keep(context, reply)
+            problem = mismatch(reply, self.status, filled_in(self.body, context))
+            problem = problem or self._keep(context, reply)
             context.say(f"operator {self.text} = {name}  {shown_reply(reply)}", verb="operator")
-            if not wrong:
+            if not problem:
                 context.report.expectations += 1
                 return
-            if context.target.now() >= end:
-                raise context.violated(f"operator {self.text}: {wrong}")
+            if context.target.now() >= deadline:
+                raise context.violated(f"operator {self.text}: {problem}")
             await context.spend(lambda _: False, AGAIN_S)
 
     def _keep(self, context: RunContext, reply: Reply) -> str:
@@ -364,12 +368,12 @@ def _membership(context: RunContext) -> Membership:
 
 
 async def _change(
-    context: RunContext, what: str, changes: tuple[tuple[str, str], ...], retry_policy: RetryPolicy
+    context: RunContext, label: str, changes: tuple[tuple[str, str], ...], retry_policy: RetryPolicy
 ) -> None:
-    def done(view: View, reply: Reply) -> bool:
+    def is_done(view: View, reply: Reply) -> bool:
         return reply.outcome == OK or all(view.membership(context.target.ids[name]) == op for op, name in changes)
 
-    await _repeat_until_done(context, what, retry_policy, _members(context, changes), done)
+    await _repeat_until_done(context, label, retry_policy, _members(context, changes), is_done)
 
 
 def _members(context: RunContext, changes: tuple[tuple[str, str], ...]) -> Call:
@@ -379,10 +383,10 @@ def _members(context: RunContext, changes: tuple[tuple[str, str], ...]) -> Call:
 
 async def _repeat_until_done(
     context: RunContext,
-    what: str,
+    label: str,
     retry_policy: RetryPolicy,
     call: Call,
-    done: Callable[[View, Reply], bool],
+    is_done: Callable[[View, Reply], bool],
     *,
     verb: str = "",
 ) -> tuple[str, Reply]:
@@ -391,22 +395,22 @@ async def _repeat_until_done(
     Without `retry_s`, there's only one attempt. After any response that isn't a rejection, `is_done` checks whether the
     request took effect. `verb` labels the output lines that report retries.
     """
-    end = context.target.now() + retry_policy.retry_s * context.target.slack
+    deadline = context.target.now() + retry_policy.retry_s * context.target.slack
     while True:
-        name, reply = await _try(context, retry_policy, call, done)
+        name, reply = await _try(context, retry_policy, call, is_done)
         if reply is not None and reply.outcome != REFUSED:
             return name, reply
-        if context.target.now() >= end:
+        if context.target.now() >= deadline:
             if reply is not None:
-                raise context.violated(f"{what} via {name} was rejected: {shown_reply(reply)}")
+                raise context.violated(f"{label} via {name} was rejected: {shown_reply(reply)}")
             via = f"via {name}" if name else "(no server available)"
-            raise context.violated(f"{what} {via} didn't complete within {retry_policy.within_s:g} s", LIVENESS)
-        context.say(f"{what}: {shown_reply(reply)}, retrying", verb=verb)
+            raise context.violated(f"{label} {via} didn't complete within {retry_policy.within_s:g} s", LIVENESS)
+        context.say(f"{label}: {shown_reply(reply)}, retrying", verb=verb)
         await context.spend(lambda _: False, AGAIN_S)
 
 
 async def _try(
-    context: RunContext, retry_policy: RetryPolicy, call: Call, done: Callable[[View, Reply], bool]
+    context: RunContext, retry_policy: RetryPolicy, call: Call, is_done: Callable[[View, Reply], bool]
 ) -> tuple[str, Reply | None]:
     """Make one attempt, and return the server's name and its response.
 
@@ -417,10 +421,10 @@ async def _try(
         return "", None
     ticket = context.target.call(servers[0], call)
 
-    def over(view: View) -> bool:
+    def is_finished(view: View) -> bool:
         reply = ticket.reply
-        return reply is not None and (reply.outcome == REFUSED or done(view, reply))
+        return reply is not None and (reply.outcome == REFUSED or is_done(view, reply))
 
-    in_time = await context.wait(over, retry_policy.within_s)
+    in_time = await context.wait(is_finished, retry_policy.within_s)
     reply = ticket.reply if in_time else None
     return servers[0], reply

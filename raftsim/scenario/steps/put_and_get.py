@@ -52,7 +52,7 @@ class Batch:
         self._clients = [Client(deque()) for _ in range(clients)]
         self._ended: dict[str, list[tuple[str, str]]] = {}  # path -> (value, outcome), in order
         self.failures: Counter[str] = Counter()  # by reason, for messages
-        paths = {path: place for place, path in enumerate(dict.fromkeys(write.path for write in writes))}
+        paths = {path: position for position, path in enumerate(dict.fromkeys(write.path for write in writes))}
         for write in writes:
             self._clients[paths[write.path] % clients].queue.append(write)
         self._clients = [client for client in self._clients if client.queue]  # a client is removed after its last write
@@ -77,8 +77,8 @@ class Batch:
                 client.outstanding = None
             if not client.queue:
                 self._clients = [other for other in self._clients if other is not client]
-            elif (sent := self._send(client.queue[0])) is not None:
-                client.outstanding = client.queue.popleft(), sent
+            elif (new_ticket := self._send(client.queue[0])) is not None:
+                client.outstanding = client.queue.popleft(), new_ticket
 
     @property
     def done(self) -> bool:
@@ -95,36 +95,38 @@ class Batch:
 
     def counts(self) -> Counter[str]:
         """Return the number of writes with each outcome."""
-        return Counter(kind for ended in self._ended.values() for _, kind in ended)
+        return Counter(kind for results in self._ended.values() for _, kind in results)
 
     def expect(self, values: dict[str, list[str]]) -> None:
         """Add to `values` the possible values of every path that has an acknowledged write.
 
         The last acknowledged value comes first in each list.
         """
-        for path, ended in sorted(self._ended.items()):
-            later = ended[self._since.get(path, 0) :]
+        for path, results in sorted(self._ended.items()):
+            later = results[self._since.get(path, 0) :]
             acked = [value for value, kind in later if kind == OK and value not in self._amid]
-            unknown = [value for value, kind in ended if kind == UNKNOWN or value in self._amid]
-            before = values.get(path, [])
+            unknown = [value for value, kind in results if kind == UNKNOWN or value in self._amid]
+            previous = values.get(path, [])
             if acked:
-                still_possible = [value for value in before if (path, value) not in self._replaced]
+                still_possible = [value for value in previous if (path, value) not in self._replaced]
                 values[path] = [acked[-1], *unknown, *still_possible]
-            elif before:
-                values[path] = [*before, *unknown]
+            elif previous:
+                values[path] = [*previous, *unknown]
 
     def ended(self) -> dict[str, int]:
         """Return the number of completed writes for each path."""
-        return {path: len(ended) for path, ended in self._ended.items()}
+        return {path: len(results) for path, results in self._ended.items()}
 
-    def restored(self, before: dict[str, int]) -> None:
+    def restored(self, counts_before: dict[str, int]) -> None:
         """Record that a snapshot restore discarded the writes that had already completed.
 
         `counts_before` is what `completed_counts` returned when the restore started. Any write in flight since then may
         be ordered either before or after the restore.
         """
-        self._since = before
-        self._amid = {value for path, ended in self._ended.items() for value, _ in ended[before.get(path, 0) :]}
+        self._since = counts_before
+        self._amid = {
+            value for path, results in self._ended.items() for value, _ in results[counts_before.get(path, 0) :]
+        }
         self._amid.update(client.outstanding[0].value for client in self._clients if client.outstanding is not None)
 
     def _end(self, write: WriteVariable, outcome: Outcome) -> None:
@@ -135,8 +137,8 @@ class Batch:
 
 def tell(counts: Counter[str]) -> str:
     """Summarize write outcomes, as in `20 writes: 18 acknowledged, 1 refused, 1 unknown`."""
-    words = ((OK, "acknowledged"), (REFUSED, "refused"), (UNKNOWN, "unknown"), (NOT_SENT, "not sent"))
-    parts = [f"{counts[kind]} {word}" for kind, word in words if counts[kind]]
+    labels = ((OK, "acknowledged"), (REFUSED, "refused"), (UNKNOWN, "unknown"), (NOT_SENT, "not sent"))
+    parts = [f"{counts[kind]} {label}" for kind, label in labels if counts[kind]]
     total = counts.total()
     noun = "writes" if total > 1 else "write"
     return f"{total} {noun}: {', '.join(parts)}" if parts else "no writes"
@@ -170,10 +172,10 @@ class Reads:
     @property
     def values(self) -> list[str | None]:
         """The values that were read, with None for a variable that didn't exist."""
-        found = [
+        variables = [
             ticket.outcome.value["variable"] for ticket in self._tickets if ticket.outcome and ticket.outcome.kind == OK
         ]
-        return [None if variable is None else str(variable["Items"][ITEM]) for variable in found]
+        return [None if variable is None else str(variable["Items"][ITEM]) for variable in variables]
 
     @property
     def acked(self) -> int:

@@ -40,13 +40,13 @@ def filled(text: str, context: RunContext, encode: Callable[[str], str] = str) -
     return REFERENCE.sub(fill, text)
 
 
-def filled_in(wish: Any, context: RunContext) -> Any:
+def filled_in(expected: Any, context: RunContext) -> Any:
     """Expand the references in every string of an expected body."""
-    if isinstance(wish, str):
-        return filled(wish, context)
-    if isinstance(wish, dict):
-        return {key: filled_in(value, context) for key, value in wish.items()}
-    return [filled_in(item, context) for item in wish] if isinstance(wish, list) else wish
+    if isinstance(expected, str):
+        return filled(expected, context)
+    if isinstance(expected, dict):
+        return {key: filled_in(value, context) for key, value in expected.items()}
+    return [filled_in(item, context) for item in expected] if isinstance(expected, list) else expected
 
 
 def shown_reply(reply: Reply | None) -> str:
@@ -93,13 +93,15 @@ def value_at(reply: Reply, path: str) -> str:
     return value if isinstance(value, str) else json.dumps(value)
 
 
-def fits(value: Any, wish: Any) -> bool:
+def fits(value: Any, expected: Any) -> bool:
     """Return whether `value` contains everything in `expected`.
 
     Every key of an expected mapping must match, and every item of an expected list must match some item in `value`.
     """
-    if isinstance(wish, dict):
-        return isinstance(value, dict) and all(key in value and fits(value[key], wish[key]) for key in wish)
-    if isinstance(wish, list):
-        return isinstance(value, list) and all(any(fits(item, each) for item in value) for each in wish)
-    return bool(value == wish)
+    if isinstance(expected, dict):
+        return isinstance(value, dict) and all(key in value and fits(value[key], expected[key]) for key in expected)
+    if isinstance(expected, list):
+        return isinstance(value, list) and all(
+            any(fits(item, expected_item) for item in value) for expected_item in expected
+        )
+    return bool(value == expected)

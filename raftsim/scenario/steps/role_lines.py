@@ -14,12 +14,12 @@ class RoleLines:
         self._told: set[tuple[str, str]] = set()
         self._elections: Counter[str] = Counter()  # by server
 
-    def tells(self, name: str, role: str, before: str) -> bool:
+    def tells(self, name: str, role: str, previous_role: str) -> bool:
         """Record a role change, and return whether it gets its own output line."""
         if role == LEADER or (name, role) not in self._told:
             self._told.add((name, role))
             return True
-        if before == FOLLOWER:
+        if previous_role == FOLLOWER:
             self._elections[name] += 1
         return False
 
@@ -28,10 +28,10 @@ class RoleLines:
 
         Call this before printing any other line.
         """
-        sentences = []
+        summaries = []
         for name, count in sorted(self._elections.items()):
             times = "times" if count > 1 else "time"
-            sentences.append(f"{name} campaigned {count} more {times}")
+            summaries.append(f"{name} campaigned {count} more {times}")
         self._told.clear()
         self._elections.clear()
-        return "; ".join(sentences)
+        return "; ".join(summaries)

@@ -72,15 +72,15 @@ class RunContext:
         self._view = View({}, self._names_by_id, self.server_groups)  # the latest observation
         self._configured = 0, frozenset[str]()  # index and members of the latest committed configuration seen
 
-    def random_for(self, of: str) -> Random:
+    def random_for(self, purpose: str) -> Random:
         """Create a random generator dedicated to one purpose."""
-        rng = self._chances[of] = Random(f"{self.report.seed}/{of}")
+        rng = self._chances[purpose] = Random(f"{self.report.seed}/{purpose}")
         return rng
 
     def redraw(self, seed: str) -> None:
         """Reseed all of the scenario's random generators."""
-        for of, rng in self._chances.items():
-            rng.seed(f"{seed}/{of}")
+        for purpose, rng in self._chances.items():
+            rng.seed(f"{seed}/{purpose}")
 
     def say(self, text: str, *, verb: str = "") -> None:
         """Output a line. Pass `verb` if the line announces a step."""
@@ -105,13 +105,13 @@ class RunContext:
     def view(self) -> View:
         """Observe the current state of the cluster."""
         statuses = self.target.statuses()
-        before = self._view.statuses
-        if statuses is not before:
+        previous = self._view.statuses
+        if statuses is not previous:
             for name in self.target.names[len(self.server_groups.names) :]:  # a web UI user may have added servers
                 self.joined(name)
             self._view = View(statuses, self._names_by_id, self.server_groups)
             for name, status in statuses.items():
-                if status is not None and status is not before.get(name):
+                if status is not None and status is not previous.get(name):
                     self._note_role(name, status["role"], status["term"])
                     self._note_members(status)
         for name, hold in self.holds.items():
@@ -145,14 +145,14 @@ class RunContext:
                     raise self.violated(f"always {condition.text} no longer holds{condition.measured(view)}")
             return holds(view)
 
-        wanted = self.target.now() + limit_s
-        end = min(wanted, self._until_s)
+        deadline = self.target.now() + limit_s
+        end = min(deadline, self._until_s)
         while True:
             due = min([self.timed_actions.next_at, *(reads.next_at for reads in self.reads)])
             if await self.target.wait_async(predicate, max(0.0, min(end, due) - self.target.now())):
                 return True
             if due >= end:
-                if end < wanted:
+                if end < deadline:
                     raise Ended(STOPPED, f"the run was stopped after {self._until_s:g} s")
                 return False
 
@@ -171,14 +171,14 @@ class RunContext:
             return fault
         return self.fault_table.begin(fault)
 
-    def report_effect(self, fault: str, felt: int, unfelt: str) -> None:
+    def report_effect(self, fault: str, effect_count: int, no_effect_reason: str) -> None:
         """Report how many times a fault took effect. A run proves nothing if one of its faults had no effect."""
-        self.report.faults.append((fault, felt))
-        if felt:
-            times = f" ({felt:,} times)" if felt > 1 else ""
+        self.report.faults.append((fault, effect_count))
+        if effect_count:
+            times = f" ({effect_count:,} times)" if effect_count > 1 else ""
             self.say(f"took effect: {fault}{times}")
         else:
-            self.vacuous.append(f"{fault}: {unfelt}")
+            self.vacuous.append(f"{fault}: {no_effect_reason}")
 
     def find(
         self, selector: Selector, *, of: Callable[[str], bool] = lambda _: True, wish: str = ""
@@ -248,32 +248,32 @@ class RunContext:
         This catches changes from any source, including autopilot, which removes servers without a step.
         """
         configuration = status["configuration"]
-        index, before = self._configured
+        index, old_members = self._configured
         if not configuration["committed"] or configuration["index"] <= index:
             return
         members = frozenset(
             self._names_by_id[server["id"]] for server in configuration["servers"] if server["id"] in self._names_by_id
         )
         self._configured = configuration["index"], members
-        self.server_groups.removed -= members - before
-        self.server_groups.removed |= before - members
-        wishes = status["autopilot"]["wishes"] if status["autopilot"] else ()
-        for wish in wishes:
-            name = self._names_by_id.get(wish["id"], "")
-            if wish["does"] == "remove" and name in before - members:
+        self.server_groups.removed -= members - old_members
+        self.server_groups.removed |= old_members - members
+        planned_changes = status["autopilot"]["wishes"] if status["autopilot"] else ()
+        for change in planned_changes:
+            name = self._names_by_id.get(change["id"], "")
+            if change["does"] == "remove" and name in old_members - members:
                 self.say(f"autopilot removed {name}")
 
     def _note_role(self, name: str, role: str, term: int) -> None:
-        before = self._seen[name]
-        if before == (role, term):
+        previous = self._seen[name]
+        if previous == (role, term):
             return
         self._seen[name] = role, term
         if role == LEADER:
             self.report.elections += 1
             self.server_groups.history.elections.append(self.target.now())
         # Don't report a follower that only learns of a new term, or a server's initial follower role.
-        old = before[0] if before else FOLLOWER
-        if role != old and self._role_lines.tells(name, role, old):
+        old_role = previous[0] if previous else FOLLOWER
+        if role != old_role and self._role_lines.tells(name, role, old_role):
             if role == LEADER:
                 self.sum_up_elections()
             self._tell(Line(self.target.now(), f"{name} {role.upper()} term {term}", self.report.line, role=role))

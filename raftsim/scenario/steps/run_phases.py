@@ -27,9 +27,9 @@ async def begin(context: RunContext, scenario: Scenario) -> None:
     for clock in scenario.clocks:
         wander(context, clock)
     if scenario.background is not None:
-        weather = BackgroundFaults(context, scenario.background)
+        background = BackgroundFaults(context, scenario.background)
         context.watch(
-            Fault("background", text="background", felt=weather.seen, unfelt="none of the faults took effect")
+            Fault("background", text="background", felt=background.seen, unfelt="none of the faults took effect")
         )
 
 
@@ -74,9 +74,9 @@ async def finish(context: RunContext, scenario: Scenario) -> None:
 
 def demanded(scenario: Scenario) -> tuple[Condition, ...]:
     """Return the final conditions: the scenario's own, plus linearizability if it has clients."""
-    judged = any(
+    checks_linearizability = any(
         isinstance(final_check, Linearizable) for condition in scenario.expect for final_check in condition.final_checks
     )
-    if judged or not scenario.clients:
+    if checks_linearizability or not scenario.clients:
         return scenario.expect
     return *scenario.expect, Condition("{linearizable: true}", 0, (), final_checks=(Linearizable(),))

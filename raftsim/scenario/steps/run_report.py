@@ -88,7 +88,7 @@ class Report:
             "line": self.line,
             "seed": self.seed,
             "story": self.story,
-            "faults": [{"fault": fault, "felt": felt} for fault, felt in self.faults],
+            "faults": [{"fault": fault, "felt": effect_count} for fault, effect_count in self.faults],
             "digest": self.digest,
             "events": self.events,
             "virtual_s": None if self.virtual_s is None else round(self.virtual_s, 6),

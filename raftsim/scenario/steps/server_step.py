@@ -21,10 +21,10 @@ class ServerStep(ABC):
 
     async def take(self, context: RunContext) -> None:
         servers = self.find(context)
-        named = context.bind(self.bind, servers)
+        binding = context.bind(self.bind, servers)
         for name in servers:
             await self.take_for(context, name)
-        context.announce(type(self).__name__.lower(), self.server.text, servers, named)
+        context.announce(type(self).__name__.lower(), self.server.text, servers, binding)
 
     def find(self, context: RunContext) -> tuple[str, ...]:
         return context.find(self.server)

@@ -20,8 +20,8 @@ class TimedActions:
     def next_at(self) -> float:
         return self._due[0][0] if self._due else inf
 
-    def at(self, time: float, act: Callable[[], None]) -> None:
-        insort(self._due, (time, act), key=lambda due: due[0])  # goes after any callbacks due at the same time
+    def at(self, time: float, callback: Callable[[], None]) -> None:
+        insort(self._due, (time, callback), key=lambda due: due[0])  # goes after any callbacks due at the same time
 
     def pump(self, now: float) -> None:
         """Invoke the callbacks that are due."""
