@@ -1,4 +1,4 @@
-"""An HTTP port for every simulated server. Requests reach the server as events of the simulation."""
+"""An HTTP port for every simulated server. Requests reach the server as simulation events."""
 
 from __future__ import annotations
 
@@ -21,16 +21,17 @@ from raftsim.trace.events import Event
 
 
 class HttpPorts:
-    """Implements `time_travel.ClientPorts`, with an event loop that runs only inside `serve` and `follow_servers`.
+    """Implements `virtual_cluster.ClientPorts`. The event loop runs only inside `serve` and `follow_servers`.
 
-    `numbers` are the ports of some servers, by name; the others get any. `acl`: requests need tokens.
+    `numbers` maps server names to ports, and servers that aren't listed get a free port. If `acl` is set, requests
+    require a token.
     """
 
     def __init__(self, numbers: Mapping[str, int] = MappingProxyType({}), *, acl: bool = False) -> None:
         self.numbers = dict(numbers)
         self._acl = acl
         self.lives: dict[str, Life] = {}
-        self._now_s = 0.0  # of the newest event
+        self._now_s = 0.0  # time of the latest event
         self._open: dict[str, Port] = {}
         self._runner = asyncio.Runner()
 
@@ -42,7 +43,7 @@ class HttpPorts:
         self._runner.close()
 
     def address(self, name: str) -> str:
-        """The address for clients of this server."""
+        """Return the address where clients can reach this server."""
         return f"{LOOPBACK}:{self.numbers[name]}"
 
     def begin_life(self, name: str) -> Events:
@@ -55,9 +56,9 @@ class HttpPorts:
             self.lives[event.node].observe(event.kind, event.subject)
 
     def follow_servers(self, world: World, input_log: InputLog) -> None:
-        """Break the connections to servers that are down, before any other input, and open the ports of the others.
+        """Close the connections to servers that are down, and open the ports of servers that are up.
 
-        Raises OSError.
+        Connections are closed before any other input is handled. Raises OSError.
         """
         for name, port in list(self._open.items()):
             if port.agent.ended:
@@ -88,7 +89,7 @@ class HttpPorts:
 
 
 class Port(HttpServer):
-    """The port of one life of a server."""
+    """The HTTP port for one incarnation of a server."""
 
     def __init__(self, agent: VirtualAgent, port: int, reach: Callable[[Callable[[], None]], None]) -> None:
         super().__init__(agent, LOOPBACK, port, names=(), bursts=False)
@@ -100,7 +101,7 @@ class Port(HttpServer):
 
 
 class _Line(asyncio.Protocol):
-    """A connection. Received data are an event of the simulation; data to the client are sent at once."""
+    """A client connection. Incoming data becomes a simulation event, and outgoing data is sent immediately."""
 
     def __init__(self, inner: asyncio.Protocol, reach: Callable[[Callable[[], None]], None]) -> None:
         self._inner = inner
@@ -124,7 +125,7 @@ class _Line(asyncio.Protocol):
 
     def eof_received(self) -> bool:
         self._hand_in(self._inner.eof_received)
-        return True  # as the inner protocol does
+        return True  # matches the inner protocol
 
     def _hand_in(self, act: Callable[..., object], *args: Any) -> None:
         def arrive() -> None:

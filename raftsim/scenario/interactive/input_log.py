@@ -1,4 +1,4 @@
-"""Records every external input to a simulated cluster, so that the run can be replayed."""
+"""Record every external input to a simulated cluster, so that the run can be replayed."""
 
 from __future__ import annotations
 
@@ -11,28 +11,31 @@ from raftsim.scenario.language.yaml_output import Step
 from raftsim.server.requests import Outcome, Request
 from raftsim.sim.simulation import PendingOutcome
 
-MAX_EVENTS: Final = 100_000  # in a run that can be replayed: half a minute on a slow machine
+MAX_EVENTS: Final = 100_000  # the longest replayable run, which takes about 30 s to replay on a slow machine
 MAX_ENTRIES: Final = 50_000
 
 
 class InputLog:
-    """The inputs of one cluster. `count` returns the number of events in its trace."""
+    """The inputs to one cluster. `count` returns the number of events in the cluster's trace."""
 
     def __init__(self, target: PacedTarget, count: Callable[[], int]) -> None:
         self.entries: list[Entry] = []
         self.full: Full | None = None
         self._target = target
         self.count = count
-        self._asked: dict[int, PendingOutcome] = {}  # requests without an outcome
+        self._asked: dict[int, PendingOutcome] = {}  # requests that don't have an outcome yet
         self._requests = 0
 
     @property
     def place(self) -> Place:
-        """Where the run is now."""
+        """The run's current position."""
         return self._target.place
 
     def note(self, repeat: Callable[[ReplayTarget], object]) -> Entry:
-        """Record an input that comes now. Due turns are taken before it, in this run as in its replay."""
+        """Record an input at the current position.
+
+        Any server turns that are due run first, both here and in the replay.
+        """
         self._target.world.settle()
         self.turn()
         entry = Entry(self.place, self.count(), repeat)
@@ -41,7 +44,7 @@ class InputLog:
         return entry
 
     def turn(self) -> None:
-        """Check whether the run has become too long to be replayed."""
+        """Check whether the run has become too long to replay."""
         if self.full is None and (self.place.events >= MAX_EVENTS or len(self.entries) >= MAX_ENTRIES):
             self.full = Full(self._target.now(), self.count())
 
@@ -51,7 +54,7 @@ class InputLog:
         self._target.world.reach(name, act)
 
     def submit(self, name: str, request: Request, done: Callable[[Outcome], None]) -> int:
-        """See `World.submit`. Returns a number for `hang_up`."""
+        """Submit a request like `World.submit`, and return an ID to pass to `hang_up`."""
 
         def on_outcome(outcome: Outcome) -> None:
             del self._asked[number]
@@ -70,7 +73,7 @@ class InputLog:
 
 
 class ReplayTarget(Protocol):
-    """A new cluster to which the inputs of an older one are given again: a `VirtualCluster`."""
+    """A new `VirtualCluster` that replays an older cluster's inputs."""
 
     @property
     def input_log(self) -> InputLog: ...
@@ -80,9 +83,10 @@ class ReplayTarget(Protocol):
 
 @dataclass(slots=True)
 class Entry:
-    """An input at `place`, after so many events of the trace; `repeat` gives it to another cluster.
+    """An input that arrived at `place`, when the trace had `events` events.
 
-    `deed`: the first step of a user's act, which has succeeded.
+    `repeat` applies the input to another cluster. `starts_action` is True if the input is the first step of a user
+    action and it succeeded.
     """
 
     place: Place
@@ -92,11 +96,11 @@ class Entry:
 
 
 class Full(NamedTuple):
-    """The moment when the log was full, after so many events of the trace: later inputs are not recorded."""
+    """The time and trace event count at which the log filled up. Later inputs aren't recorded."""
 
     time: float
     events: int
 
 
 def _nothing() -> None:
-    """A replay needs no bytes of clients: the requests that came of them are replayed."""
+    """Do nothing. A replay doesn't need the clients' raw bytes, because it replays the resulting requests."""

@@ -1,4 +1,4 @@
-"""Takes single steps on a running local cluster for a user of the web page."""
+"""Run individual steps from the web UI on a running local cluster."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ SLACK: Final = 1.0
 
 
 class Seen(NamedTuple):
-    """The servers that are down, paused or isolated."""
+    """The servers that are down, paused, or isolated."""
 
     crashed: frozenset[str] = frozenset()
     paused: frozenset[str] = frozenset()
@@ -35,7 +35,8 @@ class Seen(NamedTuple):
 class LiveInteractiveSteps:
     """Implements `web.cluster_control.StepRunner`.
 
-    One thread takes all steps: a server process may be tied to the thread that started it, and ends with it.
+    All steps run on a single thread, because a server process may be tied to the thread that started it and exit when
+    that thread does.
     """
 
     steps = InteractiveSteps.steps
@@ -46,7 +47,7 @@ class LiveInteractiveSteps:
         self._faults = LiveFaults(cluster, headed({"name": NAME, **self._head}, NAME))
         self._target: LiveTarget | None = None
         self._steps: InteractiveSteps | None = None
-        self._seen = Seen()  # after the last step
+        self._seen = Seen()  # as of the last step
         self._hand = ThreadPoolExecutor(1, "desk")
 
     @property
@@ -61,7 +62,7 @@ class LiveInteractiveSteps:
         return self._hand.submit(self._take, step)
 
     def close(self) -> None:
-        """Take no more steps. If there were any, stop the servers."""
+        """Stop accepting steps. If any steps have run, also stop the servers."""
         if self._target is not None:
             self._target.close()
         self._hand.shutdown(cancel_futures=True)
@@ -73,7 +74,7 @@ class LiveInteractiveSteps:
             raise Refused(str(error)) from None
 
     def _take_beside_others(self, step: Step) -> str:
-        """Other commands may have changed the cluster since the last step."""
+        """Run a step, first catching up with any changes that other commands made since the last step."""
         if self._steps is None:
             self._target = LiveTarget(self._cluster, self._faults, 0, SLACK)
             spec = self._cluster.plan.spec
@@ -81,7 +82,7 @@ class LiveInteractiveSteps:
         links = link_faults(self._cluster)
         table = self._steps.fault_table
         if not links:
-            table.end(table.of("links"))  # others have repaired them
+            table.end(table.of("links"))  # another command healed the links
         now = seen(self._cluster, links)
         for deed in changes(self._seen, now):
             self._steps.notice(deed)
@@ -95,13 +96,13 @@ class LiveInteractiveSteps:
         finally:
             self._seen = seen(self._cluster, link_faults(self._cluster))
         isolated = {fault.server for fault in table.of("links") if fault.server}
-        for name in sorted(isolated - now.isolated):  # the cluster itself records the other actions
+        for name in sorted(isolated - now.isolated):  # the cluster logs all other actions itself
             action_log.note(self._cluster.directory, action_log.Action(time.time(), action_log.ISOLATE, name))
         return reply
 
 
 def seen(cluster: LocalCluster, links: LinkFaults) -> Seen:
-    """The present faults of the servers."""
+    """Return the servers' current faults."""
     states = {name: node.state() for name, node in cluster.nodes.items()}
     whole = {name for link in permutations(states, 2) if links.get(link) != CUT for name in link}
     return Seen(
@@ -112,7 +113,7 @@ def seen(cluster: LocalCluster, links: LinkFaults) -> Seen:
 
 
 def changes(before: Seen, now: Seen) -> Iterator[Step]:
-    """The steps that lead from one set of faults to another."""
+    """Yield the steps that turn one set of faults into another."""
     for verb, names in (
         ("resume", before.paused - now.paused - now.crashed),
         ("restart", before.crashed - now.crashed),

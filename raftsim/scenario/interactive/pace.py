@@ -1,4 +1,4 @@
-"""The speed of virtual time, which users can change, pause and single-step."""
+"""The speed of virtual time, which users can change, pause, and single-step."""
 
 from __future__ import annotations
 
@@ -8,32 +8,33 @@ from typing import Final
 
 MAX_SPEED: Final = 1000.0
 MAX_STEP_S: Final = 60.0
-_LATE_S: Final = 0.05  # a simulation that is further behind does not catch up: no user could follow that
+_LATE_S: Final = 0.05  # a simulation that falls further behind doesn't catch up, because no user could follow the jump
 
 
 class Pace:
-    """`speed` is the number of virtual seconds for one of `clock`; 0: time stands still, and goes on by steps.
+    """Ties virtual time to a real clock.
 
-    Any thread may call `set` and `step`.
+    `speed` is the number of virtual seconds per second of `clock`. At speed 0, time is paused and advances only with
+    `step`. Any thread may call `set` and `step`.
     """
 
     def __init__(self, clock: Callable[[], float]) -> None:
         self.speed = 1.0
         self._clock = clock
         self._looked = clock()
-        self._owed_s = 0.0  # by the speed
+        self._owed_s = 0.0  # virtual time that is due at the current speed
         self._steps_s = 0.0
         self._until_event = False
-        self._lock = Lock()  # of the steps
+        self._lock = Lock()  # guards the single-step state
 
     def set(self, speed: float) -> None:
-        """Raises ValueError for an invalid speed."""
+        """Set the speed. Raises ValueError if it's out of range."""
         if not 0 <= speed <= MAX_SPEED:
             raise ValueError(f"the speed must be from 0 to {MAX_SPEED:g}")
         self.speed = speed
 
     def step(self, seconds: float | None = None) -> None:
-        """Let so many seconds pass in addition; None: until the next event. Raises ValueError."""
+        """Advance by an extra `seconds`, or to the next event if `seconds` is None. Raises ValueError."""
         if seconds is not None and not 0 < seconds <= MAX_STEP_S:
             raise ValueError(f"a step must be more than 0 and at most {MAX_STEP_S:g} s")
         with self._lock:
@@ -41,30 +42,30 @@ class Pace:
             self._until_event = seconds is None
 
     def happened(self) -> None:
-        """An event has happened."""
+        """Record that an event occurred."""
         if self._until_event:
             self._until_event = False
             self._steps_s = 0.0
 
     @property
     def still(self) -> bool:
-        """Whether no time may pass."""
+        """Whether time is paused."""
         return not (self.speed or self._steps_s)
 
     def allows(self) -> float:
-        """The time in seconds that may pass now."""
+        """Return how many virtual seconds may pass right now."""
         now = self._clock()
         self._owed_s = min(self._owed_s + (now - self._looked) * self.speed, _LATE_S * self.speed)
         self._looked = now
         return self._owed_s + self._steps_s
 
     def until(self, now: float) -> float | None:
-        """The time up to which the simulation, which is at `now`, may go on; None: not at all."""
+        """Return the time that the simulation may advance to from `now`, or None if it must not advance."""
         allowed = self.allows()
         return now + allowed if allowed else None
 
     def passed(self, seconds: float) -> None:
-        """So much virtual time has passed."""
+        """Record that this much virtual time has passed."""
         self._owed_s -= seconds
         if self._owed_s < 0:
             with self._lock:

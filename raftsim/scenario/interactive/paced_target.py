@@ -14,14 +14,14 @@ from raftsim.scenario.steps.coroutines import run_until_complete, suspend
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
 
-PART_S: Final = 0.02  # of real time, at most
+PART_S: Final = 0.02  # the maximum length of a slice, in real time
 
 
 class PacedTarget(SimTarget):
-    """A wait lasts as long as its virtual time takes. The events are the same whatever the `course`,
-    which controls how time passes.
+    """A target whose waits take real time, at the rate that `course` sets.
 
-    It suspends its caller after each part. If that blocks, it calls `meanwhile`, which takes a little real time.
+    The events are the same regardless of the rate. The target suspends its caller after each slice. A blocking caller
+    then calls `on_suspend`, which uses up a little real time.
     """
 
     def __init__(
@@ -49,7 +49,7 @@ class PacedTarget(SimTarget):
 
     @contextmanager
     def owned(self) -> Iterator[None]:
-        """Within this context calls to servers need no token."""
+        """Let calls to the servers skip the token check inside this block."""
         acl = self._acl
         self._acl = False
         try:
@@ -74,7 +74,7 @@ class PacedTarget(SimTarget):
             before = self.now()
             until = self.course.until(before)
             if until is not None and time.monotonic() < self._part_ends:
-                # Steps that were taken meanwhile may have lasted longer than this wait.
+                # Steps that ran while this wait was suspended may have gone past its end.
                 cut_short = self._world.advance(max(before, min(end, until)), enough)
                 self.course.passed(self.now() - before)
                 if not cut_short and self.now() >= end:
@@ -86,9 +86,9 @@ class PacedTarget(SimTarget):
 
 
 class Place(NamedTuple):
-    """A point of a run between two events. A replay of the same run passes the same places."""
+    """A position in a run, between two events. A replay of the run passes through the same positions."""
 
-    waits: int  # the number of waits that have begun
+    waits: int  # number of waits started so far
     events: int
     time: float
 
@@ -98,7 +98,7 @@ class Course(Protocol):
 
     @property
     def still(self) -> bool:
-        """Whether no time may pass."""
+        """Whether time is paused."""
 
     def until(self, now: float) -> float | None:
         """Return the time that the simulation may advance to from `now`, or None if it must not advance."""

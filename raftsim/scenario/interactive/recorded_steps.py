@@ -1,4 +1,4 @@
-"""Records a user's manual actions as scenario steps, including the pauses between them.
+"""Record a user's manual actions as scenario steps, including the delays between them.
 
 A new run may elect a different leader. So after each leader change, the scenario transfers leadership to the server
 that was the leader in the recorded run.
@@ -14,11 +14,11 @@ from raftsim.scenario.language.read_steps import MAX_STEPS
 from raftsim.scenario.language.yaml_output import Document, Step, duration
 
 if TYPE_CHECKING:
-    from raftsim.local_cluster.cluster_spec import ClusterSpec  # it needs sockets, which a browser does not have
+    from raftsim.local_cluster.cluster_spec import ClusterSpec  # requires sockets, which browsers don't have
 
-MAX_PAUSE_S: Final = 10.0  # between two steps; an idle cluster does nothing new after this time
+MAX_PAUSE_S: Final = 10.0  # the longest delay between steps, after which an idle cluster does nothing new
 MAX_DEEDS: Final = 60
-LONGEST: Final = 12  # scenario steps that one recorded step and the end may need
+LONGEST: Final = 12  # the most scenario steps that one more action and the ending can add
 ONE_LEADER: Final[Step] = {"until": {"leader": "one"}}
 
 
@@ -26,21 +26,21 @@ class RecordedSteps:
     def __init__(self, beginning: Iterable[Step]) -> None:
         self.steps: list[Step] = list(beginning)
         self.deeds = 0
-        self._last_s: float | None = None  # the end of the last recorded step
-        self._leadership = 0  # the number of the last leader that the scenario has followed
-        self._handed_to = ""  # the server that leadership was transferred to since
+        self._last_s: float | None = None  # when the last recorded step finished
+        self._leadership = 0  # the latest leadership number that the scenario has reproduced
+        self._handed_to = ""  # the server that leadership has been transferred to since then
 
     @property
     def is_full(self) -> bool:
-        """Whether there is no room for another step: the length of a scenario is limited."""
+        """Whether another action could exceed the length limit for a scenario."""
         return self.deeds >= MAX_DEEDS or len(self.steps) > MAX_STEPS - LONGEST
 
     def add(
         self, deed: Iterable[Step], time_s: float, leader: str | None, leadership: int, done_s: float | None = None
     ) -> None:
-        """Record a step that began at `time_s`, while `leader` led, and ended at `done_s` or at once.
+        """Record an action that started at `time_s` and finished at `done_s`, or immediately if that's None.
 
-        `leadership`: a number that changes with every new leader.
+        `leader` is the leader when the action started. `leadership` is a number that changes with every new leader.
         """
         steps = list(deed)
         if not steps or self.is_full:
@@ -60,8 +60,10 @@ class RecordedSteps:
         self._last_s = time_s if done_s is None else done_s
 
     def pass_time(self, now_s: float) -> None:
-        """Add a pause as long as the time since the last step, in tenths of a second. It is never shorter: a step may
-        depend on the effect of the last one, such as the promotion of a server that has just joined.
+        """Add a delay for the time since the last step, rounded up to a tenth of a second.
+
+        It's never rounded down, because a step may depend on the previous step's effect, such as the promotion of a
+        server that just joined.
         """
         if self._last_s is None:
             return
@@ -75,12 +77,12 @@ def hand_to(name: str) -> list[Step]:
 
 
 def cluster_of(spec: ClusterSpec) -> Document:
-    """The `cluster` of a scenario for a local cluster."""
+    """Return the scenario's `cluster` section for a local cluster."""
     election_s = spec.election_timeout_min_s, spec.election_timeout_max_s
     return cluster_section(spec.nodes, spec.heartbeat_interval_s, election_s, spec.raft_protocol)
 
 
 def cluster_section(nodes: int, heartbeat_s: float, election_s: Iterable[float], raft_protocol: int) -> Document:
-    """The `cluster` of a scenario."""
+    """Build a scenario's `cluster` section."""
     cluster = {"nodes": nodes, "heartbeat": duration(heartbeat_s), "election": [duration(time) for time in election_s]}
     return cluster | ({"raft_protocol": raft_protocol} if raft_protocol != 2 else {})

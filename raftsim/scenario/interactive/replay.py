@@ -1,4 +1,4 @@
-"""Replays the past of a simulated cluster as fast as possible, up to a given point."""
+"""Replay a simulated cluster's history as fast as possible, up to a given point."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from raftsim.scenario.interactive.input_log import Entry, ReplayTarget
 
 
 class Replay:
-    """Controls the time of a new `cluster` and gives it the inputs of an older one, each at its place."""
+    """Controls a new cluster's clock and feeds it an older cluster's inputs, each at its recorded position."""
 
     def __init__(self, cluster: ReplayTarget, past: Past) -> None:
         self.ended = False
@@ -30,10 +30,10 @@ class Replay:
         return self._entries[0].place.time if self._entries else inf
 
     def passed(self, seconds: float) -> None:
-        """Ignored: the replay has no speed limit."""
+        """Do nothing, because a replay has no speed limit."""
 
     def take(self) -> None:
-        """Between two events: apply the entries that are due."""
+        """Apply the entries that are due. Call this between events."""
         while not self.ended:
             if self._is_there or (self._is_due and self._entries[0] is self._last):
                 self.ended = True
@@ -57,7 +57,7 @@ class Replay:
 
 
 class Past(NamedTuple):
-    """The inputs of a cluster up to a moment: after so many events of the trace, or before the entry `last`."""
+    """A cluster's inputs up to a stopping point: after `events` trace events, or just before the entry `last`."""
 
     entries: Iterable[Entry]
     events: float = inf

@@ -1,4 +1,4 @@
-"""Takes the steps that a user asks for on the page, between two events of the simulation."""
+"""Run the steps that a user requests in the web UI, between simulation events."""
 
 from __future__ import annotations
 
@@ -24,12 +24,12 @@ from raftsim.scenario.steps.run_context import RunContext
 from raftsim.server.faults.message_match import kind_of
 from raftsim.trace.event_json import recorded_name
 
-MAX_WAITING: Final = 16  # steps that may wait, while another takes time or time stands still
-AGAIN_S: Final = 0.3  # a step that was not possible is tried again after this time
+MAX_WAITING: Final = 16  # how many steps may queue up while another step is running or time is paused
+AGAIN_S: Final = 0.3  # delay before retrying a step that couldn't run
 GONE: Final = "the cluster was taken back to its past"
-# The step that catches a single message on its way: the one that a user clicked on.
-CATCH: Final = "catch"  # {"catch": {"type": "Vote", "src": ..., ...}, "fate": "drop"}; for "delay" with "by_ms": 300
-FATES: Final[dict[str, tuple[str, tuple[str, ...]]]] = {  # the result in words, and the steps that follow a `hold`
+# The step that intercepts the in-flight message that a user clicked.
+CATCH: Final = "catch"  # {"catch": {"type": "Vote", "src": ..., ...}, "fate": "drop"}, plus "by_ms": 300 for "delay"
+FATES: Final[dict[str, tuple[str, tuple[str, ...]]]] = {  # the reply text, and the steps to run after the `hold`
     "hold": ("waits as {}", ()),
     "drop": ("is lost", ("drop",)),
     "deliver": ("arrives next", ("deliver",)),
@@ -39,9 +39,10 @@ FATES: Final[dict[str, tuple[str, tuple[str, ...]]]] = {  # the result in words,
 
 
 class SimulatedSteps:
-    """Implements `cluster_control.StepRunner`. `stage` tells the story of the cluster; `done` is called after a step.
+    """Implements `cluster_control.StepRunner`.
 
-    While a step takes time, the next ones wait, and `go_on` continues it again and again.
+    `context` reports the cluster's events, and `after_step` is called after each step. While a step is in progress,
+    later steps are queued, and the caller keeps calling `advance` to continue it.
     """
 
     steps = (*InteractiveSteps.steps, CATCH)
@@ -55,9 +56,9 @@ class SimulatedSteps:
         self._done = done
         head = {"cluster": _cluster(scenario)}
         self._desk = InteractiveSteps(target, head, target.now, acl=scenario.cluster.acl, fault_table=stage.fault_table)
-        self._caught: dict[str, dict[str, Any]] = {}  # by the name of its hold, the fields of a message
+        self._caught: dict[str, dict[str, Any]] = {}  # hold name -> the intercepted message's fields
         self._asked: deque[tuple[Step, bool, Future[str]]] = deque()
-        self._taken: Coroutine[Any, None, None] | None = None  # the step that takes time
+        self._taken: Coroutine[Any, None, None] | None = None  # the step in progress
         self._closed = False
 
     @property
@@ -81,19 +82,19 @@ class SimulatedSteps:
         return answer
 
     def take(self) -> None:
-        """Take all waiting steps, one after another, up to the first that takes time."""
+        """Run the queued steps in order, stopping at the first one that doesn't finish immediately."""
         while self._asked and self._taken is None:
             step, follows, answer = self._asked.popleft()
             if answer.set_running_or_notify_cancel():
                 self.begin(step, answer, follows=follows)
 
     def begin(self, step: Step, answer: Future[str], *, follows: bool) -> None:
-        """Take a step now. `answer` gets its result."""
+        """Start a step immediately. Its result is delivered to `future`."""
         self._taken = self._answer(self._take(step, follows=follows), answer)
         self.go_on()
 
     def go_on(self) -> bool:
-        """Continue the step that takes time for a moment. Returns False if there is none."""
+        """Continue the step in progress for one slice. Returns False if no step is in progress."""
         if self._taken is None:
             return False
         try:
@@ -103,7 +104,7 @@ class SimulatedSteps:
         return True
 
     def close(self) -> None:
-        """Refuse all steps from now on, also the one that takes time."""
+        """Abort the step in progress, and reject all queued and future steps."""
         self._closed = True
         if self._taken is not None:
             self._taken.close()
@@ -132,7 +133,7 @@ class SimulatedSteps:
         return reply
 
     async def _catch(self, step: Step) -> str:
-        """Take the message that has all these fields out of the network, by steps that the desk records."""
+        """Intercept the in-flight message that matches the given fields, using steps that can be recorded."""
         world = self._target.world
         wanted = step[CATCH]
         fate = step.get("fate", "hold")
@@ -158,9 +159,7 @@ class SimulatedSteps:
         return f"the {kind_of(message)} from {src} to {dst} {fate_words.format(name)}"
 
     def _deliver(self, name: str) -> None:
-        """Deliver a late message, unless it was released by hand. While a step takes time, it has to wait a little
-        more.
-        """
+        """Deliver a delayed message, unless it was released manually. If a step is in progress, try again shortly."""
         if self._taken is not None:
             self._target.world.after(AGAIN_S, partial(self._deliver, name))
         elif name in self.holds:
@@ -175,7 +174,7 @@ def _says(message: Message, wanted: dict[str, Any]) -> bool:
 
 
 def _cluster(scenario: Scenario) -> Document:
-    """The `cluster` section of a scenario with these servers."""
+    """Build the `cluster` section that describes this scenario's servers."""
     names = scenario.cluster.names
     zones = scenario.cluster.zone_of
     settings = scenario.cluster.settings

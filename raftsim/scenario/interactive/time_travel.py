@@ -1,6 +1,6 @@
-"""Time travel: a simulated cluster can go back to any moment of its past, and take another way from there.
+"""Time travel: rewind a simulated cluster to any earlier point and continue differently from there.
 
-A new cluster replays the same run up to that moment: the same seed, and the same inputs from outside.
+A new cluster replays the run up to that point, with the same seed and the same external inputs.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ from raftsim.scenario.steps.run_report import Report
 
 
 class RewindableCluster:
-    """Implements `cluster_control.TimeTravel` and `cluster_control.StepRunner`. For the arguments see `VirtualCluster`.
+    """Implements `cluster_control.TimeTravel` and `cluster_control.StepRunner`. See `VirtualCluster` for the arguments.
 
-    `present` is the cluster as it is now. Followers of its events get the trace of the next one from the beginning.
-    One thread calls `turn` and `close`; others may call the rest.
+    `present` is the current cluster. After a rewind, event subscribers receive the new cluster's trace from the start.
+    Call `turn` and `close` from a single thread. Other threads may call the remaining methods.
     """
 
     steps: Collection[str] = SimulatedSteps.steps
@@ -45,12 +45,12 @@ class RewindableCluster:
         self._make = partial(VirtualCluster, scenario, seed, ports, tell, ended, self.pace, self._look)
         self._tell = tell
         self._wishes: deque[GoBackRequest] = deque()
-        self._granted: Callable[[], None] | None = None  # is called when the cluster has reached its goal
-        self._others = 0  # how often other random numbers were asked for
+        self._granted: Callable[[], None] | None = None  # called when the replay reaches its target
+        self._others = 0  # number of reseeds so far
         self.present = self._make()
 
     def turn(self) -> float:
-        """See `VirtualCluster.turn`. Also goes back when a user has asked for it."""
+        """Advance like `VirtualCluster.turn`, and rewind if a user has requested it."""
         try:
             return self.present.turn()
         except GoBack as back:
@@ -58,13 +58,13 @@ class RewindableCluster:
             return 0
 
     def close(self) -> None:
-        """Refuse all requests from now on."""
+        """Close the cluster and reject all pending and future requests."""
         self.present.close()
         while self._wishes:
             self._wishes.popleft().told.set_exception(Refused(GONE))
 
     def follow(self) -> Generator[list[str], None, None]:
-        """See `SimulationBuffer.follow`. With another cluster, another trace begins."""
+        """Stream the trace like `SimulationBuffer.follow`. Each rewind starts a new trace."""
         shown = None
         while True:
             if (present := self.present) is shown or present.replay is not None:
@@ -98,7 +98,7 @@ class RewindableCluster:
         return wish.told
 
     def _look(self) -> None:
-        """Between two events: handle requests to go back, and answer the last one when its goal is reached."""
+        """Reply to a rewind request that has completed, and handle new requests. Called between events."""
         if self._granted is not None:
             self._granted()
             self._granted = None
@@ -138,7 +138,7 @@ class RewindableCluster:
 
 @dataclass(slots=True)
 class GoBackRequest:
-    """A request to go back. `find` returns the past of a cluster up to the goal, or raises Refused."""
+    """A rewind request. `find` returns a cluster's history up to the target point, or raises Refused."""
 
     find: Callable[[VirtualCluster], Past]
     otherwise: bool = False
@@ -146,8 +146,10 @@ class GoBackRequest:
 
 
 class GoBack(BaseException):
-    """Ends all steps in a cluster that is given up. It is a BaseException, so that the program of a scenario cannot
-    catch it. Its arguments are the `GoBackRequest` and the `Past` that this has found.
+    """Unwinds all steps in a cluster that is being discarded.
+
+    It derives from BaseException so that a Python scenario can't catch it. Its arguments are the `GoBackRequest` and
+    the `Past` that the request found.
     """
 
 

@@ -1,4 +1,4 @@
-"""Takes single steps for a user of the web page, and writes the scenario that repeats them."""
+"""Run individual steps for a web UI user, and record them as a scenario."""
 
 from __future__ import annotations
 
@@ -25,7 +25,8 @@ from raftsim.scenario.steps.run_context import Ended, Line, RunContext
 from raftsim.scenario.steps.run_report import Report
 
 NAME: Final = "by-hand"
-STEPS: Final = {  # the reply for the page; {} are the selected servers, "" stands for the last line of the account
+# The reply for each step. {} is replaced with the selected servers, and "" means the step's last output line.
+STEPS: Final = {
     "crash": "{} was killed",
     "restart": "{} runs again",
     "stop": "{} has stopped",
@@ -55,16 +56,19 @@ STEPS: Final = {  # the reply for the page; {} are the selected servers, "" stan
 COMMENT: Final = ("What was done by hand, told again: raftsim run FILE", "On real servers: raftsim run -live FILE")
 FULL: Final = "It has no room for more."
 VARIABLES: Final = "/v1/var/"
-SECRET: Final = "(secret)"  # shown in place of a value
-SEEN: Final[Step] = {"run": "1s"}  # gives the last fault time to have an effect
+SECRET: Final = "(secret)"  # shown instead of a value
+SEEN: Final[Step] = {"run": "1s"}  # gives the last fault time to take effect
 
 
 class InteractiveSteps:
-    """Takes steps on a `target`.
+    """Runs a user's steps on a `target`.
 
-    `head` has the keys above the steps of its scenario; `now` gives the time of each step. `acl`: the cluster has ACLs.
-    Its steps need no token, so they tell no secrets: of the operator API there are only variables, without the values
-    that others have written. `fault_table`: that of a scenario on the same target. `on`: see `Scenario`.
+    `head` holds the scenario keys that come before `steps`, and `now` supplies the time of each step.
+
+    Set `acl` if the cluster has ACLs enabled. Steps don't require a token, so they must not reveal secrets. The
+    operator API is then limited to variables, and values written by others are hidden.
+
+    Pass `fault_table` to share the faults of a scenario that runs on the same target. For `on`, see `Scenario`.
     """
 
     steps = tuple(STEPS)
@@ -86,8 +90,8 @@ class InteractiveSteps:
         self._context = RunContext(target, Report(NAME, NAME, 0), self._lines.append, fault_table=fault_table)
         self._cluster = Cluster(self._context, replace(headed(self._head, NAME), on=on))
         self._script = RecordedSteps([ONE_LEADER])
-        self._hold_arguments: dict[str, Step] = {}  # of each hold that a user has begun, by its name
-        self._broken_disks: set[str] = set()  # servers with a broken disk, which may stop by themselves
+        self._hold_arguments: dict[str, Step] = {}  # for each hold that the user started, by name
+        self._broken_disks: set[str] = set()  # servers with a disk fault, which may exit on their own
 
     @property
     def fault_table(self) -> FaultTable:
@@ -95,13 +99,13 @@ class InteractiveSteps:
 
     @property
     def script(self) -> str:
-        """The steps so far as a scenario file, "" before the first step."""
+        """The steps so far as a scenario file, or "" before the first step."""
         if not self._script.deeds:
             return ""
         comment = (*COMMENT, FULL) if self._script.is_full else COMMENT
         head = self._head
         steps = [*self._script.steps, SEEN]
-        if any("link" in step for step in steps):  # a link between two followers may carry no other messages
+        if any("link" in step for step in steps):  # without pings, a link between two followers may carry no messages
             head = {**head, "cluster": {**head.get("cluster", {}), "pings": True}}
         return write({**head, "steps": steps}, comment)
 
@@ -112,14 +116,14 @@ class InteractiveSteps:
         return {name: wish for name, wish, held in holds if held is not None and not held.over}
 
     def do(self, step: Step) -> str:
-        """See `web.cluster_control.StepRunner.do`.
+        """Run a step. See `web.cluster_control.StepRunner.do`.
 
-        Not safe for threads: the target's time must not pass during the call.
+        This isn't thread-safe. Nothing else may advance the target's time during the call.
         """
         return run_until_complete(self.take(step))
 
     async def take(self, step: Step) -> str:
-        """As `do`, for a caller that does other work while the step takes time."""
+        """Run a step like `do`, for a caller that does other work while the step is in progress."""
         view = self._context.view()
         leader = view.leader()
         now = self._now()
@@ -138,16 +142,16 @@ class InteractiveSteps:
         return reply
 
     def notice(self, step: Step) -> None:
-        """Record a step that was taken elsewhere.
+        """Record a step that was run elsewhere.
 
-        A crash of a server with a broken disk is not recorded: it is no step.
+        A crash isn't recorded if the server has a disk fault, because the fault caused it.
         """
         if step.get("crash") not in self._broken_disks:
             self._script.add([step], self._now(), None, 0)
 
     async def _take(self, words: Step) -> tuple[str, list[Step]]:
-        """Take a step. Returns the reply for the page, and the steps that repeat it."""
-        if "hold" in words:  # it gets a name, so that later steps can release it
+        """Run a step. Returns the reply for the web UI and the scenario steps that reproduce it."""
+        if "hold" in words:  # name the hold so that later steps can release it
             hold = f"m{len(self._hold_arguments) + 1}"
             self._hold_arguments[hold] = words["hold"]
             words = {**words, "as": hold}
@@ -159,7 +163,7 @@ class InteractiveSteps:
             return await self._send(words, step.action)
         before: list[Step] = []
         if isinstance(step.action, Release) and context.holds[step.action.hold].held:
-            before = [{"until": {"held": step.action.hold}}]  # messages may take longer in a later run
+            before = [{"until": {"held": step.action.hold}}]  # messages may take longer to arrive in a replay
         vacuous_before = len(context.vacuous)
         faults_before = self._fault_counts()
         await run_phases.take(context, step)
@@ -180,7 +184,7 @@ class InteractiveSteps:
         return reply, [*before, words]
 
     async def _send(self, words: Step, action: Operator) -> tuple[str, list[Step]]:
-        """Take an `operator` step. Returns the same as `_take`."""
+        """Run an `operator` step. Returns the same as `_take`."""
         if self._acl and ("?" in action.target or not action.target.startswith(VARIABLES)):
             raise Refused("this request needs a token: with ACLs, the page only reads and writes variables")
         name, reply = await ask(self._context, action)
@@ -197,7 +201,10 @@ class InteractiveSteps:
 
 
 def _without_values(words: Step, action: Operator) -> Step:
-    """The step as it is recorded in a cluster with ACLs, without values: the page shows it without a token."""
+    """Return the step with its values redacted, for recording in a cluster with ACLs.
+
+    The web UI shows the recording without requiring a token.
+    """
     if not action.send:
         return words
     try:
@@ -208,9 +215,10 @@ def _without_values(words: Step, action: Operator) -> Step:
 
 
 def _answer(name: str, action: Operator, reply: Reply, *, secret: bool) -> str:
-    """`n1 answers: user=alice` for a variable, and what became of a write; else the response.
+    """Format the response to an `operator` step.
 
-    `secret`: without the values that were read, and without a lock.
+    A variable is shown as its items, as in `n1 responded: user=alice`, with a confirmation if it was written. Any other
+    response is shown as is. If `secret` is set, values that were read are redacted and locks are omitted.
     """
     try:
         variable = json.loads(reply.body)

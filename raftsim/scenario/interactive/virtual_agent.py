@@ -1,4 +1,4 @@
-"""The agent of a simulated server that has a real port. It provides logs, metrics and traces to the operator API."""
+"""The agent for a simulated server that has a real port. It provides logs, metrics, and traces to the operator API."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ from raftsim.trace.server_event_buffer import ServerEventBuffer
 
 
 class Life:
-    """The observers of one life of a simulated server: log, metrics and events, as a real agent has, in virtual time.
+    """The log, metrics, and events of one incarnation of a simulated server, like a live agent's but in virtual time.
 
-    `now` returns the virtual time in seconds since 1970. `observe` gets the events. The log and the metrics need only
-    those of the kinds `logged`, the `tape` needs all.
+    `now` returns the virtual time in seconds since the Unix epoch. Pass events to `observe`. The log and the metrics
+    need only the event kinds in `logged`, but `tape` needs every event.
     """
 
     def __init__(self, name: str, now: Callable[[], float]) -> None:
@@ -56,9 +56,9 @@ class Life:
 
 
 class VirtualAgent(SimAgent):
-    """Serves one life of the server `name`: from a start to the next crash. `lives`: the present one of each server.
+    """Serves one incarnation of the server `name`, from a start to the next crash.
 
-    `inputs`: the way of requests to the servers.
+    `lives` maps each server to its current incarnation. Requests are submitted to the servers through `inputs`.
     """
 
     def __init__(
@@ -69,14 +69,14 @@ class VirtualAgent(SimAgent):
         self._lives = lives
         self._life = lives[name]
         self._inputs = inputs
-        self._asked: dict[Callable[[Outcome], None], Any] = {}  # the handles for `hang_up`
+        self._asked: dict[Callable[[Outcome], None], Any] = {}  # handles to pass to `hang_up`
         self.events = self._life.events
         self.acl = SimAcl(0) if acl else None
         self.config = _configuration(name, port, self.raft_protocol, acl)
 
     @property
     def ended(self) -> bool:
-        """Whether the server has crashed or stopped since."""
+        """Whether this incarnation has crashed or stopped."""
         host = self._world.hosts[self.name]
         return host.node is None or host.life != self._number
 
@@ -91,7 +91,10 @@ class VirtualAgent(SimAgent):
         return EPOCH_NS + super().wall_ns()
 
     def new_id(self) -> str:
-        """Not drawn from the seed, which the page shows: ids are also the secrets of tokens."""
+        """Return a random ID.
+
+        IDs also serve as token secrets, so they can't be derived from the seed, which the web UI displays.
+        """
         return str(uuid.uuid4())
 
     def follow_log(self, level: str, *, as_json: bool, location: bool) -> LogTap:
@@ -117,7 +120,7 @@ class VirtualAgent(SimAgent):
     def client_request(self, request: Request, done: Callable[[Outcome], None]) -> None:
         def on_outcome(outcome: Outcome) -> None:
             self._asked.pop(done, None)
-            if not self.ended:  # otherwise the connection breaks
+            if not self.ended:  # if the server has exited, the connection is dropped instead
                 done(outcome)
 
         self._asked[done] = self._inputs.submit(self.name, request, on_outcome)
@@ -130,6 +133,9 @@ class VirtualAgent(SimAgent):
 
 @cache
 def _configuration(name: str, port: int, raft_protocol: int, acl: bool) -> Mapping[str, Any]:
-    """The configuration of a real agent with these settings. Making one takes as long as many requests."""
+    """Return the configuration that a live agent would have with these settings.
+
+    The result is cached, because building it takes as long as serving many requests.
+    """
     flags = {"name": name, "ports.http": port, "server.raft_protocol": raft_protocol, "acl.enabled": acl}
     return document(load((), flags, dev=True))

@@ -1,4 +1,4 @@
-"""A simulated cluster that users watch. It advances in short turns, and accepts their input between events."""
+"""A simulated cluster that users can watch. It advances in short turns and accepts their input between events."""
 
 from __future__ import annotations
 
@@ -31,17 +31,18 @@ from raftsim.trace.event_json import plain
 from raftsim.trace.events import FAULT, PAUSE, Event
 from raftsim.trace.simulation_buffer import SimulationBuffer
 
-REST_S: Final = 0.01  # between two turns
+REST_S: Final = 0.01  # idle time between turns
 
 
 class VirtualCluster:
-    """The cluster of `scenario`, which it plays first; `ended` gets the report. It goes on with each `turn`.
+    """A cluster that runs `scenario` and then keeps running. Each call to `turn` advances it.
 
-    `ports` let clients reach the servers. The story of the cluster goes to `tell`. Between two events the `desk` takes
-    steps, and `between` is called. `reel` has the events, `input_log` the inputs from outside. `past`: it begins with
-    the past of another cluster, as fast as possible.
+    `ended` receives the scenario's report, and `tell` receives the output lines. `ports` lets clients reach the
+    servers. Between events, `desk` runs the user's steps and `between` is called. `reel` holds the events, and
+    `input_log` holds the external inputs. If `past` is given, the cluster starts by replaying another cluster's history
+    as fast as possible.
 
-    Raises OSError if a port cannot be opened, also later.
+    Raises OSError if a port can't be opened, either on creation or later.
     """
 
     def __init__(
@@ -79,44 +80,44 @@ class VirtualCluster:
         self._follow_servers()
 
     def turn(self) -> float:
-        """Let the simulation go on for a moment. Returns how many seconds the caller may rest until the next turn."""
-        if not self.desk.go_on():  # the scenario waits for the step of a user
+        """Advance the simulation by one slice. Returns how many seconds the caller may sleep before the next turn."""
+        if not self.desk.go_on():  # the scenario waits while a user's step is in progress
             self._course.send(None)
         self._take_inputs()
         return 0 if self.replay else REST_S
 
     def close(self) -> None:
-        """Refuse all steps from now on, and end the trace."""
+        """Reject all further steps, and end the trace."""
         if self._ports is not None:
             self._ports.close()
         self.desk.close()
         self.reel.close()
 
     def repeat_step(self, step: Step, *, follows: bool) -> None:
-        """Take a step again that was taken in the past which this cluster replays."""
+        """Rerun a step from the history that this cluster is replaying."""
         self.desk.begin(step, Future(), follows=follows)
 
     def redraw(self, seed: str) -> None:
-        """Use random numbers from another seed from now on, for servers and for steps."""
+        """Reseed the random generators of both the servers and the steps."""
         self.input_log.note(lambda cluster: cluster.redraw(seed))
         self.target.redraw(seed)
         self.stage.redraw(seed)
 
     async def _play(self, scenario: Scenario) -> None:
-        """Play the scenario, then let the cluster go on for ever."""
+        """Run the scenario, then keep the cluster running indefinitely."""
         report = await runner.play(scenario, self.stage)
         report.virtual_s = self.target.now()
         if self.replay is None:
             self._ended(report)
-        self.target.world.start_pings()  # after the scenario, which so has the same events as in `run`
+        self.target.world.start_pings()  # only after the scenario, so that its events match `raftsim run`
         self.stage.always = ()
         try:
             await self.stage.spend(lambda _: False, inf)
-        except InvariantBroken:  # it is told already; the page still shows the cluster
+        except InvariantBroken:  # already reported, and the web UI keeps showing the cluster
             await self.target.wait_async(lambda: False, inf)
 
     def _serve_clients(self) -> None:
-        """While the program of a scenario blocks the turn, and waits for the step of a user."""
+        """Serve clients while a Python scenario blocks the turn, and wait for any user step in progress."""
         waits = True
         while waits:
             self._take_inputs()
@@ -125,7 +126,7 @@ class VirtualCluster:
             waits = self.desk.go_on()
 
     def _take_inputs(self) -> None:
-        """Between two events: take what comes from outside."""
+        """Handle external input. Called between events."""
         self.reel.turn()
         self.input_log.turn()
         if (replay := self.replay) is not None:
@@ -141,18 +142,18 @@ class VirtualCluster:
         self.desk.take()
 
     def _stand_still(self, broken: Violation) -> None:
-        """Stop the time after a violation: later events mean nothing."""
+        """Pause time after a violation, because later events are meaningless."""
         self.pace.set(0)
         if not self.reel.ended:
             self.reel.end(VIOLATED, f"invariant {broken}")
             self._say(Line(self.target.now(), f"time stands still: invariant {broken}"))
 
     def _follow_servers(self) -> None:
-        if self._ports is not None and self.replay is None:  # during a replay no client is served
+        if self._ports is not None and self.replay is None:  # clients aren't served during a replay
             self._ports.follow_servers(self.target.world, self.input_log)
 
     def _say(self, line: Line) -> None:
-        if self.replay is None:  # a replay was told before
+        if self.replay is None:  # replayed lines were already reported the first time
             self._tell(line)
 
     def _observe(self, event: Event) -> None:
@@ -161,7 +162,7 @@ class VirtualCluster:
             self._standing.note(event.time, event.subject)
 
     def _so_far(self) -> Iterator[Event]:
-        """The present state, as the events that lead to it."""
+        """Yield events that reconstruct the current state."""
         world = self.target.world
         for name, host in world.hosts.items():
             if host.node is not None:
@@ -172,25 +173,25 @@ class VirtualCluster:
 
 
 class ClientPorts(Protocol):
-    """The way of clients to the servers of a cluster, if there is one: `HttpPorts`."""
+    """The optional interface through which clients reach a cluster's servers. `HttpPorts` implements it."""
 
     def begin_life(self, name: str) -> Listener:
-        """A server starts. Returns the listener to the changes of its state machine."""
+        """Record that a server is starting. Returns the listener for its state machine's changes."""
 
     def observe(self, event: Event) -> None: ...
 
     def follow_servers(self, world: World, input_log: InputLog) -> None:
-        """Clients reach exactly the servers that are up now. Raises OSError."""
+        """Make exactly the servers that are up reachable by clients. Raises OSError."""
 
     def serve(self, seconds: float) -> None:
-        """Answer clients for so long."""
+        """Serve clients for the given number of seconds."""
 
     def close(self) -> None:
-        """End all connections."""
+        """Close all connections."""
 
 
 def _shown(*, secret: bool) -> Callable[[object], Any]:
-    """What the page gets of the subject of an event. `secret`: the cluster has ACLs."""
+    """Return a function that converts an event's subject for the web UI. Set `secret` if the cluster has ACLs."""
     if not secret:
         return plain
     without_secrets = SecretFilter(secrets.token_bytes())
