@@ -58,7 +58,7 @@ class LiveInteractiveSteps:
     def holds(self) -> dict[str, Step]:
         return self._steps.holds if self._steps is not None else {}
 
-    def do(self, step: Step, *, follows: bool = False) -> Future[str]:  # noqa: ARG002 - real servers cannot go back
+    def do(self, step: Step, *, follows: bool = False) -> Future[str]:  # noqa: ARG002 - live servers can't rewind
         return self._hand.submit(self._take, step)
 
     def close(self) -> None:

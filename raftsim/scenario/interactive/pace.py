@@ -30,13 +30,13 @@ class Pace:
     def set(self, speed: float) -> None:
         """Set the speed. Raises ValueError if it's out of range."""
         if not 0 <= speed <= MAX_SPEED:
-            raise ValueError(f"the speed must be from 0 to {MAX_SPEED:g}")
+            raise ValueError(f"the speed must be between 0 and {MAX_SPEED:g}")
         self.speed = speed
 
     def step(self, seconds: float | None = None) -> None:
         """Advance by an extra `seconds`, or to the next event if `seconds` is None. Raises ValueError."""
         if seconds is not None and not 0 < seconds <= MAX_STEP_S:
-            raise ValueError(f"a step must be more than 0 and at most {MAX_STEP_S:g} s")
+            raise ValueError(f"the time step must be greater than 0 and at most {MAX_STEP_S:g} s")
         with self._lock:
             self._steps_s += seconds or MAX_STEP_S
             self._until_event = seconds is None

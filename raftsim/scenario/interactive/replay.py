@@ -24,7 +24,7 @@ class Replay:
     def still(self) -> bool:
         return self._is_there or self._is_due
 
-    def until(self, now: float) -> float | None:  # noqa: ARG002 - of the protocol
+    def until(self, now: float) -> float | None:  # noqa: ARG002 - required by the protocol
         if self.still:
             return None
         return self._entries[0].place.time if self._entries else inf
@@ -52,7 +52,7 @@ class Replay:
             return False
         due = self._entries[0].place
         place = self._cluster.input_log.place
-        assert place <= due, f"this run is at {place}, and the one before was at {due}"
+        assert place <= due, f"the replay is at {place}, past the next recorded input at {due}"
         return place == due
 
 

@@ -26,15 +26,15 @@ from raftsim.trace.event_json import recorded_name
 
 MAX_WAITING: Final = 16  # how many steps may queue up while another step is running or time is paused
 AGAIN_S: Final = 0.3  # delay before retrying a step that couldn't run
-GONE: Final = "the cluster was taken back to its past"
+GONE: Final = "the cluster was rewound"
 # The step that intercepts the in-flight message that a user clicked.
 CATCH: Final = "catch"  # {"catch": {"type": "Vote", "src": ..., ...}, "fate": "drop"}, plus "by_ms": 300 for "delay"
 FATES: Final[dict[str, tuple[str, tuple[str, ...]]]] = {  # the reply text, and the steps to run after the `hold`
-    "hold": ("waits as {}", ()),
-    "drop": ("is lost", ("drop",)),
-    "deliver": ("arrives next", ("deliver",)),
-    "duplicate": ("arrives twice", ("duplicate", "deliver")),
-    "delay": ("is late, as {}", ()),
+    "hold": ("is held as {}", ()),
+    "drop": ("was dropped", ("drop",)),
+    "deliver": ("will arrive next", ("deliver",)),
+    "duplicate": ("will arrive twice", ("duplicate", "deliver")),
+    "delay": ("is delayed (held as {})", ()),
 }
 
 
@@ -76,7 +76,7 @@ class SimulatedSteps:
         if len(self._asked) < MAX_WAITING:
             self._asked.append((step, follows, answer))
         else:
-            answer.set_exception(Refused(f"{MAX_WAITING} steps wait already"))
+            answer.set_exception(Refused(f"{MAX_WAITING} steps are already queued"))
         if self._closed:
             self.close()
         return answer
@@ -126,7 +126,7 @@ class SimulatedSteps:
             with self._target.owned():
                 reply = await (self._catch(step) if CATCH in step else self._desk.take(step))
         except InvariantBroken as broken:
-            raise Refused(f"this cluster has broken an invariant: {broken}") from None
+            raise Refused(f"this cluster violated an invariant: {broken}") from None
         entry.deed = not follows
         self._stage.say(reply)
         self._done()
@@ -138,13 +138,13 @@ class SimulatedSteps:
         wanted = step[CATCH]
         fate = step.get("fate", "hold")
         if not isinstance(wanted, dict) or not isinstance(fate, str) or fate not in FATES:
-            raise Refused(f"a message is caught by what it says, then there is {', '.join(FATES)}")
+            raise Refused(f"'catch' must be a mapping of message fields, and 'fate' must be one of {', '.join(FATES)}")
         by_ms = step.get("by_ms", 0)
         if fate == "delay" and not (isinstance(by_ms, int | float) and 0 < by_ms <= 1000 * MAX_STEP_S):
-            raise Refused(f"a message is late by more than 0 and at most {1000 * MAX_STEP_S:,.0f} ms")
+            raise Refused(f"the delay must be greater than 0 and at most {1000 * MAX_STEP_S:,.0f} ms")
         caught = next((caught for caught in world.network.on_their_way() if _says(caught[0], wanted)), None)
         if caught is None:
-            raise Refused("this message is not on its way any more")
+            raise Refused("this message is no longer in flight")
         message, entry = caught
         src, dst = map(world.name_of, (message.src, message.dst))
         await self._desk.take({"hold": {"kind": kind_of(message), "from": src, "to": dst, "limit": 1}})

@@ -114,7 +114,7 @@ class RewindableCluster:
     def _begin_again(self, wish: GoBackRequest, past: Past) -> None:
         old = self.present
         count = past.last.events if past.last else past.events
-        self._tell(Line(old.target.now(), f"going back: {count:,} events are played again"))
+        self._tell(Line(old.target.now(), f"rewinding: replaying {count:,} {'event' if count == 1 else 'events'}"))
         old.close()
         self._granted = partial(
             self._arrive, wish, old.target.now(), sum(entry.deed for entry in old.input_log.entries)
@@ -129,9 +129,9 @@ class RewindableCluster:
             present.redraw(f"{present.target.world.seed}/{self._others}")
         now = present.target.now()
         undone = deeds - sum(entry.deed for entry in present.input_log.entries)
-        noun = "acts" if undone > 1 else "act"
+        noun = "actions" if undone > 1 else "action"
         acts = f" and {undone} {noun}" if undone else ""
-        reply = f"it is {now:.3f} s again, and time stands still: {end_s - now:.3f} s{acts} are undone"
+        reply = f"rewound to {now:.3f} s and paused, undoing {end_s - now:.3f} s{acts}"
         self._tell(Line(now, reply))
         wish.told.set_result(reply)
 
@@ -156,7 +156,7 @@ class GoBack(BaseException):
 def _after(time: float, nth: int, cluster: VirtualCluster) -> Past:
     events = cluster.reel.number(time, nth)
     if events is None:
-        raise Refused("that moment is not kept any more")
+        raise Refused("that point in the run is no longer available")
     _check(cluster.input_log, events)
     return Past(cluster.input_log.entries, events)
 
@@ -165,10 +165,10 @@ def _before_last_deed(cluster: VirtualCluster) -> Past:
     _check(cluster.input_log, cluster.reel.count)
     last = next((entry for entry in reversed(cluster.input_log.entries) if entry.deed), None)
     if last is None:
-        raise Refused("nothing was done yet")
+        raise Refused("nothing to undo")
     return Past(cluster.input_log.entries, last=last)
 
 
 def _check(input_log: InputLog, events: int) -> None:
     if input_log.full is not None and events > input_log.full.events:
-        raise Refused(f"this run is too long: only its first {input_log.full.time:.0f} s can be played again")
+        raise Refused(f"this run is too long to rewind: only the first {input_log.full.time:.0f} s can be replayed")

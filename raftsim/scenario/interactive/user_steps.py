@@ -27,23 +27,23 @@ from raftsim.scenario.steps.run_report import Report
 NAME: Final = "by-hand"
 # The reply for each step. {} is replaced with the selected servers, and "" means the step's last output line.
 STEPS: Final = {
-    "crash": "{} was killed",
-    "restart": "{} runs again",
-    "stop": "{} has stopped",
-    "pause": "{} is frozen",
-    "resume": "{} goes on",
-    "isolate": "{} is cut off",
-    "heal": "every link is mended",
-    "link": "the link {} has changed",
-    "disk": "the disk of {} has changed",
-    "clock": "the clock of {} has changed",
-    "wipe": "{} has lost its disk",
+    "crash": "killed {}",
+    "restart": "restarted {}",
+    "stop": "stopped {}",
+    "pause": "paused {}",
+    "resume": "resumed {}",
+    "isolate": "isolated {}",
+    "heal": "healed all links",
+    "link": "updated the link {}",
+    "disk": "updated the disk on {}",
+    "clock": "adjusted the clock on {}",
+    "wipe": "wiped the disk on {}",
     "partition": "",
-    "transfer": "{} leads",
-    "remove": "{} was removed",
-    "change": "the membership was changed",
-    "promote": "{} has a vote",
-    "demote": "the membership was changed",
+    "transfer": "transferred leadership to {}",
+    "remove": "removed {}",
+    "change": "changed the membership",
+    "promote": "promoted {} to voter",
+    "demote": "changed the membership",
     "join": "",
     "put": "",
     "get": "",
@@ -53,8 +53,11 @@ STEPS: Final = {
     "drop": "",
     "duplicate": "",
 }
-COMMENT: Final = ("What was done by hand, told again: raftsim run FILE", "On real servers: raftsim run -live FILE")
-FULL: Final = "It has no room for more."
+COMMENT: Final = (
+    "Recorded from manual actions. To replay them: raftsim run FILE",
+    "To replay them on live servers: raftsim run -live FILE",
+)
+FULL: Final = "The recording is full, so later actions are omitted."
 VARIABLES: Final = "/v1/var/"
 SECRET: Final = "(secret)"  # shown instead of a value
 SEEN: Final[Step] = {"run": "1s"}  # gives the last fault time to take effect
@@ -158,7 +161,7 @@ class InteractiveSteps:
         context = self._context
         step = self._cluster.read(words)
         if step.verb not in STEPS:
-            raise Refused(f"{step.verb!r} is nothing to do by hand: there is {', '.join(STEPS)}")
+            raise Refused(f"{step.verb!r} can't be run manually. Available steps: {', '.join(STEPS)}")
         if isinstance(step.action, Operator):
             return await self._send(words, step.action)
         before: list[Step] = []
@@ -186,10 +189,10 @@ class InteractiveSteps:
     async def _send(self, words: Step, action: Operator) -> tuple[str, list[Step]]:
         """Run an `operator` step. Returns the same as `_take`."""
         if self._acl and ("?" in action.target or not action.target.startswith(VARIABLES)):
-            raise Refused("this request needs a token: with ACLs, the page only reads and writes variables")
+            raise Refused("this request needs a token: with ACLs enabled, the web UI can only read and write variables")
         name, reply = await ask(self._context, action)
         if not reply.status:
-            raise Refused(f"{name} does not answer")
+            raise Refused(f"no response from {name}")
         if self._acl:
             words = _without_values(words, action)
         recorded = words if reply.status < 300 else {**words, "status": reply.status}
@@ -225,7 +228,7 @@ def _answer(name: str, action: Operator, reply: Reply, *, secret: bool) -> str:
         items = variable.get("Items", {}) if secret and "Path" in variable else variable["Items"]
         if secret and action.method == "GET":
             items = dict.fromkeys(items, SECRET)
-        written = "" if action.method == "GET" else " is written, and a majority has it"
-        return f"{name} answers: {', '.join(f'{key}={value}' for key, value in items.items())}{written}"
+        written = "" if action.method == "GET" else " was written and committed by a majority"
+        return f"{name} responded: {', '.join(f'{key}={value}' for key, value in items.items())}{written}"
     except (ValueError, TypeError, KeyError, AttributeError):
-        return f"{name} answers {response_matching.shown_reply(reply)}"
+        return f"{name} responded: {response_matching.shown_reply(reply)}"

@@ -39,7 +39,7 @@ class Life:
         self.metrics = Metrics(clock=now, wall=now)
         self._taps = LogFollowers(lambda: None)
         self._now = now
-        logger = logging.Logger(RAFT)  # noqa: LOG001 - a logger of its own: all servers are in one process
+        logger = logging.Logger(RAFT)  # noqa: LOG001 - a separate logger, because all servers share one process
         logger.addFilter(self._date)
         logger.addHandler(self._taps)
         log = EventLog(logger)

@@ -146,7 +146,7 @@ class VirtualCluster:
         self.pace.set(0)
         if not self.reel.ended:
             self.reel.end(VIOLATED, f"invariant {broken}")
-            self._say(Line(self.target.now(), f"time stands still: invariant {broken}"))
+            self._say(Line(self.target.now(), f"simulation paused: invariant {broken}"))
 
     def _follow_servers(self) -> None:
         if self._ports is not None and self.replay is None:  # clients aren't served during a replay
