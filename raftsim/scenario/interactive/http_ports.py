@@ -47,8 +47,8 @@ class HttpPorts:
         return f"{LOOPBACK}:{self.numbers[name]}"
 
     def begin_life(self, name: str) -> Events:
-        life = self.lives[name] = Life(name, lambda: EPOCH_NS / 1e9 + self._now_s)
-        return life.events
+        incarnation = self.lives[name] = Life(name, lambda: EPOCH_NS / 1e9 + self._now_s)
+        return incarnation.events
 
     def observe(self, event: Event) -> None:
         self._now_s = event.time
@@ -127,8 +127,8 @@ class _Line(asyncio.Protocol):
         self._hand_in(self._inner.eof_received)
         return True  # matches the inner protocol
 
-    def _hand_in(self, act: Callable[..., object], *args: Any) -> None:
+    def _hand_in(self, callback: Callable[..., object], *args: Any) -> None:
         def arrive() -> None:
-            self._loop.call_soon(act, *args)
+            self._loop.call_soon(callback, *args)
 
         self._reach(arrive)

@@ -48,10 +48,10 @@ class InputLog:
         if self.full is None and (self.place.events >= MAX_EVENTS or len(self.entries) >= MAX_ENTRIES):
             self.full = Full(self._target.now(), self.count())
 
-    def reach(self, name: str, act: Callable[[], None]) -> None:
+    def reach(self, name: str, callback: Callable[[], None]) -> None:
         """See `World.reach`."""
         self.note(lambda cluster: cluster.input_log.reach(name, _nothing))
-        self._target.world.reach(name, act)
+        self._target.world.reach(name, callback)
 
     def submit(self, name: str, request: Request, done: Callable[[Outcome], None]) -> int:
         """Submit a request like `World.submit`, and return an ID to pass to `hang_up`."""

@@ -83,12 +83,12 @@ class LiveInteractiveSteps:
         table = self._steps.fault_table
         if not links:
             table.end(table.of("links"))  # another command healed the links
-        now = seen(self._cluster, links)
-        for deed in changes(self._seen, now):
-            self._steps.notice(deed)
-        table.observe("down", now.crashed)
-        table.observe("pause", now.paused)
-        table.observe("links", now.isolated)
+        current = seen(self._cluster, links)
+        for external_step in changes(self._seen, current):
+            self._steps.notice(external_step)
+        table.observe("down", current.crashed)
+        table.observe("pause", current.paused)
+        table.observe("links", current.isolated)
         if "heal" in step:
             self._cluster.heal()
         try:
@@ -96,7 +96,7 @@ class LiveInteractiveSteps:
         finally:
             self._seen = seen(self._cluster, link_faults(self._cluster))
         isolated = {fault.server for fault in table.of("links") if fault.server}
-        for name in sorted(isolated - now.isolated):  # the cluster logs all other actions itself
+        for name in sorted(isolated - current.isolated):  # the cluster logs all other actions itself
             action_log.note(self._cluster.directory, action_log.Action(time.time(), action_log.ISOLATE, name))
         return reply
 
@@ -104,23 +104,23 @@ class LiveInteractiveSteps:
 def seen(cluster: LocalCluster, links: LinkFaults) -> Seen:
     """Return the servers' current faults."""
     states = {name: node.state() for name, node in cluster.nodes.items()}
-    whole = {name for link in permutations(states, 2) if links.get(link) != CUT for name in link}
+    connected = {name for link in permutations(states, 2) if links.get(link) != CUT for name in link}
     return Seen(
         frozenset(name for name, state in states.items() if state == DEAD),
         frozenset(name for name, state in states.items() if state == PAUSED),
-        frozenset(states) - whole if links else frozenset(),
+        frozenset(states) - connected if links else frozenset(),
     )
 
 
-def changes(before: Seen, now: Seen) -> Iterator[Step]:
+def changes(before: Seen, after: Seen) -> Iterator[Step]:
     """Yield the steps that turn one set of faults into another."""
     for verb, names in (
-        ("resume", before.paused - now.paused - now.crashed),
-        ("restart", before.crashed - now.crashed),
-        ("crash", now.crashed - before.crashed),
-        ("pause", now.paused - before.paused),
+        ("resume", before.paused - after.paused - after.crashed),
+        ("restart", before.crashed - after.crashed),
+        ("crash", after.crashed - before.crashed),
+        ("pause", after.paused - before.paused),
     ):
         yield from ({verb: name} for name in sorted(names))
-    if before.isolated - now.isolated:
+    if before.isolated - after.isolated:
         yield {"heal": "all"}
-    yield from ({"isolate": name} for name in sorted(now.isolated - before.isolated))
+    yield from ({"isolate": name} for name in sorted(after.isolated - before.isolated))

@@ -31,11 +31,11 @@ class PacedTarget(SimTarget):
         observers: Iterable[Observer],
         listener: Callable[[str], Listener] | None,
         course: Course,
-        meanwhile: Callable[[], None],
+        on_suspend: Callable[[], None],
     ) -> None:
         super().__init__(scenario, seed, observers, listener)
         self.course = course
-        self._meanwhile = meanwhile
+        self._meanwhile = on_suspend
         self._waits = 0
         self._part_ends = 0.0
 
@@ -65,7 +65,7 @@ class PacedTarget(SimTarget):
         end = self.now() + limit_s
         reached = predicate()
 
-        def enough() -> bool:
+        def should_stop() -> bool:
             nonlocal reached
             reached = predicate()
             return reached or self.course.still or time.monotonic() > self._part_ends
@@ -75,9 +75,9 @@ class PacedTarget(SimTarget):
             until = self.course.until(before)
             if until is not None and time.monotonic() < self._part_ends:
                 # Steps that ran while this wait was suspended may have gone past its end.
-                cut_short = self._world.advance(max(before, min(end, until)), enough)
+                interrupted = self._world.advance(max(before, min(end, until)), should_stop)
                 self.course.passed(self.now() - before)
-                if not cut_short and self.now() >= end:
+                if not interrupted and self.now() >= end:
                     return False
             if not reached:
                 await suspend(self._meanwhile)

@@ -23,8 +23,8 @@ ONE_LEADER: Final[Step] = {"until": {"leader": "one"}}
 
 
 class RecordedSteps:
-    def __init__(self, beginning: Iterable[Step]) -> None:
-        self.steps: list[Step] = list(beginning)
+    def __init__(self, initial_steps: Iterable[Step]) -> None:
+        self.steps: list[Step] = list(initial_steps)
         self.deeds = 0
         self._last_s: float | None = None  # when the last recorded step finished
         self._leadership = 0  # the latest leadership number that the scenario has reproduced
@@ -36,13 +36,13 @@ class RecordedSteps:
         return self.deeds >= MAX_DEEDS or len(self.steps) > MAX_STEPS - LONGEST
 
     def add(
-        self, deed: Iterable[Step], time_s: float, leader: str | None, leadership: int, done_s: float | None = None
+        self, action: Iterable[Step], time_s: float, leader: str | None, leadership: int, done_s: float | None = None
     ) -> None:
         """Record an action that started at `time_s` and finished at `done_s`, or immediately if that's None.
 
         `leader` is the leader when the action started. `leadership` is a number that changes with every new leader.
         """
-        steps = list(deed)
+        steps = list(action)
         if not steps or self.is_full:
             return
         self.pass_time(time_s)

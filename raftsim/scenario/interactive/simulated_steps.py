@@ -48,14 +48,21 @@ class SimulatedSteps:
     steps = (*InteractiveSteps.steps, CATCH)
 
     def __init__(
-        self, stage: RunContext, target: PacedTarget, scenario: Scenario, input_log: InputLog, done: Callable[[], None]
+        self,
+        context: RunContext,
+        target: PacedTarget,
+        scenario: Scenario,
+        input_log: InputLog,
+        after_step: Callable[[], None],
     ) -> None:
-        self._stage = stage
+        self._stage = context
         self._target = target
         self._input_log = input_log
-        self._done = done
+        self._done = after_step
         head = {"cluster": _cluster(scenario)}
-        self._desk = InteractiveSteps(target, head, target.now, acl=scenario.cluster.acl, fault_table=stage.fault_table)
+        self._desk = InteractiveSteps(
+            target, head, target.now, acl=scenario.cluster.acl, fault_table=context.fault_table
+        )
         self._caught: dict[str, dict[str, Any]] = {}  # hold name -> the intercepted message's fields
         self._asked: deque[tuple[Step, bool, Future[str]]] = deque()
         self._taken: Coroutine[Any, None, None] | None = None  # the step in progress
@@ -69,28 +76,31 @@ class SimulatedSteps:
     def holds(self) -> dict[str, Step]:
         holds = self._desk.holds
         caught = self._caught
-        return {name: {**wish, CATCH: caught[name]} if name in caught else wish for name, wish in holds.items()}
+        return {
+            name: {**arguments, CATCH: caught[name]} if name in caught else arguments
+            for name, arguments in holds.items()
+        }
 
     def do(self, step: Step, *, follows: bool = False) -> Future[str]:
-        answer: Future[str] = Future()
+        future: Future[str] = Future()
         if len(self._asked) < MAX_WAITING:
-            self._asked.append((step, follows, answer))
+            self._asked.append((step, follows, future))
         else:
-            answer.set_exception(Refused(f"{MAX_WAITING} steps are already queued"))
+            future.set_exception(Refused(f"{MAX_WAITING} steps are already queued"))
         if self._closed:
             self.close()
-        return answer
+        return future
 
     def take(self) -> None:
         """Run the queued steps in order, stopping at the first one that doesn't finish immediately."""
         while self._asked and self._taken is None:
-            step, follows, answer = self._asked.popleft()
-            if answer.set_running_or_notify_cancel():
-                self.begin(step, answer, follows=follows)
+            step, follows, future = self._asked.popleft()
+            if future.set_running_or_notify_cancel():
+                self.begin(step, future, follows=follows)
 
-    def begin(self, step: Step, answer: Future[str], *, follows: bool) -> None:
+    def begin(self, step: Step, future: Future[str], *, follows: bool) -> None:
         """Start a step immediately. Its result is delivered to `future`."""
-        self._taken = self._answer(self._take(step, follows=follows), answer)
+        self._taken = self._answer(self._take(step, follows=follows), future)
         self.go_on()
 
     def go_on(self) -> bool:
@@ -111,13 +121,13 @@ class SimulatedSteps:
         while self._asked:
             self._asked.popleft()[2].set_exception(Refused(GONE))
 
-    async def _answer(self, reply: Awaitable[str], answer: Future[str]) -> None:
+    async def _answer(self, reply: Awaitable[str], future: Future[str]) -> None:
         try:
-            answer.set_result(await reply)
-        except Refused as refused:
-            answer.set_exception(refused)
+            future.set_result(await reply)
+        except Refused as error:
+            future.set_exception(error)
         except BaseException:
-            answer.set_exception(Refused(GONE))
+            future.set_exception(Refused(GONE))
             raise
 
     async def _take(self, step: Step, *, follows: bool) -> str:
@@ -125,8 +135,8 @@ class SimulatedSteps:
         try:
             with self._target.owned():
                 reply = await (self._catch(step) if CATCH in step else self._desk.take(step))
-        except InvariantBroken as broken:
-            raise Refused(f"this cluster violated an invariant: {broken}") from None
+        except InvariantBroken as violation:
+            raise Refused(f"this cluster violated an invariant: {violation}") from None
         entry.deed = not follows
         self._stage.say(reply)
         self._done()
@@ -135,14 +145,14 @@ class SimulatedSteps:
     async def _catch(self, step: Step) -> str:
         """Intercept the in-flight message that matches the given fields, using steps that can be recorded."""
         world = self._target.world
-        wanted = step[CATCH]
+        expected_fields = step[CATCH]
         fate = step.get("fate", "hold")
-        if not isinstance(wanted, dict) or not isinstance(fate, str) or fate not in FATES:
+        if not isinstance(expected_fields, dict) or not isinstance(fate, str) or fate not in FATES:
             raise Refused(f"'catch' must be a mapping of message fields, and 'fate' must be one of {', '.join(FATES)}")
         by_ms = step.get("by_ms", 0)
         if fate == "delay" and not (isinstance(by_ms, int | float) and 0 < by_ms <= 1000 * MAX_STEP_S):
             raise Refused(f"the delay must be greater than 0 and at most {1000 * MAX_STEP_S:,.0f} ms")
-        caught = next((caught for caught in world.network.on_their_way() if _says(caught[0], wanted)), None)
+        caught = next((caught for caught in world.network.on_their_way() if _says(caught[0], expected_fields)), None)
         if caught is None:
             raise Refused("this message is no longer in flight")
         message, entry = caught
@@ -150,13 +160,13 @@ class SimulatedSteps:
         await self._desk.take({"hold": {"kind": kind_of(message), "from": src, "to": dst, "limit": 1}})
         name = list(self._desk.holds)[-1]
         world.network.holds[-1].fetch(entry)
-        self._caught[name] = wanted
-        fate_words, steps = FATES[fate]
+        self._caught[name] = expected_fields
+        template, steps = FATES[fate]
         for verb in steps:
             await self._desk.take({verb: name})
         if fate == "delay":
             world.after(by_ms / 1000, partial(self._deliver, name))
-        return f"the {kind_of(message)} from {src} to {dst} {fate_words.format(name)}"
+        return f"the {kind_of(message)} from {src} to {dst} {template.format(name)}"
 
     def _deliver(self, name: str) -> None:
         """Deliver a delayed message, unless it was released manually. If a step is in progress, try again shortly."""
@@ -167,10 +177,10 @@ class SimulatedSteps:
                 self._stage.say(self._desk.do({"deliver": name}))
 
 
-def _says(message: Message, wanted: dict[str, Any]) -> bool:
+def _says(message: Message, expected_fields: dict[str, Any]) -> bool:
     values = {field.name: getattr(message, field.name) for field in fields(message)}
     values["type"] = recorded_name(type(message))
-    return all(name in values and values[name] == value for name, value in wanted.items())
+    return all(name in values and values[name] == value for name, value in expected_fields.items())
 
 
 def _cluster(scenario: Scenario) -> Document:

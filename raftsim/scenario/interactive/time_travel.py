@@ -53,8 +53,8 @@ class RewindableCluster:
         """Advance like `VirtualCluster.turn`, and rewind if a user has requested it."""
         try:
             return self.present.turn()
-        except GoBack as back:
-            self._begin_again(*back.args)
+        except GoBack as rewind:
+            self._begin_again(*rewind.args)
             return 0
 
     def close(self) -> None:
@@ -93,9 +93,9 @@ class RewindableCluster:
     def undo(self) -> Future[str]:
         return self._wish(GoBackRequest(_before_last_deed))
 
-    def _wish(self, wish: GoBackRequest) -> Future[str]:
-        self._wishes.append(wish)
-        return wish.told
+    def _wish(self, request: GoBackRequest) -> Future[str]:
+        self._wishes.append(request)
+        return request.told
 
     def _look(self) -> None:
         """Reply to a rewind request that has completed, and handle new requests. Called between events."""
@@ -103,37 +103,37 @@ class RewindableCluster:
             self._granted()
             self._granted = None
         while self._wishes:
-            wish = self._wishes.popleft()
+            request = self._wishes.popleft()
             try:
-                past = wish.find(self.present)
-            except Refused as refused:
-                wish.told.set_exception(refused)
+                past = request.find(self.present)
+            except Refused as error:
+                request.told.set_exception(error)
             else:
-                raise GoBack(wish, past)
+                raise GoBack(request, past)
 
-    def _begin_again(self, wish: GoBackRequest, past: Past) -> None:
+    def _begin_again(self, request: GoBackRequest, past: Past) -> None:
         old = self.present
         count = past.last.events if past.last else past.events
         self._tell(Line(old.target.now(), f"rewinding: replaying {count:,} {'event' if count == 1 else 'events'}"))
         old.close()
         self._granted = partial(
-            self._arrive, wish, old.target.now(), sum(entry.deed for entry in old.input_log.entries)
+            self._arrive, request, old.target.now(), sum(entry.deed for entry in old.input_log.entries)
         )
         self.present = self._make(past=past)
 
-    def _arrive(self, wish: GoBackRequest, end_s: float, deeds: int) -> None:
+    def _arrive(self, request: GoBackRequest, end_s: float, action_count: int) -> None:
         present = self.present
         self.pace.set(0)
-        if wish.otherwise:
+        if request.otherwise:
             self._others += 1
             present.redraw(f"{present.target.world.seed}/{self._others}")
         now = present.target.now()
-        undone = deeds - sum(entry.deed for entry in present.input_log.entries)
+        undone = action_count - sum(entry.deed for entry in present.input_log.entries)
         noun = "actions" if undone > 1 else "action"
-        acts = f" and {undone} {noun}" if undone else ""
-        reply = f"rewound to {now:.3f} s and paused, undoing {end_s - now:.3f} s{acts}"
+        actions_note = f" and {undone} {noun}" if undone else ""
+        reply = f"rewound to {now:.3f} s and paused, undoing {end_s - now:.3f} s{actions_note}"
         self._tell(Line(now, reply))
-        wish.told.set_result(reply)
+        request.told.set_result(reply)
 
 
 @dataclass(slots=True)

@@ -115,8 +115,10 @@ class InteractiveSteps:
     @property
     def holds(self) -> dict[str, Step]:
         """See `web.cluster_control.StepRunner`."""
-        holds = [(name, wish, self._context.holds.get(name)) for name, wish in list(self._hold_arguments.items())]
-        return {name: wish for name, wish, held in holds if held is not None and not held.over}
+        holds = [
+            (name, arguments, self._context.holds.get(name)) for name, arguments in list(self._hold_arguments.items())
+        ]
+        return {name: arguments for name, arguments, held in holds if held is not None and not held.over}
 
     def do(self, step: Step) -> str:
         """Run a step. See `web.cluster_control.StepRunner.do`.
@@ -134,14 +136,14 @@ class InteractiveSteps:
         leadership = 0 if status is None else status["term"]
         self._lines.clear()
         try:
-            reply, deed = await self._take(step)
-        except BadScenario as bad:
-            raise Refused(bad.told()) from None
+            reply, recorded_steps = await self._take(step)
+        except BadScenario as invalid:
+            raise Refused(invalid.told()) from None
         except Ended as end:
             raise Refused(end.problem) from None
         except TargetError as error:
             raise Refused(str(error)) from None
-        self._script.add(deed, now, leader, leadership, self._now())
+        self._script.add(recorded_steps, now, leader, leadership, self._now())
         return reply
 
     def notice(self, step: Step) -> None:
@@ -152,21 +154,21 @@ class InteractiveSteps:
         if step.get("crash") not in self._broken_disks:
             self._script.add([step], self._now(), None, 0)
 
-    async def _take(self, words: Step) -> tuple[str, list[Step]]:
+    async def _take(self, document: Step) -> tuple[str, list[Step]]:
         """Run a step. Returns the reply for the web UI and the scenario steps that reproduce it."""
-        if "hold" in words:  # name the hold so that later steps can release it
+        if "hold" in document:  # name the hold so that later steps can release it
             hold = f"m{len(self._hold_arguments) + 1}"
-            self._hold_arguments[hold] = words["hold"]
-            words = {**words, "as": hold}
+            self._hold_arguments[hold] = document["hold"]
+            document = {**document, "as": hold}
         context = self._context
-        step = self._cluster.read(words)
+        step = self._cluster.read(document)
         if step.verb not in STEPS:
             raise Refused(f"{step.verb!r} can't be run manually. Available steps: {', '.join(STEPS)}")
         if isinstance(step.action, Operator):
-            return await self._send(words, step.action)
-        before: list[Step] = []
+            return await self._send(document, step.action)
+        setup_steps: list[Step] = []
         if isinstance(step.action, Release) and context.holds[step.action.hold].held:
-            before = [{"until": {"held": step.action.hold}}]  # messages may take longer to arrive in a replay
+            setup_steps = [{"until": {"held": step.action.hold}}]  # messages may take longer to arrive in a replay
         vacuous_before = len(context.vacuous)
         faults_before = self._fault_counts()
         await run_phases.take(context, step)
@@ -184,9 +186,9 @@ class InteractiveSteps:
             transfer, until_leader = hand_to(announced.servers[0])
             await run_phases.take(context, self._cluster.read(until_leader))
             return reply, [transfer, until_leader]
-        return reply, [*before, words]
+        return reply, [*setup_steps, document]
 
-    async def _send(self, words: Step, action: Operator) -> tuple[str, list[Step]]:
+    async def _send(self, document: Step, action: Operator) -> tuple[str, list[Step]]:
         """Run an `operator` step. Returns the same as `_take`."""
         if self._acl and ("?" in action.target or not action.target.startswith(VARIABLES)):
             raise Refused("this request needs a token: with ACLs enabled, the web UI can only read and write variables")
@@ -194,8 +196,8 @@ class InteractiveSteps:
         if not reply.status:
             raise Refused(f"no response from {name}")
         if self._acl:
-            words = _without_values(words, action)
-        recorded = words if reply.status < 300 else {**words, "status": reply.status}
+            document = _without_values(document, action)
+        recorded = document if reply.status < 300 else {**document, "status": reply.status}
         return _answer(name, action, reply, secret=self._acl), [recorded]
 
     def _fault_counts(self) -> tuple[int, int]:
@@ -203,18 +205,18 @@ class InteractiveSteps:
         return len(self._context.report.faults), len(self.fault_table.rows)
 
 
-def _without_values(words: Step, action: Operator) -> Step:
+def _without_values(document: Step, action: Operator) -> Step:
     """Return the step with its values redacted, for recording in a cluster with ACLs.
 
     The web UI shows the recording without requiring a token.
     """
     if not action.send:
-        return words
+        return document
     try:
         items = dict.fromkeys(json.loads(action.send)["Items"], SECRET)
     except (ValueError, TypeError, KeyError):
         items = {}
-    return {**words, "operator": {**words["operator"], "send": {"Items": items}}}
+    return {**document, "operator": {**document["operator"], "send": {"Items": items}}}
 
 
 def _answer(name: str, action: Operator, reply: Reply, *, secret: bool) -> str:
@@ -228,7 +230,7 @@ def _answer(name: str, action: Operator, reply: Reply, *, secret: bool) -> str:
         items = variable.get("Items", {}) if secret and "Path" in variable else variable["Items"]
         if secret and action.method == "GET":
             items = dict.fromkeys(items, SECRET)
-        written = "" if action.method == "GET" else " was written and committed by a majority"
-        return f"{name} responded: {', '.join(f'{key}={value}' for key, value in items.items())}{written}"
+        confirmation = "" if action.method == "GET" else " was written and committed by a majority"
+        return f"{name} responded: {', '.join(f'{key}={value}' for key, value in items.items())}{confirmation}"
     except (ValueError, TypeError, KeyError, AttributeError):
         return f"{name} responded: {response_matching.shown_reply(reply)}"

@@ -108,10 +108,10 @@ class VirtualAgent(SimAgent):
         )
         if not name:
             raise ConnectionRefusedError(address)
-        life = self._lives[name]
-        tap = life.follow_log(level, as_json=as_json, location=location)
+        incarnation = self._lives[name]
+        tap = incarnation.follow_log(level, as_json=as_json, location=location)
         try:
-            while self._lives[name] is life:
+            while self._lives[name] is incarnation:
                 yield tap.take()
                 await asyncio.sleep(WINDOW_S)
         finally:
@@ -125,8 +125,8 @@ class VirtualAgent(SimAgent):
 
         self._asked[done] = self._inputs.submit(self.name, request, on_outcome)
 
-    def clients_gone(self, waited: Collection[Callable[[Outcome], None]]) -> None:
-        for done in waited:
+    def clients_gone(self, callbacks: Collection[Callable[[Outcome], None]]) -> None:
+        for done in callbacks:
             if done in self._asked:
                 self._inputs.hang_up(self._asked[done])
 

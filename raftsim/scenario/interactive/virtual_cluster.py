@@ -118,12 +118,12 @@ class VirtualCluster:
 
     def _serve_clients(self) -> None:
         """Serve clients while a Python scenario blocks the turn, and wait for any user step in progress."""
-        waits = True
-        while waits:
+        step_in_progress = True
+        while step_in_progress:
             self._take_inputs()
             if self._ports is not None:
                 self._ports.serve(0 if self.replay else REST_S)
-            waits = self.desk.go_on()
+            step_in_progress = self.desk.go_on()
 
     def _take_inputs(self) -> None:
         """Handle external input. Called between events."""
@@ -141,12 +141,12 @@ class VirtualCluster:
         self._between()
         self.desk.take()
 
-    def _stand_still(self, broken: Violation) -> None:
+    def _stand_still(self, violation: Violation) -> None:
         """Pause time after a violation, because later events are meaningless."""
         self.pace.set(0)
         if not self.reel.ended:
-            self.reel.end(VIOLATED, f"invariant {broken}")
-            self._say(Line(self.target.now(), f"simulation paused: invariant {broken}"))
+            self.reel.end(VIOLATED, f"invariant {violation}")
+            self._say(Line(self.target.now(), f"simulation paused: invariant {violation}"))
 
     def _follow_servers(self) -> None:
         if self._ports is not None and self.replay is None:  # clients aren't served during a replay
@@ -169,7 +169,7 @@ class VirtualCluster:
                 yield from (Event(world.now, name, kind, subject) for kind, subject in host.node.view.state_as_events())
             if host.paused:
                 yield Event(world.now, name, PAUSE, None)
-        yield from (Event(world.now, "", FAULT, words) for words in self._standing.told(world.now))
+        yield from (Event(world.now, "", FAULT, fault) for fault in self._standing.told(world.now))
 
 
 class ClientPorts(Protocol):
