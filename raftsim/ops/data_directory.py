@@ -1,4 +1,4 @@
-"""Decodes a server's data directory without contacting the server: its log entries, state, and members.
+"""Decode the log entries, state, and members in a server's data directory, without contacting the server.
 
 Nothing is locked or modified, so the server may be stopped or running. The results include uncommitted entries, because
 the disk doesn't record which entries are committed.
@@ -35,12 +35,12 @@ _FIELDS: Final = {
     "put": ("Namespace", "Path", "Items", "CheckIndex", "Time"),
     "delete": ("Namespace", "Path", "CheckIndex"),
 }
-# The first bytes of commands that are not for the variables.
+# Prefixes of the commands that don't target the variable store.
 _ACL: Final = b"\xc1acl"
 _AUTOPILOT: Final = b"\xc1autopilot"
 _SCHEDULER: Final = b"\xc1scheduler"
-_SESSION: Final = b"\xc1"  # of a client session
-_VOTER, _NONVOTER = 0, 1  # as Nomad's logs have them
+_SESSION: Final = b"\xc1"  # a client session command
+_VOTER, _NONVOTER = 0, 1  # the suffrage values in Nomad's logs
 
 
 class Member(NamedTuple):
@@ -52,7 +52,7 @@ class Member(NamedTuple):
 
 
 def inspected(path: Path) -> Inspection:
-    """The log and the snapshots of a data directory, or of a directory in it. Raises Failure."""
+    """Read the log and snapshots from a data directory or one of its subdirectories. Raises Failure."""
     with failing(StorageError, "failed to open raft logs"):
         return inspect(_server_directory(path))
 
@@ -66,7 +66,7 @@ def _server_directory(path: Path) -> Path:
 
 
 def entry_contents(entry: Entry) -> dict[str, Any]:
-    """The type and the body of an entry, without empty ones. Raises ValueError."""
+    """Return an entry's command type and body, omitting whichever is empty. Raises ValueError."""
     if not isinstance(entry.data, bytes):
         return {"Body": _configuration(entry.data)}
     if not entry.data:
@@ -74,7 +74,7 @@ def entry_contents(entry: Entry) -> dict[str, Any]:
     if entry.kind == RESTORE_STEP:
         return {"Bytes": len(entry.data)}
     if entry.data.startswith(_ACL):
-        return {"CommandType": "acl", "Body": describe(entry.data)}  # without the secrets of tokens
+        return {"CommandType": "acl", "Body": describe(entry.data)}  # omits token secrets
     if entry.data.startswith(_AUTOPILOT):
         return {"CommandType": "autopilot", "Body": _told(AUTOPILOT, entry.data)}
     if entry.data.startswith(_SCHEDULER):
@@ -103,7 +103,7 @@ def _unpacked(data: bytes) -> Any:
 
 
 def _plain(value: Any) -> Any:
-    """`value` for JSON. Bytes that hold an inner command are decoded, others become base64."""
+    """Convert `value` to JSON data. Bytes are decoded if they hold a nested command, and base64-encoded otherwise."""
     if isinstance(value, dict):
         return {str(key): _plain(inner) for key, inner in value.items()}
     if isinstance(value, list):
@@ -135,7 +135,7 @@ def state_at(inspection: Inspection, last_index: int) -> dict[str, Any]:
         base = usable[-1].index
         try:
             at_once(machine.restore(_snapshot(inspection, usable[-1])))
-        except ValueError:  # an old snapshot, from before sessions
+        except ValueError:  # an old snapshot that predates sessions
             at_once(variables.restore(_snapshot(inspection, usable[-1])))
     elif restored.base_index:
         raise Failure(f"what led to the state at index {last_index} is not in the log any more")

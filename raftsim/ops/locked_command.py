@@ -1,6 +1,7 @@
-"""`raftsim var lock`: runs a command while holding the lock on a variable.
+"""`raftsim var lock`: run a command while holding the lock on a variable.
 
-If the lock is lost, the command is stopped, with SIGKILL if necessary, before the servers grant it to another client.
+If the lock is lost, the command is stopped, with SIGKILL if necessary, before the servers grant the lock to another
+client.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ from raftsim.base import system
 from raftsim.base.errors import Failure
 from raftsim.http.go_values import quote
 
-GRACE_S: Final = 5.0  # from SIGTERM to SIGKILL: less than the shortest time to live
+GRACE_S: Final = 5.0  # the delay between SIGTERM and SIGKILL, which must be less than the minimum TTL
 
 
 def run_locked(
@@ -32,17 +33,18 @@ def run_locked(
     *,
     waits: bool = True,
 ) -> int:
-    """Acquire the lock, run the command, release the lock. Raises ApiError and Failure.
+    """Acquire the lock, run the command, and release the lock.
 
-    Returns the exit code of the command, for one that a signal ended 128 + its number, as shells do.
+    Returns the command's exit code. If a signal killed the command, returns 128 plus the signal number, as shells do.
+    Raises ApiError and Failure.
     """
-    if system.IS_WINDOWS:  # the command could not be ended when the lock is lost
+    if system.IS_WINDOWS:  # there would be no way to stop the command if the lock were lost
         raise Failure(system.NEEDS_UNIX)
     try:
         if not lock.acquire(retries, say, waits=waits):
             return 0
     except KeyboardInterrupt:
-        _release(lock, warn=lambda _: None)  # the last try may have succeeded
+        _release(lock, warn=lambda _: None)  # the last attempt may have succeeded
         raise
     say("Lock acquired, running the command.")
     keeper = threading.Thread(target=lock.keep, daemon=True)
@@ -66,7 +68,8 @@ def _run(lock: Lock, command: Sequence[str], warn: Callable[[str], None]) -> int
         else:
             system.signal_group(child.pid, number)
 
-    # Handle signals before the command starts. Otherwise one could end this process and leave the command running.
+    # Install the handlers before starting the command. Otherwise, a signal could kill this process and leave the
+    # command running.
     before = {number: signal.signal(number, forward) for number in system.ENDING_SIGNALS}
     try:
         child = _start(lock, command)
@@ -88,18 +91,18 @@ def _run(lock: Lock, command: Sequence[str], warn: Callable[[str], None]) -> int
 def _start(lock: Lock, command: Sequence[str]) -> subprocess.Popen[bytes]:
     known = {**os.environ, "RAFTSIM_LOCK_ID": lock.id, "RAFTSIM_LOCK_INDEX": str(lock.index)}
     try:
-        # The command gets its own session, so that signals reach its children, too.
+        # Run the command in a new session, so that signals also reach its children.
         return subprocess.Popen(command, env=known, start_new_session=True)
     except OSError as error:
         raise Failure(f"Error running {quote(command[0])}: {error.strerror}") from error
 
 
 def _end(child: subprocess.Popen[bytes]) -> int:
-    for number in (signal.SIGTERM, system.SIGKILL):  # the second also ends children that are still running
+    for number in (signal.SIGTERM, system.SIGKILL):  # SIGKILL also kills any children that are still running
         system.signal_group(child.pid, number)
         with suppress(subprocess.TimeoutExpired):
             child.wait(GRACE_S)
-    if child.returncode is None:  # as a command that runs as another user
+    if child.returncode is None:  # for example, if the command runs as another user
         raise Failure(f"The command cannot be ended: process {child.pid} still runs, without the lock.")
     return child.returncode
 

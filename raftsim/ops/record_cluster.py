@@ -1,4 +1,4 @@
-"""Turns a local cluster's action log and server logs into a scenario, for `raftsim record`."""
+"""Convert a local cluster's action log and server logs into a scenario, for `raftsim record`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,8 @@ from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedStep
 from raftsim.scenario.language.yaml_output import Step
 
 _TRANSFER: Final = "/v1/operator/raft/transfer-leadership"
-_MEMBERSHIP: Final = ("/v1/operator/raft/peer", "/v1/raftsim/members")  # the logged configurations show their effect
+# The effects of these requests show up in the logged configurations.
+_MEMBERSHIP: Final = ("/v1/operator/raft/peer", "/v1/raftsim/members")
 _ENDS_LEADERSHIP: Final = (
     action_log.KILL,
     action_log.STOP,
@@ -38,7 +39,7 @@ _VERBS: Final = {
 
 
 class ScenarioFromLog(RecordedSteps):
-    """A scenario made from the events of a cluster. `left_out`: changes for which scenarios have no step."""
+    """A scenario built from a cluster's events. `left_out` lists the changes that no scenario step can express."""
 
     def __init__(self, plan: Plan, moments: Sequence[HistoryEvent]) -> None:
         super().__init__([ONE_LEADER, {"put": 10}])
@@ -50,7 +51,7 @@ class ScenarioFromLog(RecordedSteps):
         self._began: set[str] = set()
         self._up: set[str] = set()
         self._isolated: set[str] = set()
-        elections = 0  # that were won
+        elections = 0  # counts only successful elections
         for moment in moments:
             self.add(self._deed(moment), moment.time, self._leader, elections)
             if moment.what == history.ROLE and moment.detail == LEADER:
@@ -60,17 +61,17 @@ class ScenarioFromLog(RecordedSteps):
         self._end(moments)
 
     def expectations(self) -> list[Step]:
-        """Expectations that held at the end."""
+        """Return the expectations that held at the end of the recording."""
         return [{"acked": "present"}] if self._leader else [{"leader": "none"}]
 
     def _deed(self, moment: HistoryEvent) -> Iterator[Step]:
-        """The steps for an event; most events need none."""
+        """Yield the steps that reproduce an event. Most events don't need any."""
         name, was_up = moment.node, moment.node in self._up
         if moment.what in (action_log.START, action_log.RESTART, action_log.READDRESS):
             self._up.add(name)
             if moment.what == action_log.START and name not in self._began:
                 self._began.add(name)
-                return  # a scenario begins with running servers
+                return  # a scenario's servers are already running when it starts
         elif moment.what in (action_log.STOP, action_log.KILL, action_log.WIPE):
             self._up.discard(name)
         if moment.what == history.REQUEST:
@@ -81,7 +82,7 @@ class ScenarioFromLog(RecordedSteps):
             if was_up:
                 yield {"stop": name}
             yield {"restart": name}
-            if name in self._isolated:  # a new process is not isolated
+            if name in self._isolated:  # a restart clears the isolation
                 yield from self._heal()
         elif moment.what == action_log.HEAL:
             yield from self._heal()
@@ -109,7 +110,7 @@ class ScenarioFromLog(RecordedSteps):
     def _members(self, detail: str) -> Iterator[Step]:
         now, before = history.membership(detail), self._membership
         if now is None or (before is not None and now.index <= before.index):
-            return  # a server that starts logs the configuration it knows, which may be old
+            return  # a server logs its stored configuration on startup, and that one may be stale
         self._membership = now
         if before is None:
             return
@@ -118,7 +119,7 @@ class ScenarioFromLog(RecordedSteps):
                 yield step
                 continue
             (name,), voter = step["join"]["ids"], step["join"]["voter"]
-            # `join` starts a new server. One that the cluster had before gets its role by `change`.
+            # `join` starts a new server, so use `change` to set the role of a server that the cluster has had before.
             yield {"change": {name: "voter" if voter else "non-voter"}} if name in self._known else step
             self._known.add(name)
 
@@ -134,7 +135,7 @@ class ScenarioFromLog(RecordedSteps):
 
 
 def _changes(before: Membership, now: Membership, names: Mapping[str, str]) -> Iterator[Step]:
-    """The steps from one membership to the next."""
+    """Yield the steps that turn one membership into the next."""
     for verb, ids in (
         ("remove", before.all - now.all),
         ("promote", now.voters & before.others),

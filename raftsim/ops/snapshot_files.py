@@ -1,4 +1,4 @@
-"""Opens, verifies, and redacts the snapshot files of `raftsim operator snapshot`.
+"""Open, verify, and redact snapshot files for `raftsim operator snapshot`.
 
 The storage modules are imported locally so that `save` and `restore` start quickly.
 """
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def redact_file(path: Path) -> None:
-    """Replace an archive by one without secrets. Raises Failure, and then leaves the file unchanged."""
+    """Replace an archive with a copy that has its secrets removed. On error, raises Failure and leaves it unchanged."""
     from raftsim.machine.base import at_once
     from raftsim.server.storage.archive_redaction import redacted
     from raftsim.server.storage.snapshot_archive import archived_state, write_described

@@ -1,1 +1,1 @@
-"""`raftsim drill`: breaks a local cluster and grades your repair."""
+"""`raftsim drill`: break a local cluster and grade the repair."""

@@ -1,4 +1,4 @@
-"""Summarizes a drill: a timeline of the trainee's commands, the times to detect and repair, and a grade."""
+"""Summarize a drill: a timeline of the trainee's commands, the times to detect and repair, and a grade."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ if TYPE_CHECKING:
     from raftsim.ops.drill.session import Course
 
 
-SOON_S: Final = 60.0  # detection after this lowers the grade
-QUICK_S: Final = 300.0  # a repair after this lowers the grade
-OUTAGE_S: Final = 1.5  # without an answer for longer, the service counts as lost
-GRADES: Final = "ABCD"  # late detection, a late repair and wrong commands cost one grade each
-FAILED: Final = "F"  # not mended
-_SWITCHES: Final = "path=/v1/raftsim/fault"  # fault requests; 'raftsim cluster' notes them as actions, too
+SOON_S: Final = 60.0  # taking longer than this to detect the outage lowers the grade
+QUICK_S: Final = 300.0  # taking longer than this to repair it lowers the grade
+OUTAGE_S: Final = 1.5  # a longer gap between successful writes counts as downtime
+GRADES: Final = "ABCD"  # slow detection, a slow repair, and wrong commands each cost one grade
+FAILED: Final = "F"  # the cluster wasn't repaired
+_SWITCHES: Final = "path=/v1/raftsim/fault"  # fault requests, which 'raftsim cluster' also logs as actions
 _STOPS: Final = (action_log.KILL, action_log.STOP)
 _HARM: Final = (*_STOPS, action_log.PAUSE, action_log.WIPE, action_log.ISOLATE)
 _DONE: Final = {
@@ -40,14 +40,17 @@ _DONE: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Debrief:
-    """Times are seconds since the outage began, None if it was never detected or mended."""
+    """The results of a drill.
+
+    Times are in seconds since the outage started. They're None if the outage was never detected or repaired.
+    """
 
     detected_s: float | None
     mended_s: float | None
     wrong: int
-    lost_s: float  # without service
+    lost_s: float  # total downtime
     timeline: tuple[tuple[float, str], ...]
-    unseen: str = ""  # the product whose servers do not log the requests of the trainee
+    unseen: str = ""  # the product's name, if its servers don't log the trainee's requests
 
     @property
     def grade(self) -> str:
@@ -69,12 +72,15 @@ class Debrief:
 
 
 def debrief(course: Course, moments: Sequence[HistoryEvent], ended: float, mark: str, unseen: str = "") -> Debrief:
-    """`moments` are all events of the cluster; the drill itself sent the requests with `mark`. It ended at `ended`."""
+    """Build the debrief for a drill that finished at the time `ended`.
+
+    `events` holds all of the cluster's events. Requests that contain `mark` came from the drill itself and are ignored.
+    """
     began = course.broken
     lines = [(0.0, text) for text in course.told]
     wrong = 0
     detected: float | None = None
-    # A server reads its peers.json when it starts, so the trainee had to stop it first.
+    # A server reads its peers.json on startup, so the trainee had to stop it first.
     recovered = {moment.node: moment.time for moment in moments if moment.what == history.RECOVERY}
     for moment in moments:
         since = round(moment.time - began, 1)
@@ -98,7 +104,7 @@ def debrief(course: Course, moments: Sequence[HistoryEvent], ended: float, mark:
 
 
 def summary_lines(debrief: Debrief) -> list[str]:
-    """The summary as text."""
+    """Format the debrief as lines of text."""
     lines = [f"  {_clock(time)}  {text}" for time, text in debrief.timeline]
     detected = "never" if debrief.detected_s is None else f"after {_clock(debrief.detected_s)}"
     mended = "not" if debrief.mended_s is None else f"after {_clock(debrief.mended_s)}"
@@ -117,7 +123,7 @@ def summary_lines(debrief: Debrief) -> list[str]:
 
 
 def _text(moment: HistoryEvent) -> str:
-    """The line for an action, a request for a change, or a new leader; "" for any other event."""
+    """Return the timeline entry for an action, a write request, or a new leader. Returns "" for any other event."""
     if moment.what in _DONE:
         return f"{_DONE[moment.what]} {moment.node}"
     if moment.what == history.RECOVERY:

@@ -1,4 +1,4 @@
-"""Runs a drill: the faults of a scenario hit a local cluster, and the trainee has to find and repair them."""
+"""Run a drill: inject a scenario's faults into a local cluster, for the trainee to find and repair."""
 
 from __future__ import annotations
 
@@ -33,8 +33,8 @@ from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import PASS, VACUOUS
 
 DRILLS: Final = ("lost-quorum", "remove-dead-peer", "leader-isolated")
-MARK: Final = "by=drill"  # in every request that the trainee did not send
-CALM_S: Final = (5.0, 20.0)  # before the first fault
+MARK: Final = "by=drill"  # marks the requests that come from the drill rather than the trainee
+CALM_S: Final = (5.0, 20.0)  # the range of delays before the first fault
 BREAKS: Final = ("crash", "isolate", "pause", "stop", "wipe", "partition")
 MENDS: Final = (
     "restart",
@@ -60,13 +60,13 @@ _PATIENCE_S: Final = 2.0
 
 
 class NoDrill(ValueError):
-    """The scenario is not suited for a drill; the message gives the reason."""
+    """The scenario can't be used as a drill. The message explains why."""
 
 
 def broken_by(scenario: Scenario, calm_s: float) -> Scenario:
-    """The scenario up to its last fault before the first repair, with `calm_s` of service before the first fault.
+    """Cut the scenario off after the last fault that precedes its first repair.
 
-    Raises NoDrill.
+    Adds `warmup_s` seconds of normal service before the first fault. Raises NoDrill.
     """
     if scenario.program is not None:
         raise NoDrill(f"{scenario.file} is a program, and what it breaks is not known before it does")
@@ -75,7 +75,7 @@ def broken_by(scenario: Scenario, calm_s: float) -> Scenario:
     faults = [place for place, verb in enumerate(verbs[:end]) if verb in BREAKS]
     if not faults:
         raise NoDrill(f"{scenario.file} breaks nothing that could be mended by hand")
-    # A held message or a slow disk has an effect before the first server fails.
+    # A held message or a slow disk can take effect before the first server fails.
     first = next(place for place, verb in enumerate(verbs) if verb not in HARMLESS)
     last = faults[-1]
     calm = Step(scenario.steps[first].line, "run", Run(calm_s, ()))
@@ -89,7 +89,7 @@ def broken_by(scenario: Scenario, calm_s: float) -> Scenario:
 
 
 def suited(on: str = "") -> list[str]:
-    """The names of all scenarios that can be a drill. It reads their files, which takes a moment."""
+    """Return the names of all scenarios that can be used as drills. This loads every file, so it takes a moment."""
     found = []
     for name, path in names().items():
         with suppress(BadScenario, NoDrill):
@@ -100,16 +100,16 @@ def suited(on: str = "") -> list[str]:
 
 @dataclass(slots=True)
 class Course:
-    """The times of a drill, in seconds since 1970. `mended`: None if the cluster was never repaired."""
+    """What happened during a drill. Times are Unix timestamps, and the repair time is None if there was no repair."""
 
     broken: float
-    told: list[str]  # the faults, as the account of the scenario describes them
+    told: list[str]  # the faults, as described in the scenario's output
     mended: float | None
-    answers: list[float]  # the times of successful writes of the drill's client
+    answers: list[float]  # the times of the drill client's successful writes
 
 
 class Drill:
-    """Breaks a running cluster with `wreck`, and waits with `wait` until the trainee has repaired it."""
+    """Breaks a running cluster, and then waits for the trainee to repair it."""
 
     def __init__(self, scenario: Scenario, seed: int, cluster: LocalCluster, target: LiveTarget) -> None:
         self.cluster = cluster
@@ -121,20 +121,20 @@ class Drill:
         self._client = Thread(target=self._ask, daemon=True)
 
     def wreck(self) -> Course:
-        """Cause the faults of the scenario after some time of normal service.
+        """Inject the scenario's faults after a period of normal service.
 
-        Raises ClusterError if a step cannot be taken.
+        Raises ClusterError if a step fails.
         """
         account: list[Line] = []
         self._client.start()
         report = runner.run(self._scenario, self._target, self._seed, account.append)
-        if report.verdict not in (PASS, VACUOUS):  # whether a cut had an effect is known later
+        if report.verdict not in (PASS, VACUOUS):  # it's too early to know whether a partition takes effect
             raise ClusterError(f"the drill could not begin: {report.reason}")
         faults = [line.text_without_binding for line in account if line.verb in BREAKS]
         return Course(time.time(), faults, None, self._answers)
 
     def wait(self, course: Course, limit_s: float) -> None:
-        """Wait until the cluster is healthy, or for `limit_s`."""
+        """Wait up to `limit_s` seconds for the cluster to become healthy."""
         deadline = time.monotonic() + limit_s
         while time.monotonic() < deadline:
             self.cluster.serve_requests()
@@ -151,7 +151,7 @@ class Drill:
             self._client.join()
 
     def _ask(self) -> None:
-        """Write a variable all the time: to the server that accepted the last write, then to any other."""
+        """Write a variable continuously, trying first the server that accepted the last write and then the others."""
         last = ""
         while not self._over.wait(_ASK_EVERY_S):
             for name in sorted(self.cluster.nodes, key=last.__ne__):
@@ -166,11 +166,11 @@ class Drill:
 
 @contextmanager
 def drill(scenario: Scenario, seed: int, directory: Path, http_port: int, rpc_port: int) -> Iterator[Drill]:
-    """Start a healthy cluster for a drill, and remove it at the end of the block. Raises ClusterError and NoDrill."""
+    """Start a healthy cluster for a drill, and destroy it when the block exits. Raises ClusterError and NoDrill."""
     broken_by(scenario, 0.0)
     remove_abandoned(directory)
     spec = spec_of(scenario)
-    config = {} if scenario.on else {**spec.config, "log_level": "DEBUG"}  # logs the requests of the trainee
+    config = {} if scenario.on else {**spec.config, "log_level": "DEBUG"}  # logs the trainee's requests
     cluster = LocalCluster.create(
         directory,
         replace(spec, http_port=http_port, rpc_port=rpc_port, config=config),
@@ -192,7 +192,11 @@ def drill(scenario: Scenario, seed: int, directory: Path, http_port: int, rpc_po
 
 
 def is_well(statuses: Mapping[str, Mapping[str, Any] | None], answers: Sequence[float], since: float) -> bool:
-    """Whether there is a leader, a write succeeded after `since`, and each member follows with nearly the whole log."""
+    """Return whether the cluster is healthy.
+
+    It must have a leader and a successful write after `since`. Every member must follow that leader and be nearly
+    caught up.
+    """
     leaders = [(status["term"], id) for id, status in statuses.items() if status and status["role"] == "leader"]
     if not leaders or not answers or answers[-1] < since:
         return False
@@ -207,7 +211,7 @@ def is_well(statuses: Mapping[str, Mapping[str, Any] | None], answers: Sequence[
 
 
 def first_address(cluster: LocalCluster) -> str:
-    """The HTTP address that a trainee uses first."""
+    """Return the HTTP address that the trainee should start with."""
     return entry_point(cluster.status()).http_address
 
 
