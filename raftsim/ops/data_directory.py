@@ -99,7 +99,7 @@ def _unpacked(data: bytes) -> Any:
     try:
         return msgpack.unpackb(data)
     except (ValueError, msgpack.UnpackException):
-        raise ValueError("the command is not MessagePack; its body is left out") from None
+        raise ValueError("the command isn't valid MessagePack, so its body is omitted") from None
 
 
 def _plain(value: Any) -> Any:
@@ -138,7 +138,7 @@ def state_at(inspection: Inspection, last_index: int) -> dict[str, Any]:
         except ValueError:  # an old snapshot that predates sessions
             at_once(variables.restore(_snapshot(inspection, usable[-1])))
     elif restored.base_index:
-        raise Failure(f"what led to the state at index {last_index} is not in the log any more")
+        raise Failure(f"can't rebuild the state at index {last_index}: the entries it needs are no longer in the log")
     entries = restored.entries[base - restored.base_index : last_index - restored.base_index]
     staging = RestoreBuffer(machine)
     for index, entry in enumerate(entries, base + 1):
@@ -158,7 +158,7 @@ def stored_members(inspection: Inspection) -> list[Member]:
     configs = [snapshot.config] if snapshot else []
     configs += [entry.data for entry in beyond if isinstance(entry.data, Config)]
     if not configs:
-        raise Failure(f"{inspection.path}: nothing in it says who the members are")
+        raise Failure(f"{inspection.path}: no Raft configuration found, so the members are unknown")
     config = configs[-1]
     return [
         Member(server.id, server.address, voter=server.id in config.voters)

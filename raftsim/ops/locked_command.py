@@ -80,8 +80,8 @@ def _run(lock: Lock, command: Sequence[str], warn: Callable[[str], None]) -> int
                 return child.wait(0.2)
             except subprocess.TimeoutExpired:
                 continue
-        lock.lost = lock.lost or "it could not be renewed in time"
-        warn(f"Lock lost, ending the command: {lock.lost}")
+        lock.lost = lock.lost or "the lock wasn't renewed in time"
+        warn(f"Lock lost, stopping the command: {lock.lost}")
         return _end(child) or 1
     finally:
         for number, handler in before.items():
@@ -103,7 +103,7 @@ def _end(child: subprocess.Popen[bytes]) -> int:
         with suppress(subprocess.TimeoutExpired):
             child.wait(GRACE_S)
     if child.returncode is None:  # for example, if the command runs as another user
-        raise Failure(f"The command cannot be ended: process {child.pid} still runs, without the lock.")
+        raise Failure(f"Can't stop the command: process {child.pid} is still running without the lock.")
     return child.returncode
 
 
@@ -111,4 +111,4 @@ def _release(lock: Lock, warn: Callable[[str], None]) -> None:
     try:
         lock.release()
     except (ApiError, Failure) as error:
-        warn(f"The lock was not released, it expires by itself: {error}")
+        warn(f"Can't release the lock, so it will be held until it expires: {error}")

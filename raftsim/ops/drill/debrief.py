@@ -34,7 +34,7 @@ _DONE: Final = {
     action_log.WIPE: "wiped",
     action_log.READDRESS: "moved",
     action_log.ISOLATE: "isolated",
-    action_log.HEAL: "healed the links, asked through",
+    action_log.HEAL: "healed all links via",
 }
 
 
@@ -88,17 +88,17 @@ def debrief(course: Course, moments: Sequence[HistoryEvent], ended: float, mark:
             continue
         if moment.what in (history.REQUEST, *_DONE) and detected is None and not unseen:
             detected = since
-            lines.append((since, "first look"))
+            lines.append((since, "started investigating"))
         if text := _text(moment):
             is_needed = moment.what in _STOPS and moment.time < recovered.get(moment.node, 0.0)
             request = history.logged_request(moment)
             has_failed = request is not None and request.status >= 400
             is_wrong = (moment.what in _HARM and not is_needed) or has_failed
             wrong += is_wrong
-            lines.append((since, f"{text}  (this did not help)" if is_wrong else text))
+            lines.append((since, f"{text}  (didn't help)" if is_wrong else text))
     mended = None if course.mended is None else round(course.mended - began, 1)
     if mended is not None:
-        lines.append((mended, "all is well"))
+        lines.append((mended, "cluster recovered"))
     lost = round(sum(_outages(course.answers, began, ended)), 1)
     return Debrief(detected, mended, wrong, lost, tuple(sorted(lines, key=lambda line: line[0])), unseen)
 
@@ -107,17 +107,17 @@ def summary_lines(debrief: Debrief) -> list[str]:
     """Format the debrief as lines of text."""
     lines = [f"  {_clock(time)}  {text}" for time, text in debrief.timeline]
     detected = "never" if debrief.detected_s is None else f"after {_clock(debrief.detected_s)}"
-    mended = "not" if debrief.mended_s is None else f"after {_clock(debrief.mended_s)}"
-    wrong = "1 command" if debrief.wrong == 1 else f"{debrief.wrong} commands"
+    mended = "never" if debrief.mended_s is None else f"after {_clock(debrief.mended_s)}"
+    wrong = str(debrief.wrong)
     if debrief.unseen:
-        detected = f"unknown: {debrief.unseen} does not log requests"
-        wrong += " of 'raftsim cluster'"
+        detected = f"unknown ({debrief.unseen} doesn't log requests)"
+        wrong += " (only 'raftsim cluster' commands are counted)"
     rows = [
-        f"Detected       {detected}",
-        f"Mended         {mended}",
-        f"Wrong          {wrong}",
-        f"Service lost   {debrief.lost_s:g} s",
-        f"Grade          {debrief.grade}",
+        f"Detected        {detected}",
+        f"Repaired        {mended}",
+        f"Wrong commands  {wrong}",
+        f"Downtime        {debrief.lost_s:g} s",
+        f"Grade           {debrief.grade}",
     ]
     return [*lines, "", *rows]
 
@@ -129,10 +129,10 @@ def _text(moment: HistoryEvent) -> str:
     if moment.what == history.RECOVERY:
         return f"{moment.node} started from its peers.json"
     if moment.what == history.ROLE:
-        return f"{moment.node} leads" if moment.detail == LEADER else ""
+        return f"{moment.node} became the leader" if moment.detail == LEADER else ""
     request = history.logged_request(moment)
     if request is not None and request.method not in ("GET", "HEAD"):
-        return f"asked {moment.node}: {request.method} {unquote(request.path)} -> {request.status}"
+        return f"request to {moment.node}: {request.method} {unquote(request.path)} -> {request.status}"
     return ""
 
 

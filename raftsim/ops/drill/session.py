@@ -69,12 +69,12 @@ def broken_by(scenario: Scenario, calm_s: float) -> Scenario:
     Adds `warmup_s` seconds of normal service before the first fault. Raises NoDrill.
     """
     if scenario.program is not None:
-        raise NoDrill(f"{scenario.file} is a program, and what it breaks is not known before it does")
+        raise NoDrill(f"{scenario.file} is a Python scenario, so its faults aren't known until it runs")
     verbs = [step.verb for step in scenario.steps]
     end = next((place for place, verb in enumerate(verbs) if verb in MENDS), len(verbs))
     faults = [place for place, verb in enumerate(verbs[:end]) if verb in BREAKS]
     if not faults:
-        raise NoDrill(f"{scenario.file} breaks nothing that could be mended by hand")
+        raise NoDrill(f"{scenario.file} has no faults that you could repair manually")
     # A held message or a slow disk can take effect before the first server fails.
     first = next(place for place, verb in enumerate(verbs) if verb not in HARMLESS)
     last = faults[-1]
@@ -82,7 +82,7 @@ def broken_by(scenario: Scenario, calm_s: float) -> Scenario:
     steps = (*scenario.steps[:first], calm, *scenario.steps[first : last + 1])
     left = replace(scenario, steps=steps, clients=(), clocks=(), background=None, always=(), expect=())
     if keys := only_simulated(left):
-        raise NoDrill(f"{scenario.file} needs virtual time, and a drill has real servers: {', '.join(keys)}")
+        raise NoDrill(f"{scenario.file} needs virtual time for {', '.join(keys)}, but drills run on live servers")
     if reason := refusal(left):
         raise NoDrill(f"{scenario.file}: {reason}")
     return left
@@ -129,7 +129,7 @@ class Drill:
         self._client.start()
         report = runner.run(self._scenario, self._target, self._seed, account.append)
         if report.verdict not in (PASS, VACUOUS):  # it's too early to know whether a partition takes effect
-            raise ClusterError(f"the drill could not begin: {report.reason}")
+            raise ClusterError(f"can't start the drill: {report.reason}")
         faults = [line.text_without_binding for line in account if line.verb in BREAKS]
         return Course(time.time(), faults, None, self._answers)
 
