@@ -58,10 +58,10 @@ def inspected(path: Path) -> Inspection:
 
 
 def _server_directory(path: Path) -> Path:
-    places = [path / "server", path, *([path.parent] if path.name == "raft" else [])]
-    for place in places:
-        if (place / "raft" / "wal").is_dir():
-            return place
+    candidates = [path / "server", path, *([path.parent] if path.name == "raft" else [])]
+    for candidate in candidates:
+        if (candidate / "raft" / "wal").is_dir():
+            return candidate
     raise Failure(f"no raft store (raft.db or wal/) found in {path}")
 
 
@@ -146,7 +146,7 @@ def state_at(inspection: Inspection, last_index: int) -> dict[str, Any]:
             staging.apply(index, entry)
         elif entry.kind == COMMAND and isinstance(entry.data, bytes):
             machine.apply(index, entry.data)
-    keys = [(each["Namespace"], each["Path"]) for each in variables.query(("list", "*", ""))["variables"]]
+    keys = [(variable["Namespace"], variable["Path"]) for variable in variables.query(("list", "*", ""))["variables"]]
     return {"Index": last_index, "Variables": [variables.query(("get", *key))["variable"] for key in keys]}
 
 
@@ -154,9 +154,9 @@ def stored_members(inspection: Inspection) -> list[Member]:
     """Return the members of the latest configuration in the log or the snapshot. Raises Failure."""
     restored = inspection.restored
     snapshot = restored.snapshot
-    beyond = restored.entries[snapshot.index - restored.base_index :] if snapshot else restored.entries
+    later_entries = restored.entries[snapshot.index - restored.base_index :] if snapshot else restored.entries
     configs = [snapshot.config] if snapshot else []
-    configs += [entry.data for entry in beyond if isinstance(entry.data, Config)]
+    configs += [entry.data for entry in later_entries if isinstance(entry.data, Config)]
     if not configs:
         raise Failure(f"{inspection.path}: no Raft configuration found, so the members are unknown")
     config = configs[-1]

@@ -47,8 +47,8 @@ def run_locked(
         _release(lock, warn=lambda _: None)  # the last attempt may have succeeded
         raise
     say("Lock acquired, running the command.")
-    keeper = threading.Thread(target=lock.keep, daemon=True)
-    keeper.start()
+    renewer = threading.Thread(target=lock.keep, daemon=True)
+    renewer.start()
     try:
         code = _run(lock, command, warn)
     finally:
@@ -60,20 +60,20 @@ def run_locked(
 
 def _run(lock: Lock, command: Sequence[str], warn: Callable[[str], None]) -> int:
     child: subprocess.Popen[bytes] | None = None
-    early: list[int] = []
+    pending_signals: list[int] = []
 
     def forward(number: int, _: object) -> None:
         if child is None:
-            early.append(number)
+            pending_signals.append(number)
         else:
             system.signal_group(child.pid, number)
 
     # Install the handlers before starting the command. Otherwise, a signal could kill this process and leave the
     # command running.
-    before = {number: signal.signal(number, forward) for number in system.ENDING_SIGNALS}
+    old_handlers = {number: signal.signal(number, forward) for number in system.ENDING_SIGNALS}
     try:
         child = _start(lock, command)
-        for number in early:
+        for number in pending_signals:
             system.signal_group(child.pid, number)
         while not lock.lost and time.monotonic() < lock.until:
             try:
@@ -84,15 +84,15 @@ def _run(lock: Lock, command: Sequence[str], warn: Callable[[str], None]) -> int
         warn(f"Lock lost, stopping the command: {lock.lost}")
         return _end(child) or 1
     finally:
-        for number, handler in before.items():
+        for number, handler in old_handlers.items():
             signal.signal(number, handler)
 
 
 def _start(lock: Lock, command: Sequence[str]) -> subprocess.Popen[bytes]:
-    known = {**os.environ, "RAFTSIM_LOCK_ID": lock.id, "RAFTSIM_LOCK_INDEX": str(lock.index)}
+    environment = {**os.environ, "RAFTSIM_LOCK_ID": lock.id, "RAFTSIM_LOCK_INDEX": str(lock.index)}
     try:
         # Run the command in a new session, so that signals also reach its children.
-        return subprocess.Popen(command, env=known, start_new_session=True)
+        return subprocess.Popen(command, env=environment, start_new_session=True)
     except OSError as error:
         raise Failure(f"Error running {quote(command[0])}: {error.strerror}") from error
 

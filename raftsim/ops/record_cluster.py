@@ -41,10 +41,10 @@ _VERBS: Final = {
 class ScenarioFromLog(RecordedSteps):
     """A scenario built from a cluster's events. `left_out` lists the changes that no scenario step can express."""
 
-    def __init__(self, plan: Plan, moments: Sequence[HistoryEvent]) -> None:
+    def __init__(self, plan: Plan, events: Sequence[HistoryEvent]) -> None:
         super().__init__([ONE_LEADER, {"put": 10}])
         self.left_out: list[str] = []
-        self._names = {word: node.name for node in plan.nodes for word in (node.id, node.rpc_address)}
+        self._names = {identifier: node.name for node in plan.nodes for identifier in (node.id, node.rpc_address)}
         self._leader: str | None = None
         self._membership: Membership | None = None
         self._known = {node.name for node in plan.nodes[: plan.spec.nodes]}
@@ -52,44 +52,44 @@ class ScenarioFromLog(RecordedSteps):
         self._up: set[str] = set()
         self._isolated: set[str] = set()
         elections = 0  # counts only successful elections
-        for moment in moments:
-            self.add(self._deed(moment), moment.time, self._leader, elections)
-            if moment.what == history.ROLE and moment.detail == LEADER:
-                self._leader, elections = moment.node, elections + 1
-            elif moment.node == self._leader and moment.what in _ENDS_LEADERSHIP:
+        for event in events:
+            self.add(self._deed(event), event.time, self._leader, elections)
+            if event.what == history.ROLE and event.detail == LEADER:
+                self._leader, elections = event.node, elections + 1
+            elif event.node == self._leader and event.what in _ENDS_LEADERSHIP:
                 self._leader = None
-        self._end(moments)
+        self._end(events)
 
     def expectations(self) -> list[Step]:
         """Return the expectations that held at the end of the recording."""
         return [{"acked": "present"}] if self._leader else [{"leader": "none"}]
 
-    def _deed(self, moment: HistoryEvent) -> Iterator[Step]:
+    def _deed(self, event: HistoryEvent) -> Iterator[Step]:
         """Yield the steps that reproduce an event. Most events don't need any."""
-        name, was_up = moment.node, moment.node in self._up
-        if moment.what in (action_log.START, action_log.RESTART, action_log.READDRESS):
+        name, was_up = event.node, event.node in self._up
+        if event.what in (action_log.START, action_log.RESTART, action_log.READDRESS):
             self._up.add(name)
-            if moment.what == action_log.START and name not in self._began:
+            if event.what == action_log.START and name not in self._began:
                 self._began.add(name)
                 return  # a scenario's servers are already running when it starts
-        elif moment.what in (action_log.STOP, action_log.KILL, action_log.WIPE):
+        elif event.what in (action_log.STOP, action_log.KILL, action_log.WIPE):
             self._up.discard(name)
-        if moment.what == history.REQUEST:
-            yield from self._request(history.logged_request(moment))
-        elif moment.what == history.MEMBERS:
-            yield from self._members(moment.detail)
-        elif moment.what == action_log.RESTART:
+        if event.what == history.REQUEST:
+            yield from self._request(history.logged_request(event))
+        elif event.what == history.MEMBERS:
+            yield from self._members(event.detail)
+        elif event.what == action_log.RESTART:
             if was_up:
                 yield {"stop": name}
             yield {"restart": name}
             if name in self._isolated:  # a restart clears the isolation
                 yield from self._heal()
-        elif moment.what == action_log.HEAL:
+        elif event.what == action_log.HEAL:
             yield from self._heal()
-        elif moment.what in _VERBS:
-            if moment.what == action_log.ISOLATE:
+        elif event.what in _VERBS:
+            if event.what == action_log.ISOLATE:
                 self._isolated.add(name)
-            yield {_VERBS[moment.what]: name}
+            yield {_VERBS[event.what]: name}
 
     def _heal(self) -> Iterator[Step]:
         self._isolated.clear()
@@ -100,21 +100,21 @@ class ScenarioFromLog(RecordedSteps):
             return
         url = urlsplit(request.path)
         if url.path == _TRANSFER:
-            asked = parse_qs(url.query)
-            word = next((asked[key][0] for key in ("id", "address") if key in asked), "")
-            if word in self._names:
-                yield from hand_to(self._names[word])
+            query = parse_qs(url.query)
+            identifier = next((query[key][0] for key in ("id", "address") if key in query), "")
+            if identifier in self._names:
+                yield from hand_to(self._names[identifier])
         elif url.path.startswith("/v1/operator/") and url.path not in _MEMBERSHIP:
             self.left_out.append(f"{request.method} {url.path}")
 
     def _members(self, detail: str) -> Iterator[Step]:
-        now, before = history.membership(detail), self._membership
-        if now is None or (before is not None and now.index <= before.index):
+        current, previous = history.membership(detail), self._membership
+        if current is None or (previous is not None and current.index <= previous.index):
             return  # a server logs its stored configuration on startup, and that one may be stale
-        self._membership = now
-        if before is None:
+        self._membership = current
+        if previous is None:
             return
-        for step in _changes(before, now, self._names):
+        for step in _changes(previous, current, self._names):
             if "join" not in step:
                 yield step
                 continue
@@ -123,9 +123,9 @@ class ScenarioFromLog(RecordedSteps):
             yield {"change": {name: "voter" if voter else "non-voter"}} if name in self._known else step
             self._known.add(name)
 
-    def _end(self, moments: Sequence[HistoryEvent]) -> None:
+    def _end(self, events: Sequence[HistoryEvent]) -> None:
         if self.deeds:
-            self.pass_time(moments[-1].time)
+            self.pass_time(events[-1].time)
         if self._leader is None:
             return
         self.steps += [ONE_LEADER, {"put": 5}]
@@ -134,14 +134,14 @@ class ScenarioFromLog(RecordedSteps):
             self.steps.append({"until": {"converged": True}})
 
 
-def _changes(before: Membership, now: Membership, names: Mapping[str, str]) -> Iterator[Step]:
+def _changes(before: Membership, after: Membership, names: Mapping[str, str]) -> Iterator[Step]:
     """Yield the steps that turn one membership into the next."""
     for verb, ids in (
-        ("remove", before.all - now.all),
-        ("promote", now.voters & before.others),
-        ("demote", now.others & before.voters),
+        ("remove", before.all - after.all),
+        ("promote", after.voters & before.others),
+        ("demote", after.others & before.voters),
     ):
         yield from ({verb: names[id]} for id in sorted(ids) if id in names)
-    for id in sorted(now.all - before.all):
+    for id in sorted(after.all - before.all):
         if id in names:
-            yield {"join": {"ids": [names[id]], "voter": id in now.voters}}
+            yield {"join": {"ids": [names[id]], "voter": id in after.voters}}

@@ -27,40 +27,40 @@ def redact_file(path: Path) -> None:
     from raftsim.server.storage.archive_redaction import redacted
     from raftsim.server.storage.snapshot_archive import archived_state, write_described
 
-    problem = "Failed to redact snapshot"
-    aside = Path(f"{path}.tmp")
+    error_prefix = "Failed to redact snapshot"
+    temp_path = Path(f"{path}.tmp")
     with opened(str(path), "Error opening snapshot file") as archive:
-        meta = checked(archive, problem)
+        meta = checked(archive, error_prefix)
         try:
             state = redacted(archived_state(archive), lambda: str(uuid.uuid4()))
-            with owner_only(), aside.open("xb") as file:
+            with owner_only(), temp_path.open("xb") as file:
                 at_once(write_described(file, meta.of_size, state, time.time_ns()))
                 system.sync(file.fileno())
-            copymode(path, aside)
-            aside.replace(path)
+            copymode(path, temp_path)
+            temp_path.replace(path)
         except FileExistsError as error:
-            raise Failure(f"{problem}: {open_error(error)}") from error
+            raise Failure(f"{error_prefix}: {open_error(error)}") from error
         except (OSError, ValueError) as error:
-            aside.unlink(missing_ok=True)
-            raise Failure(f"{problem}: {open_error(error) if isinstance(error, OSError) else error}") from error
+            temp_path.unlink(missing_ok=True)
+            raise Failure(f"{error_prefix}: {open_error(error) if isinstance(error, OSError) else error}") from error
 
 
 @contextmanager
-def opened(path: str, problem: str) -> Iterator[BinaryIO]:
+def opened(path: str, error_prefix: str) -> Iterator[BinaryIO]:
     try:
         with Path(path).open("rb") as file:
             yield file
     except OSError as error:
-        raise Failure(f"{problem}: {open_error(error)}") from error
+        raise Failure(f"{error_prefix}: {open_error(error)}") from error
 
 
-def checked(archive: BinaryIO, problem: str) -> Meta:
+def checked(archive: BinaryIO, error_prefix: str) -> Meta:
     from raftsim.machine.base import at_once
     from raftsim.server.operator_restore import MAX_BYTES
     from raftsim.server.storage.archive_meta import ArchiveError
     from raftsim.server.storage.snapshot_archive import check_archive
 
-    with failing(ArchiveError, problem):
+    with failing(ArchiveError, error_prefix):
         return at_once(check_archive(archive, MAX_BYTES))[0]
 
 

@@ -56,8 +56,8 @@ class Debrief:
     def grade(self) -> str:
         if self.mended_s is None:
             return FAILED
-        late = (self.detected_s or 0.0) > SOON_S, self.mended_s > QUICK_S, self.wrong > 0
-        return GRADES[sum(late)]
+        penalties = (self.detected_s or 0.0) > SOON_S, self.mended_s > QUICK_S, self.wrong > 0
+        return GRADES[sum(penalties)]
 
     def plain(self) -> dict[str, Any]:
         return {
@@ -71,50 +71,50 @@ class Debrief:
         }
 
 
-def debrief(course: Course, moments: Sequence[HistoryEvent], ended: float, mark: str, unseen: str = "") -> Debrief:
+def debrief(course: Course, events: Sequence[HistoryEvent], ended: float, mark: str, unseen: str = "") -> Debrief:
     """Build the debrief for a drill that finished at the time `ended`.
 
     `events` holds all of the cluster's events. Requests that contain `mark` came from the drill itself and are ignored.
     """
-    began = course.broken
+    outage_start = course.broken
     lines = [(0.0, text) for text in course.told]
-    wrong = 0
+    wrong_count = 0
     detected: float | None = None
     # A server reads its peers.json on startup, so the trainee had to stop it first.
-    recovered = {moment.node: moment.time for moment in moments if moment.what == history.RECOVERY}
-    for moment in moments:
-        since = round(moment.time - began, 1)
-        if not began < moment.time <= ended or mark in moment.detail or _SWITCHES in moment.detail:
+    recovered = {event.node: event.time for event in events if event.what == history.RECOVERY}
+    for event in events:
+        elapsed_s = round(event.time - outage_start, 1)
+        if not outage_start < event.time <= ended or mark in event.detail or _SWITCHES in event.detail:
             continue
-        if moment.what in (history.REQUEST, *_DONE) and detected is None and not unseen:
-            detected = since
-            lines.append((since, "started investigating"))
-        if text := _text(moment):
-            is_needed = moment.what in _STOPS and moment.time < recovered.get(moment.node, 0.0)
-            request = history.logged_request(moment)
+        if event.what in (history.REQUEST, *_DONE) and detected is None and not unseen:
+            detected = elapsed_s
+            lines.append((elapsed_s, "started investigating"))
+        if text := _text(event):
+            is_needed = event.what in _STOPS and event.time < recovered.get(event.node, 0.0)
+            request = history.logged_request(event)
             has_failed = request is not None and request.status >= 400
-            is_wrong = (moment.what in _HARM and not is_needed) or has_failed
-            wrong += is_wrong
-            lines.append((since, f"{text}  (didn't help)" if is_wrong else text))
-    mended = None if course.mended is None else round(course.mended - began, 1)
-    if mended is not None:
-        lines.append((mended, "cluster recovered"))
-    lost = round(sum(_outages(course.answers, began, ended)), 1)
-    return Debrief(detected, mended, wrong, lost, tuple(sorted(lines, key=lambda line: line[0])), unseen)
+            is_wrong = (event.what in _HARM and not is_needed) or has_failed
+            wrong_count += is_wrong
+            lines.append((elapsed_s, f"{text}  (didn't help)" if is_wrong else text))
+    repaired = None if course.mended is None else round(course.mended - outage_start, 1)
+    if repaired is not None:
+        lines.append((repaired, "cluster recovered"))
+    downtime_s = round(sum(_outages(course.answers, outage_start, ended)), 1)
+    return Debrief(detected, repaired, wrong_count, downtime_s, tuple(sorted(lines, key=lambda line: line[0])), unseen)
 
 
 def summary_lines(debrief: Debrief) -> list[str]:
     """Format the debrief as lines of text."""
     lines = [f"  {_clock(time)}  {text}" for time, text in debrief.timeline]
     detected = "never" if debrief.detected_s is None else f"after {_clock(debrief.detected_s)}"
-    mended = "never" if debrief.mended_s is None else f"after {_clock(debrief.mended_s)}"
+    repaired = "never" if debrief.mended_s is None else f"after {_clock(debrief.mended_s)}"
     wrong = str(debrief.wrong)
     if debrief.unseen:
         detected = f"unknown ({debrief.unseen} doesn't log requests)"
         wrong += " (only 'raftsim cluster' commands are counted)"
     rows = [
         f"Detected        {detected}",
-        f"Repaired        {mended}",
+        f"Repaired        {repaired}",
         f"Wrong commands  {wrong}",
         f"Downtime        {debrief.lost_s:g} s",
         f"Grade           {debrief.grade}",
@@ -122,24 +122,24 @@ def summary_lines(debrief: Debrief) -> list[str]:
     return [*lines, "", *rows]
 
 
-def _text(moment: HistoryEvent) -> str:
+def _text(event: HistoryEvent) -> str:
     """Return the timeline entry for an action, a write request, or a new leader. Returns "" for any other event."""
-    if moment.what in _DONE:
-        return f"{_DONE[moment.what]} {moment.node}"
-    if moment.what == history.RECOVERY:
-        return f"{moment.node} started from its peers.json"
-    if moment.what == history.ROLE:
-        return f"{moment.node} became the leader" if moment.detail == LEADER else ""
-    request = history.logged_request(moment)
+    if event.what in _DONE:
+        return f"{_DONE[event.what]} {event.node}"
+    if event.what == history.RECOVERY:
+        return f"{event.node} started from its peers.json"
+    if event.what == history.ROLE:
+        return f"{event.node} became the leader" if event.detail == LEADER else ""
+    request = history.logged_request(event)
     if request is not None and request.method not in ("GET", "HEAD"):
-        return f"request to {moment.node}: {request.method} {unquote(request.path)} -> {request.status}"
+        return f"request to {event.node}: {request.method} {unquote(request.path)} -> {request.status}"
     return ""
 
 
-def _outages(answers: Sequence[float], began: float, ended: float) -> Iterator[float]:
-    before = max((time for time in answers if time <= began), default=began)
-    times = [before, *(time for time in answers if began < time < ended), ended]
-    return (late - early for early, late in pairwise(times) if late - early > OUTAGE_S)
+def _outages(write_times: Sequence[float], outage_start: float, ended: float) -> Iterator[float]:
+    before = max((time for time in write_times if time <= outage_start), default=outage_start)
+    times = [before, *(time for time in write_times if outage_start < time < ended), ended]
+    return (end - start for start, end in pairwise(times) if end - start > OUTAGE_S)
 
 
 def _clock(seconds: float) -> str:

@@ -63,7 +63,7 @@ class NoDrill(ValueError):
     """The scenario can't be used as a drill. The message explains why."""
 
 
-def broken_by(scenario: Scenario, calm_s: float) -> Scenario:
+def broken_by(scenario: Scenario, warmup_s: float) -> Scenario:
     """Cut the scenario off after the last fault that precedes its first repair.
 
     Adds `warmup_s` seconds of normal service before the first fault. Raises NoDrill.
@@ -71,31 +71,31 @@ def broken_by(scenario: Scenario, calm_s: float) -> Scenario:
     if scenario.program is not None:
         raise NoDrill(f"{scenario.file} is a Python scenario, so its faults aren't known until it runs")
     verbs = [step.verb for step in scenario.steps]
-    end = next((place for place, verb in enumerate(verbs) if verb in MENDS), len(verbs))
-    faults = [place for place, verb in enumerate(verbs[:end]) if verb in BREAKS]
+    end = next((index for index, verb in enumerate(verbs) if verb in MENDS), len(verbs))
+    faults = [index for index, verb in enumerate(verbs[:end]) if verb in BREAKS]
     if not faults:
         raise NoDrill(f"{scenario.file} has no faults that you could repair manually")
     # A held message or a slow disk can take effect before the first server fails.
-    first = next(place for place, verb in enumerate(verbs) if verb not in HARMLESS)
+    first = next(index for index, verb in enumerate(verbs) if verb not in HARMLESS)
     last = faults[-1]
-    calm = Step(scenario.steps[first].line, "run", Run(calm_s, ()))
-    steps = (*scenario.steps[:first], calm, *scenario.steps[first : last + 1])
-    left = replace(scenario, steps=steps, clients=(), clocks=(), background=None, always=(), expect=())
-    if keys := only_simulated(left):
+    warmup = Step(scenario.steps[first].line, "run", Run(warmup_s, ()))
+    steps = (*scenario.steps[:first], warmup, *scenario.steps[first : last + 1])
+    truncated = replace(scenario, steps=steps, clients=(), clocks=(), background=None, always=(), expect=())
+    if keys := only_simulated(truncated):
         raise NoDrill(f"{scenario.file} needs virtual time for {', '.join(keys)}, but drills run on live servers")
-    if reason := refusal(left):
+    if reason := refusal(truncated):
         raise NoDrill(f"{scenario.file}: {reason}")
-    return left
+    return truncated
 
 
 def suited(on: str = "") -> list[str]:
     """Return the names of all scenarios that can be used as drills. This loads every file, so it takes a moment."""
-    found = []
+    drill_names = []
     for name, path in names().items():
         with suppress(BadScenario, NoDrill):
             broken_by(on_product(load(str(path)), on), 0.0)
-            found.append(name)
-    return found
+            drill_names.append(name)
+    return drill_names
 
 
 @dataclass(slots=True)
@@ -125,12 +125,12 @@ class Drill:
 
         Raises ClusterError if a step fails.
         """
-        account: list[Line] = []
+        output: list[Line] = []
         self._client.start()
-        report = runner.run(self._scenario, self._target, self._seed, account.append)
+        report = runner.run(self._scenario, self._target, self._seed, output.append)
         if report.verdict not in (PASS, VACUOUS):  # it's too early to know whether a partition takes effect
             raise ClusterError(f"can't start the drill: {report.reason}")
-        faults = [line.text_without_binding for line in account if line.verb in BREAKS]
+        faults = [line.text_without_binding for line in output if line.verb in BREAKS]
         return Course(time.time(), faults, None, self._answers)
 
     def wait(self, course: Course, limit_s: float) -> None:
@@ -184,28 +184,30 @@ def drill(scenario: Scenario, seed: int, directory: Path, http_port: int, rpc_po
             cluster.await_leader(30.0)
             with (
                 closing(LiveTarget(cluster, faults, seed, 3.0)) as target,
-                closing(Drill(scenario, seed, cluster, target)) as made,
+                closing(Drill(scenario, seed, cluster, target)) as session,
             ):
-                yield made
+                yield session
     finally:
         cluster.destroy()
 
 
-def is_well(statuses: Mapping[str, Mapping[str, Any] | None], answers: Sequence[float], since: float) -> bool:
+def is_well(statuses: Mapping[str, Mapping[str, Any] | None], write_times: Sequence[float], since: float) -> bool:
     """Return whether the cluster is healthy.
 
     It must have a leader and a successful write after `since`. Every member must follow that leader and be nearly
     caught up.
     """
     leaders = [(status["term"], id) for id, status in statuses.items() if status and status["role"] == "leader"]
-    if not leaders or not answers or answers[-1] < since:
+    if not leaders or not write_times or write_times[-1] < since:
         return False
     leader = max(leaders)[1]
-    said = statuses[leader]
-    assert said is not None
-    members = [statuses.get(server["id"]) for server in said["configuration"]["servers"]]
+    leader_status = statuses[leader]
+    assert leader_status is not None
+    members = [statuses.get(server["id"]) for server in leader_status["configuration"]["servers"]]
     return bool(members) and all(
-        status is not None and status["leader"] == leader and status["commit_index"] >= said["commit_index"] - 2
+        status is not None
+        and status["leader"] == leader
+        and status["commit_index"] >= leader_status["commit_index"] - 2
         for status in members
     )
 
