@@ -76,9 +76,9 @@ def entry_contents(entry: Entry) -> dict[str, Any]:
     if entry.data.startswith(_ACL):
         return {"CommandType": "acl", "Body": describe(entry.data)}  # omits token secrets
     if entry.data.startswith(_AUTOPILOT):
-        return {"CommandType": "autopilot", "Body": _told(AUTOPILOT, entry.data)}
+        return {"CommandType": "autopilot", "Body": _config_command(AUTOPILOT, entry.data)}
     if entry.data.startswith(_SCHEDULER):
-        return {"CommandType": "scheduler", "Body": _told(SCHEDULER, entry.data)}
+        return {"CommandType": "scheduler", "Body": _config_command(SCHEDULER, entry.data)}
     if entry.data.startswith(_SESSION):
         return {"CommandType": "session", "Body": _plain(_unpacked(entry.data.removeprefix(_SESSION)))}
     match _unpacked(entry.data):
@@ -90,7 +90,7 @@ def entry_contents(entry: Entry) -> dict[str, Any]:
             return {"Body": _plain(other)}
 
 
-def _told(kind: ConfigKind[Any], command: bytes) -> dict[str, Any]:
+def _config_command(kind: ConfigKind[Any], command: bytes) -> dict[str, Any]:
     cas, config = kind.decode(command)
     return {**asdict(config), "CheckIndex": cas}
 

@@ -82,7 +82,7 @@ def _run(lock: Lock, command: Sequence[str], warn: Callable[[str], None]) -> int
                 continue
         lock.lost = lock.lost or "the lock wasn't renewed in time"
         warn(f"Lock lost, stopping the command: {lock.lost}")
-        return _end(child) or 1
+        return _terminate(child) or 1
     finally:
         for number, handler in old_handlers.items():
             signal.signal(number, handler)
@@ -97,7 +97,7 @@ def _start(lock: Lock, command: Sequence[str]) -> subprocess.Popen[bytes]:
         raise Failure(f"Error running {quote(command[0])}: {error.strerror}") from error
 
 
-def _end(child: subprocess.Popen[bytes]) -> int:
+def _terminate(child: subprocess.Popen[bytes]) -> int:
     for number in (signal.SIGTERM, system.SIGKILL):  # SIGKILL also kills any children that are still running
         system.signal_group(child.pid, number)
         with suppress(subprocess.TimeoutExpired):

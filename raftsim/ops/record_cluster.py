@@ -48,29 +48,29 @@ class ScenarioFromLog(RecordedSteps):
         self._leader: str | None = None
         self._membership: Membership | None = None
         self._known = {node.name for node in plan.nodes[: plan.spec.nodes]}
-        self._began: set[str] = set()
+        self._started: set[str] = set()
         self._up: set[str] = set()
         self._isolated: set[str] = set()
         elections = 0  # counts only successful elections
         for event in events:
-            self.add(self._deed(event), event.time, self._leader, elections)
+            self.add(self._steps_for(event), event.time, self._leader, elections)
             if event.what == history.ROLE and event.detail == LEADER:
                 self._leader, elections = event.node, elections + 1
             elif event.node == self._leader and event.what in _ENDS_LEADERSHIP:
                 self._leader = None
-        self._end(events)
+        self._add_final_steps(events)
 
     def expectations(self) -> list[Step]:
         """Return the expectations that held at the end of the recording."""
         return [{"acked": "present"}] if self._leader else [{"leader": "none"}]
 
-    def _deed(self, event: HistoryEvent) -> Iterator[Step]:
+    def _steps_for(self, event: HistoryEvent) -> Iterator[Step]:
         """Yield the steps that reproduce an event. Most events don't need any."""
         name, was_up = event.node, event.node in self._up
         if event.what in (action_log.START, action_log.RESTART, action_log.READDRESS):
             self._up.add(name)
-            if event.what == action_log.START and name not in self._began:
-                self._began.add(name)
+            if event.what == action_log.START and name not in self._started:
+                self._started.add(name)
                 return  # a scenario's servers are already running when it starts
         elif event.what in (action_log.STOP, action_log.KILL, action_log.WIPE):
             self._up.discard(name)
@@ -123,7 +123,7 @@ class ScenarioFromLog(RecordedSteps):
             yield {"change": {name: "voter" if voter else "non-voter"}} if name in self._known else step
             self._known.add(name)
 
-    def _end(self, events: Sequence[HistoryEvent]) -> None:
+    def _add_final_steps(self, events: Sequence[HistoryEvent]) -> None:
         if self.deeds:
             self.pass_time(events[-1].time)
         if self._leader is None:

@@ -11,7 +11,7 @@ from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan
 from raftsim.local_cluster.history import HistoryEvent
 from raftsim.ops.record_cluster import ScenarioFromLog
-from raftsim.scenario.interactive.recorded_steps import MAX_DEEDS
+from raftsim.scenario.interactive.recorded_steps import MAX_ACTIONS
 from raftsim.scenario.language.load import load
 
 PLAN = Plan(ClusterSpec(), tuple(NodePlan(f"n{i}", f"id{i}", 4000 + i, 5000 + i, "") for i in (1, 2, 3, 4)))
@@ -88,7 +88,7 @@ def test_steps_without_a_counterpart_are_named_and_the_length_is_limited() -> No
     other = HistoryEvent(2.0, history.REQUEST, "n1", "PUT path=/v1/operator/autopilot/configuration?cas=3 status=200")
     assert ScenarioFromLog(PLAN, [*BEGIN, other]).left_out == ["PUT /v1/operator/autopilot/configuration"]
     endless = [HistoryEvent(2.0 + i, (action_log.PAUSE, action_log.RESUME)[i % 2], "n2") for i in range(100)]
-    assert ScenarioFromLog(PLAN, [*BEGIN, *endless]).deeds == MAX_DEEDS
+    assert ScenarioFromLog(PLAN, [*BEGIN, *endless]).deeds == MAX_ACTIONS
 
 
 def test_the_action_log_has_a_limit_and_may_be_torn(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

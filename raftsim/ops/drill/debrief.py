@@ -16,15 +16,15 @@ if TYPE_CHECKING:
     from raftsim.ops.drill.session import Course
 
 
-SOON_S: Final = 60.0  # taking longer than this to detect the outage lowers the grade
-QUICK_S: Final = 300.0  # taking longer than this to repair it lowers the grade
+DETECTION_LIMIT_S: Final = 60.0  # taking longer than this to detect the outage lowers the grade
+REPAIR_LIMIT_S: Final = 300.0  # taking longer than this to repair it lowers the grade
 OUTAGE_S: Final = 1.5  # a longer gap between successful writes counts as downtime
 GRADES: Final = "ABCD"  # slow detection, a slow repair, and wrong commands each cost one grade
 FAILED: Final = "F"  # the cluster wasn't repaired
-_SWITCHES: Final = "path=/v1/raftsim/fault"  # fault requests, which 'raftsim cluster' also logs as actions
+_FAULT_REQUEST: Final = "path=/v1/raftsim/fault"  # fault requests, which 'raftsim cluster' also logs as actions
 _STOPS: Final = (action_log.KILL, action_log.STOP)
-_HARM: Final = (*_STOPS, action_log.PAUSE, action_log.WIPE, action_log.ISOLATE)
-_DONE: Final = {
+_HARMFUL: Final = (*_STOPS, action_log.PAUSE, action_log.WIPE, action_log.ISOLATE)
+_ACTION_LABELS: Final = {
     action_log.START: "started",
     action_log.STOP: "stopped",
     action_log.KILL: "killed",
@@ -56,7 +56,7 @@ class Debrief:
     def grade(self) -> str:
         if self.mended_s is None:
             return FAILED
-        penalties = (self.detected_s or 0.0) > SOON_S, self.mended_s > QUICK_S, self.wrong > 0
+        penalties = (self.detected_s or 0.0) > DETECTION_LIMIT_S, self.mended_s > REPAIR_LIMIT_S, self.wrong > 0
         return GRADES[sum(penalties)]
 
     def plain(self) -> dict[str, Any]:
@@ -77,29 +77,29 @@ def debrief(course: Course, events: Sequence[HistoryEvent], ended: float, mark: 
     `events` holds all of the cluster's events. Requests that contain `mark` came from the drill itself and are ignored.
     """
     outage_start = course.broken
-    lines = [(0.0, text) for text in course.told]
+    lines = [(0.0, text) for text in course.fault_lines]
     wrong_count = 0
     detected: float | None = None
     # A server reads its peers.json on startup, so the trainee had to stop it first.
     recovered = {event.node: event.time for event in events if event.what == history.RECOVERY}
     for event in events:
         elapsed_s = round(event.time - outage_start, 1)
-        if not outage_start < event.time <= ended or mark in event.detail or _SWITCHES in event.detail:
+        if not outage_start < event.time <= ended or mark in event.detail or _FAULT_REQUEST in event.detail:
             continue
-        if event.what in (history.REQUEST, *_DONE) and detected is None and not unseen:
+        if event.what in (history.REQUEST, *_ACTION_LABELS) and detected is None and not unseen:
             detected = elapsed_s
             lines.append((elapsed_s, "started investigating"))
         if text := _text(event):
             is_needed = event.what in _STOPS and event.time < recovered.get(event.node, 0.0)
             request = history.logged_request(event)
             has_failed = request is not None and request.status >= 400
-            is_wrong = (event.what in _HARM and not is_needed) or has_failed
+            is_wrong = (event.what in _HARMFUL and not is_needed) or has_failed
             wrong_count += is_wrong
             lines.append((elapsed_s, f"{text}  (didn't help)" if is_wrong else text))
     repaired = None if course.mended is None else round(course.mended - outage_start, 1)
     if repaired is not None:
         lines.append((repaired, "cluster recovered"))
-    downtime_s = round(sum(_outages(course.answers, outage_start, ended)), 1)
+    downtime_s = round(sum(_outages(course.write_times, outage_start, ended)), 1)
     return Debrief(detected, repaired, wrong_count, downtime_s, tuple(sorted(lines, key=lambda line: line[0])), unseen)
 
 
@@ -124,8 +124,8 @@ def summary_lines(debrief: Debrief) -> list[str]:
 
 def _text(event: HistoryEvent) -> str:
     """Return the timeline entry for an action, a write request, or a new leader. Returns "" for any other event."""
-    if event.what in _DONE:
-        return f"{_DONE[event.what]} {event.node}"
+    if event.what in _ACTION_LABELS:
+        return f"{_ACTION_LABELS[event.what]} {event.node}"
     if event.what == history.RECOVERY:
         return f"{event.node} started from its peers.json"
     if event.what == history.ROLE:

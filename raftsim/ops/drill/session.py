@@ -34,9 +34,9 @@ from raftsim.scenario.steps.run_report import PASS, VACUOUS
 
 DRILLS: Final = ("lost-quorum", "remove-dead-peer", "leader-isolated")
 MARK: Final = "by=drill"  # marks the requests that come from the drill rather than the trainee
-CALM_S: Final = (5.0, 20.0)  # the range of delays before the first fault
-BREAKS: Final = ("crash", "isolate", "pause", "stop", "wipe", "partition")
-MENDS: Final = (
+WARMUP_S: Final = (5.0, 20.0)  # the range of delays before the first fault
+FAULT_STEPS: Final = ("crash", "isolate", "pause", "stop", "wipe", "partition")
+REPAIR_STEPS: Final = (
     "restart",
     "start",
     "heal",
@@ -54,16 +54,16 @@ MENDS: Final = (
 )
 _STATUS: Final = f"/v1/raftsim/status?{MARK}"
 _VARIABLE: Final = f"/v1/var/drill?{MARK}"
-_LOOK_EVERY_S: Final = 0.2
-_ASK_EVERY_S: Final = 0.25
-_PATIENCE_S: Final = 2.0
+_POLL_INTERVAL_S: Final = 0.2
+_WRITE_INTERVAL_S: Final = 0.25
+_TIMEOUT_S: Final = 2.0
 
 
 class NoDrill(ValueError):
     """The scenario can't be used as a drill. The message explains why."""
 
 
-def broken_by(scenario: Scenario, warmup_s: float) -> Scenario:
+def cut_before_repair(scenario: Scenario, warmup_s: float) -> Scenario:
     """Cut the scenario off after the last fault that precedes its first repair.
 
     Adds `warmup_s` seconds of normal service before the first fault. Raises NoDrill.
@@ -71,8 +71,8 @@ def broken_by(scenario: Scenario, warmup_s: float) -> Scenario:
     if scenario.program is not None:
         raise NoDrill(f"{scenario.file} is a Python scenario, so its faults aren't known until it runs")
     verbs = [step.verb for step in scenario.steps]
-    end = next((index for index, verb in enumerate(verbs) if verb in MENDS), len(verbs))
-    faults = [index for index, verb in enumerate(verbs[:end]) if verb in BREAKS]
+    end = next((index for index, verb in enumerate(verbs) if verb in REPAIR_STEPS), len(verbs))
+    faults = [index for index, verb in enumerate(verbs[:end]) if verb in FAULT_STEPS]
     if not faults:
         raise NoDrill(f"{scenario.file} has no faults that you could repair manually")
     # A held message or a slow disk can take effect before the first server fails.
@@ -93,7 +93,7 @@ def suited(on: str = "") -> list[str]:
     drill_names = []
     for name, path in names().items():
         with suppress(BadScenario, NoDrill):
-            broken_by(on_product(load(str(path)), on), 0.0)
+            cut_before_repair(on_product(load(str(path)), on), 0.0)
             drill_names.append(name)
     return drill_names
 
@@ -103,9 +103,9 @@ class Course:
     """What happened during a drill. Times are Unix timestamps, and the repair time is None if there was no repair."""
 
     broken: float
-    told: list[str]  # the faults, as described in the scenario's output
+    fault_lines: list[str]  # the faults, as described in the scenario's output
     mended: float | None
-    answers: list[float]  # the times of the drill client's successful writes
+    write_times: list[float]  # the times of the drill client's successful writes
 
 
 class Drill:
@@ -115,10 +115,10 @@ class Drill:
         self.cluster = cluster
         self._target = target
         self._seed = seed
-        self._scenario = broken_by(scenario, Random(seed).uniform(*CALM_S))
-        self._answers: list[float] = []
-        self._over = Event()
-        self._client = Thread(target=self._ask, daemon=True)
+        self._scenario = cut_before_repair(scenario, Random(seed).uniform(*WARMUP_S))
+        self._write_times: list[float] = []
+        self._closed = Event()
+        self._client = Thread(target=self._write_loop, daemon=True)
 
     def wreck(self) -> Course:
         """Inject the scenario's faults after a period of normal service.
@@ -130,8 +130,8 @@ class Drill:
         report = runner.run(self._scenario, self._target, self._seed, output.append)
         if report.verdict not in (PASS, VACUOUS):  # it's too early to know whether a partition takes effect
             raise ClusterError(f"can't start the drill: {report.reason}")
-        faults = [line.text_without_binding for line in output if line.verb in BREAKS]
-        return Course(time.time(), faults, None, self._answers)
+        faults = [line.text_without_binding for line in output if line.verb in FAULT_STEPS]
+        return Course(time.time(), faults, None, self._write_times)
 
     def wait(self, course: Course, limit_s: float) -> None:
         """Wait up to `limit_s` seconds for the cluster to become healthy."""
@@ -140,26 +140,26 @@ class Drill:
             self.cluster.serve_requests()
             running = [node for node in self.cluster.nodes.values() if node.state() == RUNNING]
             statuses = {node.plan.id: _status(node) for node in running}
-            if is_well(statuses, self._answers, since=max(course.broken, time.time() - 2 * _PATIENCE_S)):
+            if is_healthy(statuses, self._write_times, since=max(course.broken, time.time() - 2 * _TIMEOUT_S)):
                 course.mended = time.time()
                 return
-            time.sleep(_LOOK_EVERY_S)
+            time.sleep(_POLL_INTERVAL_S)
 
     def close(self) -> None:
-        self._over.set()
+        self._closed.set()
         if self._client.is_alive():
             self._client.join()
 
-    def _ask(self) -> None:
+    def _write_loop(self) -> None:
         """Write a variable continuously, trying first the server that accepted the last write and then the others."""
         last = ""
-        while not self._over.wait(_ASK_EVERY_S):
+        while not self._closed.wait(_WRITE_INTERVAL_S):
             for name in sorted(self.cluster.nodes, key=last.__ne__):
-                if self._over.is_set():
+                if self._closed.is_set():
                     return
                 node = self.cluster.nodes[name]
-                if node.state() == RUNNING and _takes_write(node):
-                    self._answers.append(time.time())
+                if node.state() == RUNNING and _accepts_write(node):
+                    self._write_times.append(time.time())
                     last = name
                     break
 
@@ -167,7 +167,7 @@ class Drill:
 @contextmanager
 def drill(scenario: Scenario, seed: int, directory: Path, http_port: int, rpc_port: int) -> Iterator[Drill]:
     """Start a healthy cluster for a drill, and destroy it when the block exits. Raises ClusterError and NoDrill."""
-    broken_by(scenario, 0.0)
+    cut_before_repair(scenario, 0.0)
     remove_abandoned(directory)
     spec = spec_of(scenario)
     config = {} if scenario.on else {**spec.config, "log_level": "DEBUG"}  # logs the trainee's requests
@@ -191,7 +191,7 @@ def drill(scenario: Scenario, seed: int, directory: Path, http_port: int, rpc_po
         cluster.destroy()
 
 
-def is_well(statuses: Mapping[str, Mapping[str, Any] | None], write_times: Sequence[float], since: float) -> bool:
+def is_healthy(statuses: Mapping[str, Mapping[str, Any] | None], write_times: Sequence[float], since: float) -> bool:
     """Return whether the cluster is healthy.
 
     It must have a leader and a successful write after `since`. Every member must follow that leader and be nearly
@@ -219,15 +219,15 @@ def first_address(cluster: LocalCluster) -> str:
 
 def _status(node: ClusterNode) -> dict[str, Any] | None:
     if isinstance(node, ProductNode):
-        return node.status(NO_CREDENTIALS, _PATIENCE_S)
+        return node.status(NO_CREDENTIALS, _TIMEOUT_S)
     with suppress(ClusterError):
-        return dict(node.exchange(_STATUS, None, NO_CREDENTIALS, _PATIENCE_S))
+        return dict(node.exchange(_STATUS, None, NO_CREDENTIALS, _TIMEOUT_S))
     return None
 
 
-def _takes_write(node: ClusterNode) -> bool:
+def _accepts_write(node: ClusterNode) -> bool:
     if isinstance(node, ProductNode):
-        return node.has_majority(_PATIENCE_S)
+        return node.has_majority(_TIMEOUT_S)
     with suppress(ClusterError):
-        return bool(node.exchange(_VARIABLE, {"Items": {"alive": "yes"}}, NO_CREDENTIALS, _PATIENCE_S))
+        return bool(node.exchange(_VARIABLE, {"Items": {"alive": "yes"}}, NO_CREDENTIALS, _TIMEOUT_S))
     return False

@@ -97,10 +97,10 @@ class Port(HttpServer):
         self._reach = reach
 
     def connect(self) -> asyncio.Protocol:
-        return _Line(super().connect(), self._reach)
+        return _Connection(super().connect(), self._reach)
 
 
-class _Line(asyncio.Protocol):
+class _Connection(asyncio.Protocol):
     """A client connection. Incoming data becomes a simulation event, and outgoing data is sent immediately."""
 
     def __init__(self, inner: asyncio.Protocol, reach: Callable[[Callable[[], None]], None]) -> None:
@@ -121,13 +121,13 @@ class _Line(asyncio.Protocol):
         self._inner.resume_writing()
 
     def data_received(self, data: bytes) -> None:
-        self._hand_in(self._inner.data_received, data)
+        self._enqueue(self._inner.data_received, data)
 
     def eof_received(self) -> bool:
-        self._hand_in(self._inner.eof_received)
+        self._enqueue(self._inner.eof_received)
         return True  # matches the inner protocol
 
-    def _hand_in(self, callback: Callable[..., object], *args: Any) -> None:
+    def _enqueue(self, callback: Callable[..., object], *args: Any) -> None:
         def arrive() -> None:
             self._loop.call_soon(callback, *args)
 

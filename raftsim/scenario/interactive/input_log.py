@@ -23,7 +23,7 @@ class InputLog:
         self.full: Full | None = None
         self._target = target
         self.count = count
-        self._asked: dict[int, PendingOutcome] = {}  # requests that don't have an outcome yet
+        self._pending: dict[int, PendingOutcome] = {}  # requests that don't have an outcome yet
         self._requests = 0
 
     @property
@@ -57,19 +57,19 @@ class InputLog:
         """Submit a request like `World.submit`, and return an ID to pass to `hang_up`."""
 
         def on_outcome(outcome: Outcome) -> None:
-            del self._asked[number]
+            del self._pending[number]
             done(outcome)
 
         self.note(lambda cluster: cluster.input_log.submit(name, request, lambda _: None))
         self._requests += 1
         number = self._requests
-        self._asked[number] = self._target.world.submit(name, request, on_outcome)
+        self._pending[number] = self._target.world.submit(name, request, on_outcome)
         return number
 
     def hang_up(self, number: int) -> None:
         """See `World.hang_up`."""
         self.note(lambda cluster: cluster.input_log.hang_up(number))
-        self._target.world.hang_up(self._asked[number])
+        self._target.world.hang_up(self._pending[number])
 
 
 class ReplayTarget(Protocol):
@@ -92,7 +92,7 @@ class Entry:
     place: Place
     events: int
     repeat: Callable[[ReplayTarget], object]
-    deed: bool = False
+    starts_action: bool = False
 
 
 class Full(NamedTuple):

@@ -24,7 +24,7 @@ from raftsim.scenario.live.live_target import LiveTarget
 SLACK: Final = 1.0
 
 
-class Seen(NamedTuple):
+class ObservedFaults(NamedTuple):
     """The servers that are down, paused, or isolated."""
 
     crashed: frozenset[str] = frozenset()
@@ -47,8 +47,8 @@ class LiveInteractiveSteps:
         self._faults = LiveFaults(cluster, headed({"name": NAME, **self._head}, NAME))
         self._target: LiveTarget | None = None
         self._steps: InteractiveSteps | None = None
-        self._seen = Seen()  # as of the last step
-        self._hand = ThreadPoolExecutor(1, "desk")
+        self._last_faults = ObservedFaults()  # as of the last step
+        self._executor = ThreadPoolExecutor(1, "steps")
 
     @property
     def script(self) -> str:
@@ -59,21 +59,21 @@ class LiveInteractiveSteps:
         return self._steps.holds if self._steps is not None else {}
 
     def do(self, step: Step, *, follows: bool = False) -> Future[str]:  # noqa: ARG002 - live servers can't rewind
-        return self._hand.submit(self._take, step)
+        return self._executor.submit(self._take, step)
 
     def close(self) -> None:
         """Stop accepting steps. If any steps have run, also stop the servers."""
         if self._target is not None:
             self._target.close()
-        self._hand.shutdown(cancel_futures=True)
+        self._executor.shutdown(cancel_futures=True)
 
     def _take(self, step: Step) -> str:
         try:
-            return self._take_beside_others(step)
+            return self._sync_and_take(step)
         except ClusterError as error:
             raise Refused(str(error)) from None
 
-    def _take_beside_others(self, step: Step) -> str:
+    def _sync_and_take(self, step: Step) -> str:
         """Run a step, first catching up with any changes that other commands made since the last step."""
         if self._steps is None:
             self._target = LiveTarget(self._cluster, self._faults, 0, SLACK)
@@ -83,8 +83,8 @@ class LiveInteractiveSteps:
         table = self._steps.fault_table
         if not links:
             table.end(table.of("links"))  # another command healed the links
-        current = seen(self._cluster, links)
-        for external_step in changes(self._seen, current):
+        current = observe_faults(self._cluster, links)
+        for external_step in changes(self._last_faults, current):
             self._steps.notice(external_step)
         table.observe("down", current.crashed)
         table.observe("pause", current.paused)
@@ -94,25 +94,25 @@ class LiveInteractiveSteps:
         try:
             reply = self._steps.do(step)
         finally:
-            self._seen = seen(self._cluster, link_faults(self._cluster))
+            self._last_faults = observe_faults(self._cluster, link_faults(self._cluster))
         isolated = {fault.server for fault in table.of("links") if fault.server}
         for name in sorted(isolated - current.isolated):  # the cluster logs all other actions itself
             action_log.note(self._cluster.directory, action_log.Action(time.time(), action_log.ISOLATE, name))
         return reply
 
 
-def seen(cluster: LocalCluster, links: LinkFaults) -> Seen:
+def observe_faults(cluster: LocalCluster, links: LinkFaults) -> ObservedFaults:
     """Return the servers' current faults."""
     states = {name: node.state() for name, node in cluster.nodes.items()}
     connected = {name for link in permutations(states, 2) if links.get(link) != CUT for name in link}
-    return Seen(
+    return ObservedFaults(
         frozenset(name for name, state in states.items() if state == DEAD),
         frozenset(name for name, state in states.items() if state == PAUSED),
         frozenset(states) - connected if links else frozenset(),
     )
 
 
-def changes(before: Seen, after: Seen) -> Iterator[Step]:
+def changes(before: ObservedFaults, after: ObservedFaults) -> Iterator[Step]:
     """Yield the steps that turn one set of faults into another."""
     for verb, names in (
         ("resume", before.paused - after.paused - after.crashed),

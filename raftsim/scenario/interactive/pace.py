@@ -8,7 +8,9 @@ from typing import Final
 
 MAX_SPEED: Final = 1000.0
 MAX_STEP_S: Final = 60.0
-_LATE_S: Final = 0.05  # a simulation that falls further behind doesn't catch up, because no user could follow the jump
+_MAX_LAG_S: Final = (
+    0.05  # a simulation that falls further behind doesn't catch up, because no user could follow the jump
+)
 
 
 class Pace:
@@ -21,7 +23,7 @@ class Pace:
     def __init__(self, clock: Callable[[], float]) -> None:
         self.speed = 1.0
         self._clock = clock
-        self._looked = clock()
+        self._checked_at = clock()
         self._owed_s = 0.0  # virtual time that is due at the current speed
         self._steps_s = 0.0
         self._until_event = False
@@ -41,22 +43,22 @@ class Pace:
             self._steps_s += seconds or MAX_STEP_S
             self._until_event = seconds is None
 
-    def happened(self) -> None:
+    def on_event(self) -> None:
         """Record that an event occurred."""
         if self._until_event:
             self._until_event = False
             self._steps_s = 0.0
 
     @property
-    def still(self) -> bool:
+    def is_paused(self) -> bool:
         """Whether time is paused."""
         return not (self.speed or self._steps_s)
 
     def allows(self) -> float:
         """Return how many virtual seconds may pass right now."""
         now = self._clock()
-        self._owed_s = min(self._owed_s + (now - self._looked) * self.speed, _LATE_S * self.speed)
-        self._looked = now
+        self._owed_s = min(self._owed_s + (now - self._checked_at) * self.speed, _MAX_LAG_S * self.speed)
+        self._checked_at = now
         return self._owed_s + self._steps_s
 
     def until(self, now: float) -> float | None:

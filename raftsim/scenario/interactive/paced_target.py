@@ -14,7 +14,7 @@ from raftsim.scenario.steps.coroutines import run_until_complete, suspend
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
 
-PART_S: Final = 0.02  # the maximum length of a slice, in real time
+SLICE_S: Final = 0.02  # the maximum length of a slice, in real time
 
 
 class PacedTarget(SimTarget):
@@ -35,9 +35,9 @@ class PacedTarget(SimTarget):
     ) -> None:
         super().__init__(scenario, seed, observers, listener)
         self.course = course
-        self._meanwhile = on_suspend
+        self._on_suspend = on_suspend
         self._waits = 0
-        self._part_ends = 0.0
+        self._slice_ends = 0.0
 
     @property
     def world(self) -> World:
@@ -48,7 +48,7 @@ class PacedTarget(SimTarget):
         return Place(self._waits, self._world.events, self._world.now)
 
     @contextmanager
-    def owned(self) -> Iterator[None]:
+    def bypass_acl(self) -> Iterator[None]:
         """Let calls to the servers skip the token check inside this block."""
         acl = self._acl
         self._acl = False
@@ -68,20 +68,20 @@ class PacedTarget(SimTarget):
         def should_stop() -> bool:
             nonlocal reached
             reached = predicate()
-            return reached or self.course.still or time.monotonic() > self._part_ends
+            return reached or self.course.is_paused or time.monotonic() > self._slice_ends
 
         while not reached:
             before = self.now()
             until = self.course.until(before)
-            if until is not None and time.monotonic() < self._part_ends:
+            if until is not None and time.monotonic() < self._slice_ends:
                 # Steps that ran while this wait was suspended may have gone past its end.
                 interrupted = self._world.advance(max(before, min(end, until)), should_stop)
                 self.course.passed(self.now() - before)
                 if not interrupted and self.now() >= end:
                     return False
             if not reached:
-                await suspend(self._meanwhile)
-                self._part_ends = time.monotonic() + PART_S
+                await suspend(self._on_suspend)
+                self._slice_ends = time.monotonic() + SLICE_S
         return True
 
 
@@ -97,7 +97,7 @@ class Course(Protocol):
     """Controls how virtual time passes. `Pace` and `Replay` implement it."""
 
     @property
-    def still(self) -> bool:
+    def is_paused(self) -> bool:
         """Whether time is paused."""
 
     def until(self, now: float) -> float | None:

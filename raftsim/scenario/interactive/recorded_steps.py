@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from raftsim.local_cluster.cluster_spec import ClusterSpec  # requires sockets, which browsers don't have
 
 MAX_PAUSE_S: Final = 10.0  # the longest delay between steps, after which an idle cluster does nothing new
-MAX_DEEDS: Final = 60
-LONGEST: Final = 12  # the most scenario steps that one more action and the ending can add
+MAX_ACTIONS: Final = 60
+MAX_STEPS_PER_ACTION: Final = 12  # the most scenario steps that one more action and the ending can add
 ONE_LEADER: Final[Step] = {"until": {"leader": "one"}}
 
 
@@ -28,12 +28,12 @@ class RecordedSteps:
         self.deeds = 0
         self._last_s: float | None = None  # when the last recorded step finished
         self._leadership = 0  # the latest leadership number that the scenario has reproduced
-        self._handed_to = ""  # the server that leadership has been transferred to since then
+        self._transferred_to = ""  # the server that leadership has been transferred to since then
 
     @property
     def is_full(self) -> bool:
         """Whether another action could exceed the length limit for a scenario."""
-        return self.deeds >= MAX_DEEDS or len(self.steps) > MAX_STEPS - LONGEST
+        return self.deeds >= MAX_ACTIONS or len(self.steps) > MAX_STEPS - MAX_STEPS_PER_ACTION
 
     def add(
         self, action: Iterable[Step], time_s: float, leader: str | None, leadership: int, done_s: float | None = None
@@ -47,14 +47,14 @@ class RecordedSteps:
             return
         self.pass_time(time_s)
         if "transfer" in steps[0]:
-            self._handed_to = steps[0]["transfer"]
+            self._transferred_to = steps[0]["transfer"]
         elif leader is not None and leadership != self._leadership:
             self._leadership = leadership
-            if leader != self._handed_to:
+            if leader != self._transferred_to:
                 if self.steps[-1] != ONE_LEADER:
                     self.steps.append(ONE_LEADER)
                 self.steps += hand_to(leader)
-            self._handed_to = ""
+            self._transferred_to = ""
         self.steps += steps
         self.deeds += 1
         self._last_s = time_s if done_s is None else done_s

@@ -21,11 +21,11 @@ class Replay:
         self._last = past.last
 
     @property
-    def still(self) -> bool:
-        return self._is_there or self._is_due
+    def is_paused(self) -> bool:
+        return self._reached_target or self._is_due
 
     def until(self, now: float) -> float | None:  # noqa: ARG002 - required by the protocol
-        if self.still:
+        if self.is_paused:
             return None
         return self._entries[0].place.time if self._entries else inf
 
@@ -35,7 +35,7 @@ class Replay:
     def take(self) -> None:
         """Apply the entries that are due. Call this between events."""
         while not self.ended:
-            if self._is_there or (self._is_due and self._entries[0] is self._last):
+            if self._reached_target or (self._is_due and self._entries[0] is self._last):
                 self.ended = True
             elif self._is_due:
                 self._entries.popleft().repeat(self._cluster)
@@ -43,7 +43,7 @@ class Replay:
                 return
 
     @property
-    def _is_there(self) -> bool:
+    def _reached_target(self) -> bool:
         return self._cluster.input_log.count() >= self._events
 
     @property

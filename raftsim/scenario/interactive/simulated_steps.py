@@ -25,7 +25,7 @@ from raftsim.server.faults.message_match import kind_of
 from raftsim.trace.event_json import recorded_name
 
 MAX_WAITING: Final = 16  # how many steps may queue up while another step is running or time is paused
-AGAIN_S: Final = 0.3  # delay before retrying a step that couldn't run
+RETRY_DELAY_S: Final = 0.3  # delay before retrying a step that couldn't run
 GONE: Final = "the cluster was rewound"
 # The step that intercepts the in-flight message that a user clicked.
 CATCH: Final = "catch"  # {"catch": {"type": "Vote", "src": ..., ...}, "fate": "drop"}, plus "by_ms": 300 for "delay"
@@ -55,26 +55,26 @@ class SimulatedSteps:
         input_log: InputLog,
         after_step: Callable[[], None],
     ) -> None:
-        self._stage = context
+        self._context = context
         self._target = target
         self._input_log = input_log
-        self._done = after_step
+        self._after_step = after_step
         head = {"cluster": _cluster(scenario)}
-        self._desk = InteractiveSteps(
+        self._steps = InteractiveSteps(
             target, head, target.now, acl=scenario.cluster.acl, fault_table=context.fault_table
         )
         self._caught: dict[str, dict[str, Any]] = {}  # hold name -> the intercepted message's fields
-        self._asked: deque[tuple[Step, bool, Future[str]]] = deque()
-        self._taken: Coroutine[Any, None, None] | None = None  # the step in progress
+        self._queue: deque[tuple[Step, bool, Future[str]]] = deque()
+        self._in_progress: Coroutine[Any, None, None] | None = None  # the step in progress
         self._closed = False
 
     @property
     def script(self) -> str:
-        return self._desk.script
+        return self._steps.script
 
     @property
     def holds(self) -> dict[str, Step]:
-        holds = self._desk.holds
+        holds = self._steps.holds
         caught = self._caught
         return {
             name: {**arguments, CATCH: caught[name]} if name in caught else arguments
@@ -83,8 +83,8 @@ class SimulatedSteps:
 
     def do(self, step: Step, *, follows: bool = False) -> Future[str]:
         future: Future[str] = Future()
-        if len(self._asked) < MAX_WAITING:
-            self._asked.append((step, follows, future))
+        if len(self._queue) < MAX_WAITING:
+            self._queue.append((step, follows, future))
         else:
             future.set_exception(Refused(f"{MAX_WAITING} steps are already queued"))
         if self._closed:
@@ -93,35 +93,35 @@ class SimulatedSteps:
 
     def take(self) -> None:
         """Run the queued steps in order, stopping at the first one that doesn't finish immediately."""
-        while self._asked and self._taken is None:
-            step, follows, future = self._asked.popleft()
+        while self._queue and self._in_progress is None:
+            step, follows, future = self._queue.popleft()
             if future.set_running_or_notify_cancel():
                 self.begin(step, future, follows=follows)
 
     def begin(self, step: Step, future: Future[str], *, follows: bool) -> None:
         """Start a step immediately. Its result is delivered to `future`."""
-        self._taken = self._answer(self._take(step, follows=follows), future)
-        self.go_on()
+        self._in_progress = self._resolve(self._take(step, follows=follows), future)
+        self.advance()
 
-    def go_on(self) -> bool:
+    def advance(self) -> bool:
         """Continue the step in progress for one slice. Returns False if no step is in progress."""
-        if self._taken is None:
+        if self._in_progress is None:
             return False
         try:
-            self._taken.send(None)
+            self._in_progress.send(None)
         except StopIteration:
-            self._taken = None
+            self._in_progress = None
         return True
 
     def close(self) -> None:
         """Abort the step in progress, and reject all queued and future steps."""
         self._closed = True
-        if self._taken is not None:
-            self._taken.close()
-        while self._asked:
-            self._asked.popleft()[2].set_exception(Refused(GONE))
+        if self._in_progress is not None:
+            self._in_progress.close()
+        while self._queue:
+            self._queue.popleft()[2].set_exception(Refused(GONE))
 
-    async def _answer(self, reply: Awaitable[str], future: Future[str]) -> None:
+    async def _resolve(self, reply: Awaitable[str], future: Future[str]) -> None:
         try:
             future.set_result(await reply)
         except Refused as error:
@@ -133,13 +133,13 @@ class SimulatedSteps:
     async def _take(self, step: Step, *, follows: bool) -> str:
         entry = self._input_log.note(lambda cluster: cluster.repeat_step(step, follows=follows))
         try:
-            with self._target.owned():
-                reply = await (self._catch(step) if CATCH in step else self._desk.take(step))
+            with self._target.bypass_acl():
+                reply = await (self._catch(step) if CATCH in step else self._steps.take(step))
         except InvariantBroken as violation:
             raise Refused(f"this cluster violated an invariant: {violation}") from None
-        entry.deed = not follows
-        self._stage.say(reply)
-        self._done()
+        entry.starts_action = not follows
+        self._context.say(reply)
+        self._after_step()
         return reply
 
     async def _catch(self, step: Step) -> str:
@@ -152,32 +152,32 @@ class SimulatedSteps:
         by_ms = step.get("by_ms", 0)
         if fate == "delay" and not (isinstance(by_ms, int | float) and 0 < by_ms <= 1000 * MAX_STEP_S):
             raise Refused(f"the delay must be greater than 0 and at most {1000 * MAX_STEP_S:,.0f} ms")
-        caught = next((caught for caught in world.network.on_their_way() if _says(caught[0], expected_fields)), None)
+        caught = next((caught for caught in world.network.on_their_way() if _matches(caught[0], expected_fields)), None)
         if caught is None:
             raise Refused("this message is no longer in flight")
         message, entry = caught
         src, dst = map(world.name_of, (message.src, message.dst))
-        await self._desk.take({"hold": {"kind": kind_of(message), "from": src, "to": dst, "limit": 1}})
-        name = list(self._desk.holds)[-1]
+        await self._steps.take({"hold": {"kind": kind_of(message), "from": src, "to": dst, "limit": 1}})
+        name = list(self._steps.holds)[-1]
         world.network.holds[-1].fetch(entry)
         self._caught[name] = expected_fields
         template, steps = FATES[fate]
         for verb in steps:
-            await self._desk.take({verb: name})
+            await self._steps.take({verb: name})
         if fate == "delay":
             world.after(by_ms / 1000, partial(self._deliver, name))
         return f"the {kind_of(message)} from {src} to {dst} {template.format(name)}"
 
     def _deliver(self, name: str) -> None:
         """Deliver a delayed message, unless it was released manually. If a step is in progress, try again shortly."""
-        if self._taken is not None:
-            self._target.world.after(AGAIN_S, partial(self._deliver, name))
+        if self._in_progress is not None:
+            self._target.world.after(RETRY_DELAY_S, partial(self._deliver, name))
         elif name in self.holds:
             with suppress(Refused, InvariantBroken):
-                self._stage.say(self._desk.do({"deliver": name}))
+                self._context.say(self._steps.do({"deliver": name}))
 
 
-def _says(message: Message, expected_fields: dict[str, Any]) -> bool:
+def _matches(message: Message, expected_fields: dict[str, Any]) -> bool:
     values = {field.name: getattr(message, field.name) for field in fields(message)}
     values["type"] = recorded_name(type(message))
     return all(name in values and values[name] == value for name, value in expected_fields.items())

@@ -42,11 +42,11 @@ class RewindableCluster:
         ended: Callable[[Report], None] = lambda _: None,
     ) -> None:
         self.pace = Pace(time.monotonic)
-        self._make = partial(VirtualCluster, scenario, seed, ports, tell, ended, self.pace, self._look)
+        self._make = partial(VirtualCluster, scenario, seed, ports, tell, ended, self.pace, self._handle_requests)
         self._tell = tell
-        self._wishes: deque[GoBackRequest] = deque()
-        self._granted: Callable[[], None] | None = None  # called when the replay reaches its target
-        self._others = 0  # number of reseeds so far
+        self._requests: deque[GoBackRequest] = deque()
+        self._on_arrival: Callable[[], None] | None = None  # called when the replay reaches its target
+        self._reseeds = 0  # number of reseeds so far
         self.present = self._make()
 
     def turn(self) -> float:
@@ -54,14 +54,14 @@ class RewindableCluster:
         try:
             return self.present.turn()
         except GoBack as rewind:
-            self._begin_again(*rewind.args)
+            self._rewind(*rewind.args)
             return 0
 
     def close(self) -> None:
         """Close the cluster and reject all pending and future requests."""
         self.present.close()
-        while self._wishes:
-            self._wishes.popleft().told.set_exception(Refused(GONE))
+        while self._requests:
+            self._requests.popleft().reply_future.set_exception(Refused(GONE))
 
     def follow(self) -> Generator[list[str], None, None]:
         """Stream the trace like `SimulationBuffer.follow`. Each rewind starts a new trace."""
@@ -71,69 +71,69 @@ class RewindableCluster:
                 yield []
             else:
                 shown = present
-                yield from shown.reel.follow()
+                yield from shown.trace_buffer.follow()
 
     def recorded(self) -> Iterator[list[str]]:
-        return self.present.reel.recorded()
+        return self.present.trace_buffer.recorded()
 
     @property
     def script(self) -> str:
-        return self.present.desk.script
+        return self.present.step_runner.script
 
     @property
     def holds(self) -> Mapping[str, dict[str, Any]]:
-        return self.present.desk.holds
+        return self.present.step_runner.holds
 
     def do(self, step: dict[str, Any], *, follows: bool = False) -> Future[str]:
-        return self.present.desk.do(step, follows=follows)
+        return self.present.step_runner.do(step, follows=follows)
 
     def go_back(self, time: float, nth: int, *, otherwise: bool = False) -> Future[str]:
-        return self._wish(GoBackRequest(partial(_after, time, nth), otherwise))
+        return self._enqueue(GoBackRequest(partial(_after, time, nth), otherwise))
 
     def undo(self) -> Future[str]:
-        return self._wish(GoBackRequest(_before_last_deed))
+        return self._enqueue(GoBackRequest(_before_last_action))
 
-    def _wish(self, request: GoBackRequest) -> Future[str]:
-        self._wishes.append(request)
-        return request.told
+    def _enqueue(self, request: GoBackRequest) -> Future[str]:
+        self._requests.append(request)
+        return request.reply_future
 
-    def _look(self) -> None:
+    def _handle_requests(self) -> None:
         """Reply to a rewind request that has completed, and handle new requests. Called between events."""
-        if self._granted is not None:
-            self._granted()
-            self._granted = None
-        while self._wishes:
-            request = self._wishes.popleft()
+        if self._on_arrival is not None:
+            self._on_arrival()
+            self._on_arrival = None
+        while self._requests:
+            request = self._requests.popleft()
             try:
                 past = request.find(self.present)
             except Refused as error:
-                request.told.set_exception(error)
+                request.reply_future.set_exception(error)
             else:
                 raise GoBack(request, past)
 
-    def _begin_again(self, request: GoBackRequest, past: Past) -> None:
+    def _rewind(self, request: GoBackRequest, past: Past) -> None:
         old = self.present
         count = past.last.events if past.last else past.events
         self._tell(Line(old.target.now(), f"rewinding: replaying {count:,} {'event' if count == 1 else 'events'}"))
         old.close()
-        self._granted = partial(
-            self._arrive, request, old.target.now(), sum(entry.deed for entry in old.input_log.entries)
+        self._on_arrival = partial(
+            self._finish_rewind, request, old.target.now(), sum(entry.starts_action for entry in old.input_log.entries)
         )
         self.present = self._make(past=past)
 
-    def _arrive(self, request: GoBackRequest, end_s: float, action_count: int) -> None:
+    def _finish_rewind(self, request: GoBackRequest, end_s: float, action_count: int) -> None:
         present = self.present
         self.pace.set(0)
         if request.otherwise:
-            self._others += 1
-            present.redraw(f"{present.target.world.seed}/{self._others}")
+            self._reseeds += 1
+            present.redraw(f"{present.target.world.seed}/{self._reseeds}")
         now = present.target.now()
-        undone = action_count - sum(entry.deed for entry in present.input_log.entries)
+        undone = action_count - sum(entry.starts_action for entry in present.input_log.entries)
         noun = "actions" if undone > 1 else "action"
         actions_note = f" and {undone} {noun}" if undone else ""
         reply = f"rewound to {now:.3f} s and paused, undoing {end_s - now:.3f} s{actions_note}"
         self._tell(Line(now, reply))
-        request.told.set_result(reply)
+        request.reply_future.set_result(reply)
 
 
 @dataclass(slots=True)
@@ -142,7 +142,7 @@ class GoBackRequest:
 
     find: Callable[[VirtualCluster], Past]
     otherwise: bool = False
-    told: Future[str] = field(default_factory=Future)
+    reply_future: Future[str] = field(default_factory=Future)
 
 
 class GoBack(BaseException):
@@ -154,21 +154,21 @@ class GoBack(BaseException):
 
 
 def _after(time: float, nth: int, cluster: VirtualCluster) -> Past:
-    events = cluster.reel.number(time, nth)
+    events = cluster.trace_buffer.number(time, nth)
     if events is None:
         raise Refused("that point in the run is no longer available")
-    _check(cluster.input_log, events)
+    _check_replayable(cluster.input_log, events)
     return Past(cluster.input_log.entries, events)
 
 
-def _before_last_deed(cluster: VirtualCluster) -> Past:
-    _check(cluster.input_log, cluster.reel.count)
-    last = next((entry for entry in reversed(cluster.input_log.entries) if entry.deed), None)
+def _before_last_action(cluster: VirtualCluster) -> Past:
+    _check_replayable(cluster.input_log, cluster.trace_buffer.count)
+    last = next((entry for entry in reversed(cluster.input_log.entries) if entry.starts_action), None)
     if last is None:
         raise Refused("nothing to undo")
     return Past(cluster.input_log.entries, last=last)
 
 
-def _check(input_log: InputLog, events: int) -> None:
+def _check_replayable(input_log: InputLog, events: int) -> None:
     if input_log.full is not None and events > input_log.full.events:
         raise Refused(f"this run is too long to rewind: only the first {input_log.full.time:.0f} s can be replayed")

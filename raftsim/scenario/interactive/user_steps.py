@@ -20,7 +20,7 @@ from raftsim.scenario.python_api import Cluster
 from raftsim.scenario.steps import response_matching, run_phases
 from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.scenario.steps.fault_actions import Disk, Release
-from raftsim.scenario.steps.operator_actions import Operator, ask
+from raftsim.scenario.steps.operator_actions import Operator, send_request
 from raftsim.scenario.steps.run_context import Ended, Line, RunContext
 from raftsim.scenario.steps.run_report import Report
 
@@ -60,7 +60,7 @@ COMMENT: Final = (
 FULL: Final = "The recording is full, so later actions are omitted."
 VARIABLES: Final = "/v1/var/"
 SECRET: Final = "(secret)"  # shown instead of a value
-SEEN: Final[Step] = {"run": "1s"}  # gives the last fault time to take effect
+FINAL_WAIT: Final[Step] = {"run": "1s"}  # gives the last fault time to take effect
 
 
 class InteractiveSteps:
@@ -107,7 +107,7 @@ class InteractiveSteps:
             return ""
         comment = (*COMMENT, FULL) if self._script.is_full else COMMENT
         head = self._head
-        steps = [*self._script.steps, SEEN]
+        steps = [*self._script.steps, FINAL_WAIT]
         if any("link" in step for step in steps):  # without pings, a link between two followers may carry no messages
             head = {**head, "cluster": {**head.get("cluster", {}), "pings": True}}
         return write({**head, "steps": steps}, comment)
@@ -192,13 +192,13 @@ class InteractiveSteps:
         """Run an `operator` step. Returns the same as `_take`."""
         if self._acl and ("?" in action.target or not action.target.startswith(VARIABLES)):
             raise Refused("this request needs a token: with ACLs enabled, the web UI can only read and write variables")
-        name, reply = await ask(self._context, action)
+        name, reply = await send_request(self._context, action)
         if not reply.status:
             raise Refused(f"no response from {name}")
         if self._acl:
             document = _without_values(document, action)
         recorded = document if reply.status < 300 else {**document, "status": reply.status}
-        return _answer(name, action, reply, secret=self._acl), [recorded]
+        return _format_response(name, action, reply, secret=self._acl), [recorded]
 
     def _fault_counts(self) -> tuple[int, int]:
         """Return the number of reported faults and the number of active faults."""
@@ -219,7 +219,7 @@ def _without_values(document: Step, action: Operator) -> Step:
     return {**document, "operator": {**document["operator"], "send": {"Items": items}}}
 
 
-def _answer(name: str, action: Operator, reply: Reply, *, secret: bool) -> str:
+def _format_response(name: str, action: Operator, reply: Reply, *, secret: bool) -> str:
     """Format the response to an `operator` step.
 
     A variable is shown as its items, as in `n1 responded: user=alice`, with a confirmation if it was written. Any other
@@ -233,4 +233,4 @@ def _answer(name: str, action: Operator, reply: Reply, *, secret: bool) -> str:
         confirmation = "" if action.method == "GET" else " was written and committed by a majority"
         return f"{name} responded: {', '.join(f'{key}={value}' for key, value in items.items())}{confirmation}"
     except (ValueError, TypeError, KeyError, AttributeError):
-        return f"{name} responded: {response_matching.shown_reply(reply)}"
+        return f"{name} responded: {response_matching.format_reply(reply)}"

@@ -40,7 +40,7 @@ class Life:
         self._taps = LogFollowers(lambda: None)
         self._now = now
         logger = logging.Logger(RAFT)  # noqa: LOG001 - a separate logger, because all servers share one process
-        logger.addFilter(self._date)
+        logger.addFilter(self._set_timestamp)
         logger.addHandler(self._taps)
         log = EventLog(logger)
         self.logged = {*log.acts, *self.metrics.acts}
@@ -50,7 +50,7 @@ class Life:
         """See `ServerInfo`."""
         return self._taps.open(LEVELS[level], LAYOUTS[as_json, location])
 
-    def _date(self, record: logging.LogRecord) -> bool:
+    def _set_timestamp(self, record: logging.LogRecord) -> bool:
         record.created = self._now()
         return True
 
@@ -69,7 +69,7 @@ class VirtualAgent(SimAgent):
         self._lives = lives
         self._life = lives[name]
         self._inputs = inputs
-        self._asked: dict[Callable[[Outcome], None], Any] = {}  # handles to pass to `hang_up`
+        self._pending: dict[Callable[[Outcome], None], Any] = {}  # handles to pass to `hang_up`
         self.events = self._life.events
         self.acl = SimAcl(0) if acl else None
         self.config = _configuration(name, port, self.raft_protocol, acl)
@@ -85,7 +85,7 @@ class VirtualAgent(SimAgent):
         return self._life.tape
 
     def metrics(self) -> dict[str, Any]:
-        return self._life.metrics.view(self.node.status(measured=False), len(self._asked))
+        return self._life.metrics.view(self.node.status(measured=False), len(self._pending))
 
     def wall_ns(self) -> int:
         return EPOCH_NS + super().wall_ns()
@@ -119,16 +119,16 @@ class VirtualAgent(SimAgent):
 
     def client_request(self, request: Request, done: Callable[[Outcome], None]) -> None:
         def on_outcome(outcome: Outcome) -> None:
-            self._asked.pop(done, None)
+            self._pending.pop(done, None)
             if not self.ended:  # if the server has exited, the connection is dropped instead
                 done(outcome)
 
-        self._asked[done] = self._inputs.submit(self.name, request, on_outcome)
+        self._pending[done] = self._inputs.submit(self.name, request, on_outcome)
 
     def clients_gone(self, callbacks: Collection[Callable[[Outcome], None]]) -> None:
         for done in callbacks:
-            if done in self._asked:
-                self._inputs.hang_up(self._asked[done])
+            if done in self._pending:
+                self._inputs.hang_up(self._pending[done])
 
 
 @cache

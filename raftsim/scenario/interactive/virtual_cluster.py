@@ -38,7 +38,7 @@ class VirtualCluster:
     """A cluster that runs `scenario` and then keeps running. Each call to `turn` advances it.
 
     `ended` receives the scenario's report, and `tell` receives the output lines. `ports` lets clients reach the
-    servers. Between events, `desk` runs the user's steps and `between` is called. `reel` holds the events, and
+    servers. Between events, `step_runner` runs the user's steps and `between` is called. `trace_buffer` holds the events, and
     `input_log` holds the external inputs. If `past` is given, the cluster starts by replaying another cluster's history
     as fast as possible.
 
@@ -61,28 +61,31 @@ class VirtualCluster:
         self._tell = tell
         self._ended = ended
         self._between = between
-        self.reel = SimulationBuffer(
-            header_of(scenario, seed), self._so_far, lambda: self.target.judged, _shown(secret=scenario.cluster.acl)
+        self.trace_buffer = SimulationBuffer(
+            header_of(scenario, seed),
+            self._state_as_events,
+            lambda: self.target.judged,
+            _subject_formatter(secret=scenario.cluster.acl),
         )
-        self._standing = ActiveFaults()
-        observers: list[Observer] = [self.reel, self._observe]
+        self._active_faults = ActiveFaults()
+        observers: list[Observer] = [self.trace_buffer, self._observe]
         begin_life = None
         if ports is not None:
             observers.append(ports.observe)
             begin_life = ports.begin_life
         self.target = PacedTarget(scenario, seed, observers, begin_life, self.pace, self._serve_clients)
-        self.input_log = InputLog(self.target, lambda: self.reel.count)
-        self.stage = RunContext(self.target, Report(scenario.name, scenario.file, seed), self._say)
-        self.desk = SimulatedSteps(self.stage, self.target, scenario, self.input_log, self._follow_servers)
+        self.input_log = InputLog(self.target, lambda: self.trace_buffer.count)
+        self.context = RunContext(self.target, Report(scenario.name, scenario.file, seed), self._say)
+        self.step_runner = SimulatedSteps(self.context, self.target, scenario, self.input_log, self._follow_servers)
         self.replay = Replay(self, past) if past else None
         self.target.course = self.replay or self.pace
-        self._course = self._play(scenario)
+        self._main_coroutine = self._play(scenario)
         self._follow_servers()
 
     def turn(self) -> float:
         """Advance the simulation by one slice. Returns how many seconds the caller may sleep before the next turn."""
-        if not self.desk.go_on():  # the scenario waits while a user's step is in progress
-            self._course.send(None)
+        if not self.step_runner.advance():  # the scenario waits while a user's step is in progress
+            self._main_coroutine.send(None)
         self._take_inputs()
         return 0 if self.replay else REST_S
 
@@ -90,29 +93,29 @@ class VirtualCluster:
         """Reject all further steps, and end the trace."""
         if self._ports is not None:
             self._ports.close()
-        self.desk.close()
-        self.reel.close()
+        self.step_runner.close()
+        self.trace_buffer.close()
 
     def repeat_step(self, step: Step, *, follows: bool) -> None:
         """Rerun a step from the history that this cluster is replaying."""
-        self.desk.begin(step, Future(), follows=follows)
+        self.step_runner.begin(step, Future(), follows=follows)
 
     def redraw(self, seed: str) -> None:
         """Reseed the random generators of both the servers and the steps."""
         self.input_log.note(lambda cluster: cluster.redraw(seed))
         self.target.redraw(seed)
-        self.stage.redraw(seed)
+        self.context.redraw(seed)
 
     async def _play(self, scenario: Scenario) -> None:
         """Run the scenario, then keep the cluster running indefinitely."""
-        report = await runner.play(scenario, self.stage)
+        report = await runner.play(scenario, self.context)
         report.virtual_s = self.target.now()
         if self.replay is None:
             self._ended(report)
         self.target.world.start_pings()  # only after the scenario, so that its events match `raftsim run`
-        self.stage.always = ()
+        self.context.always = ()
         try:
-            await self.stage.spend(lambda _: False, inf)
+            await self.context.spend(lambda _: False, inf)
         except InvariantBroken:  # already reported, and the web UI keeps showing the cluster
             await self.target.wait_async(lambda: False, inf)
 
@@ -123,11 +126,11 @@ class VirtualCluster:
             self._take_inputs()
             if self._ports is not None:
                 self._ports.serve(0 if self.replay else REST_S)
-            step_in_progress = self.desk.go_on()
+            step_in_progress = self.step_runner.advance()
 
     def _take_inputs(self) -> None:
         """Handle external input. Called between events."""
-        self.reel.turn()
+        self.trace_buffer.turn()
         self.input_log.turn()
         if (replay := self.replay) is not None:
             replay.take()
@@ -136,16 +139,16 @@ class VirtualCluster:
             self.replay = None
             self.target.course = self.pace
         if violations := self.target.world.violations:
-            self._stand_still(violations[0])
+            self._pause_on_violation(violations[0])
         self._follow_servers()
         self._between()
-        self.desk.take()
+        self.step_runner.take()
 
-    def _stand_still(self, violation: Violation) -> None:
+    def _pause_on_violation(self, violation: Violation) -> None:
         """Pause time after a violation, because later events are meaningless."""
         self.pace.set(0)
-        if not self.reel.ended:
-            self.reel.end(VIOLATED, f"invariant {violation}")
+        if not self.trace_buffer.ended:
+            self.trace_buffer.end(VIOLATED, f"invariant {violation}")
             self._say(Line(self.target.now(), f"simulation paused: invariant {violation}"))
 
     def _follow_servers(self) -> None:
@@ -157,11 +160,11 @@ class VirtualCluster:
             self._tell(line)
 
     def _observe(self, event: Event) -> None:
-        self.pace.happened()
+        self.pace.on_event()
         if event.kind == FAULT:
-            self._standing.note(event.time, event.subject)
+            self._active_faults.note(event.time, event.subject)
 
-    def _so_far(self) -> Iterator[Event]:
+    def _state_as_events(self) -> Iterator[Event]:
         """Yield events that reconstruct the current state."""
         world = self.target.world
         for name, host in world.hosts.items():
@@ -169,7 +172,7 @@ class VirtualCluster:
                 yield from (Event(world.now, name, kind, subject) for kind, subject in host.node.view.state_as_events())
             if host.paused:
                 yield Event(world.now, name, PAUSE, None)
-        yield from (Event(world.now, "", FAULT, fault) for fault in self._standing.told(world.now))
+        yield from (Event(world.now, "", FAULT, fault) for fault in self._active_faults.told(world.now))
 
 
 class ClientPorts(Protocol):
@@ -190,7 +193,7 @@ class ClientPorts(Protocol):
         """Close all connections."""
 
 
-def _shown(*, secret: bool) -> Callable[[object], Any]:
+def _subject_formatter(*, secret: bool) -> Callable[[object], Any]:
     """Return a function that converts an event's subject for the web UI. Set `secret` if the cluster has ACLs."""
     if not secret:
         return plain

@@ -19,7 +19,7 @@ from raftsim.server.faults.clock_model import TRUE, ClockModel
 from raftsim.server.faults.fault_json import plain_model
 from raftsim.server.faults.link_model import Link, NetworkModel
 
-ENDING_S: Final = 10.0  # how long a process may take to exit after it stops serving
+EXIT_TIMEOUT_S: Final = 10.0  # how long a process may take to exit after it stops serving
 # Keys are (link, src ID, dst ID, effect), (disk, name, fault), (slow, name), and (messages,).
 Counts = Counter[tuple[str, ...]]
 
@@ -58,28 +58,28 @@ class LiveFaultState:
         self._settings = settings  # applied to every server at startup
         self.desired: dict[str, DesiredFaults] = {}
         self._cluster = cluster
-        self._late: dict[str, set[str]] = {}  # fault sections that haven't been sent to paused servers yet
+        self._pending: dict[str, set[str]] = {}  # fault sections that haven't been sent to paused servers yet
         self._reports: dict[str, dict[str, Any]] = {}  # the latest report from each running server
-        self._past: Counts = Counter()  # effects counted by processes that have exited
-        self._ended: set[str] = set()  # servers that a step killed or stopped
-        self._fallen: Counter[str] = Counter()  # each server's unexpected exits, as of its last restart
+        self._past_counts: Counts = Counter()  # effects counted by processes that have exited
+        self._stopped_by_step: set[str] = set()  # servers that a step killed or stopped
+        self._exit_counts: Counter[str] = Counter()  # each server's unexpected exits, as of its last restart
 
-    def tell(self, names: Iterable[str], *sections: str) -> None:
+    def push(self, names: Iterable[str], *sections: str) -> None:
         """Send the given sections of the desired faults to the given servers."""
         for name in names:
             self.write(name)
             state = self._cluster.nodes[name].state()
             if state == RUNNING:
                 desired = self.desired[name].plain()
-                self.ask(name, {section: desired[section] for section in sections})
+                self.send(name, {section: desired[section] for section in sections})
             elif state != DEAD:
-                self._late.setdefault(name, set()).update(sections)
+                self._pending.setdefault(name, set()).update(sections)
 
     def apply_pending(self, name: str) -> None:
         """Send a resumed server the changes that it missed while paused."""
-        self.tell([name], *self._late.pop(name, ()))
+        self.push([name], *self._pending.pop(name, ()))
 
-    def ask(self, name: str, desired: Mapping[str, Any]) -> None:
+    def send(self, name: str, desired: Mapping[str, Any]) -> None:
         """Send a one-off request to a running server, and store the effect report that it returns.
 
         The request isn't repeated after a restart. A server that is exiting, such as after a disk failure, doesn't have
@@ -89,7 +89,7 @@ class LiveFaultState:
         try:
             self._reports[name] = node.change_faults(desired, self._cluster.credentials)
         except ClusterError:
-            if not node.wait(ENDING_S):
+            if not node.wait(EXIT_TIMEOUT_S):
                 raise
 
     def write(self, name: str) -> None:
@@ -100,45 +100,45 @@ class LiveFaultState:
 
     # Process starts and exits
 
-    def ends(self, name: str) -> None:
+    def before_stop(self, name: str) -> None:
         """Collect a server's effect counts. Call this before a step kills or stops the server."""
-        self._look(name)
-        self._ended.add(name)
+        self._refresh_server(name)
+        self._stopped_by_step.add(name)
 
-    def starts(self, name: str) -> None:
+    def before_restart(self, name: str) -> None:
         """Carry over the counts from a server's previous process. Call this before restarting a server that is down."""
-        if name not in self._ended:
-            self._fallen[name] += 1
-        self._ended.discard(name)
-        self._late.pop(name, None)
-        self._past += _counts(name, self._reports.pop(name, {}))
+        if name not in self._stopped_by_step:
+            self._exit_counts[name] += 1
+        self._stopped_by_step.discard(name)
+        self._pending.pop(name, None)
+        self._past_counts += _counts(name, self._reports.pop(name, {}))
 
-    def fallen(self, name: str) -> int:
+    def unexpected_exits(self, name: str) -> int:
         """Return how many times this server has exited on its own."""
-        if name not in self._ended and self._cluster.nodes[name].state() == DEAD:
-            return self._fallen[name] + 1
-        return self._fallen[name]
+        if name not in self._stopped_by_step and self._cluster.nodes[name].state() == DEAD:
+            return self._exit_counts[name] + 1
+        return self._exit_counts[name]
 
     # Effects
 
-    def look(self) -> None:
+    def refresh(self) -> None:
         """Fetch the effect counts from every running server."""
         for name in self.desired:
-            self._look(name)
+            self._refresh_server(name)
 
     def counts(self) -> Counts:
         """Return the counts of all effects so far."""
-        self.look()
-        return sum((_counts(name, report) for name, report in self._reports.items()), self._past.copy())
+        self.refresh()
+        return sum((_counts(name, report) for name, report in self._reports.items()), self._past_counts.copy())
 
     def held(self, hold: str) -> dict[str, dict[str, Any]]:
         """Return each server's latest report for this hold."""
         reports = {name: report["holds"].get(hold) for name, report in self._reports.items()}
         return {name: report for name, report in reports.items() if report is not None}
 
-    def _look(self, name: str) -> None:
+    def _refresh_server(self, name: str) -> None:
         if self._cluster.nodes[name].state() == RUNNING:
-            self.ask(name, {})
+            self.send(name, {})
 
 
 def _counts(name: str, report: Mapping[str, Any]) -> Counts:

@@ -23,7 +23,7 @@ from raftsim.sim.sample_requests import Samples
 
 # This is longer than the server's own timeout, so that the server decides the outcome.
 SETTINGS: Final = ClientSettings(answer_timeout_s=40.0)
-_AT_ONCE: Final = 256  # maximum concurrent requests to a product, one per thread (the rest are queued)
+_MAX_CONCURRENT: Final = 256  # maximum concurrent requests to a product, one per thread (the rest are queued)
 T = TypeVar("T")
 
 
@@ -39,9 +39,9 @@ class LiveClients:
         self._servers = servers
         self._links: dict[tuple[str, type[Command | Query]], asyncio.Task[Link]] = {}
         self._requests: set[asyncio.Task[None]] = set()
-        self._over = False
+        self._closing = False
         self._loop = asyncio.new_event_loop()
-        self._pool = ThreadPoolExecutor(_AT_ONCE)
+        self._pool = ThreadPoolExecutor(_MAX_CONCURRENT)
         self._thread = Thread(target=self._loop.run_forever, name="clients", daemon=True)
         self._thread.start()
 
@@ -67,14 +67,14 @@ class LiveClients:
 
     def close(self) -> None:
         """Cancel all requests and close the connections."""
-        asyncio.run_coroutine_threadsafe(self._end(), self._loop).result()
+        asyncio.run_coroutine_threadsafe(self._shut_down(), self._loop).result()
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
         self._pool.shutdown(cancel_futures=True)
         self._loop.close()
 
-    async def _end(self) -> None:
-        self._over = True
+    async def _shut_down(self) -> None:
+        self._closing = True
         tasks = [*self._requests, *self._links.values()]
         for task in tasks:
             task.cancel()
@@ -97,13 +97,13 @@ class LiveClients:
         self._loop.call_later(delay_s, callback)
 
     def submit(self, name: str, request: Command | Query, done: Callable[[Outcome], None]) -> None:
-        if self._over:
+        if self._closing:
             return  # the loop is shutting down, so the client no longer needs an outcome
-        task = self._loop.create_task(self._ask(name, request, done))
+        task = self._loop.create_task(self._send(name, request, done))
         self._requests.add(task)
         task.add_done_callback(self._requests.discard)
 
-    async def _ask(self, name: str, request: Command | Query, done: Callable[[Outcome], None]) -> None:
+    async def _send(self, name: str, request: Command | Query, done: Callable[[Outcome], None]) -> None:
         if isinstance(node := self._cluster.nodes[name], ProductNode):
             done(await self._loop.run_in_executor(self._pool, ask_product, node, request))
             return

@@ -45,7 +45,7 @@ class LiveFaults:
         self._changes: Mapping[tuple[str, str], Mapping[str, Any]] = {}  # link model changes from active faults
         self._disk = scenario.disks.model if scenario.disks.given else None
         for name in cluster.nodes:
-            self._expect(name)
+            self._prepare_server(name)
 
     # Links
 
@@ -55,7 +55,7 @@ class LiveFaults:
             desired.cuts = {self._link(*pair) for pair in cuts if name in pair}
             desired.models = self._models(name)
         # Update isolated servers first, because each of them receives all of its cuts in a single request.
-        self.fault_state.tell(sorted(self._desired, key=lambda name: -len(self._desired[name].cuts)), "links")
+        self.fault_state.push(sorted(self._desired, key=lambda name: -len(self._desired[name].cuts)), "links")
 
     def usual_link(self, src: str, dst: str) -> NetworkModel:
         usual = self._network.model if self._network.given else PERFECT
@@ -68,7 +68,7 @@ class LiveFaults:
             clogs = self._desired[dst].clogs
             link = self._link(src, dst)
             clogs[link] = max(until, clogs.get(link, until))
-        self.fault_state.tell({dst for _, dst in pairs}, "links")
+        self.fault_state.push({dst for _, dst in pairs}, "links")
 
     def link_effects(self, pairs: Pairs, effects: Sequence[str]) -> list[int]:
         counts = self.fault_state.counts()
@@ -97,18 +97,20 @@ class LiveFaults:
         for name in dst or self._desired:
             self._desired[name].holds[held.name] = {"match": match, **limits}
         self.holds.append(held)
-        self.fault_state.tell(dst or self._desired, "holds")
+        self.fault_state.push(dst or self._desired, "holds")
         return held
 
     # Disks and clocks
 
     def disk(self, name: str, fault: str, value: Any) -> EffectCount:
-        """Inject a disk fault. `fault` is a key of the `disk` step. Raises ValueError if the disk doesn't support it."""
-        exits_before = self.fault_state.fallen(name)
+        """Inject a disk fault. `fault` is a key of the `disk` step. Raises ValueError if it can't be injected."""
+        exits_before = self.fault_state.unexpected_exits(name)
         count_key = ("disk", name, fault)
         if fault == "rot":
             self._rot(name, value)
-            return lambda: self.fault_state.fallen(name) > exits_before  # the next start fails on the corrupt log
+            return lambda: (
+                self.fault_state.unexpected_exits(name) > exits_before
+            )  # the next start fails on the corrupt log
         count_before = self.fault_state.counts()[count_key]
         sync = self._disk or DiskModel()
         desired = self._desired[name].disk
@@ -120,7 +122,7 @@ class LiveFaults:
             case "slow" if value == 1:  # one fault has ended, but the disk keeps its other faults
                 desired.pop("slow", None)
                 desired.pop("sync", None)
-                desired |= self._usual_disk()
+                desired |= self._baseline_disk()
             case "slow":
                 desired |= {
                     "sync": plain_delay(Uniform(sync.sync_min_s * value, sync.sync_max_s * value)),
@@ -133,21 +135,21 @@ class LiveFaults:
             case "fill":
                 desired["room"] = value
             case "mend":
-                self._desired[name].disk = self._usual_disk()
+                self._desired[name].disk = self._baseline_disk()
             case _:
                 raise ValueError("only simulated disks support this fault")
-        self.fault_state.tell([name], "disk")
+        self.fault_state.push([name], "disk")
         # Most of these faults make the server exit, possibly before it can report them.
         return lambda: (
             fault == "mend"
             or self.fault_state.counts()[count_key] > count_before
-            or self.fault_state.fallen(name) > exits_before
+            or self.fault_state.unexpected_exits(name) > exits_before
         )
 
     def clock(self, name: str, rate: float, jump_s: float) -> EffectCount:
         now = time.monotonic()
         self._desired[name].dial = self._desired[name].dial.turned(now, rate, jump_s)
-        self.fault_state.tell([name], "clock")
+        self.fault_state.push([name], "clock")
         return lambda: self.cluster.nodes[name].state() != DEAD and time.monotonic() > now
 
     # Servers
@@ -165,15 +167,15 @@ class LiveFaults:
             self.fault_state.apply_pending(name)
 
     def stop(self, name: str) -> None:
-        self.fault_state.ends(name)
+        self.fault_state.before_stop(name)
         self.cluster.stop_node(name)
 
     def wipe(self, name: str) -> EffectCount:
         """Wipe a server's disk. This counts as an effect if the server had a log."""
         had_log = self.cluster.nodes[name].raft_dir.is_dir()
-        self.fault_state.ends(name)
+        self.fault_state.before_stop(name)
         self.cluster.wipe(name)
-        self._desired[name].disk = self._usual_disk()
+        self._desired[name].disk = self._baseline_disk()
         self.fault_state.write(name)
         return lambda: had_log
 
@@ -181,14 +183,14 @@ class LiveFaults:
         assert raft_protocol is None, "the scenario should have been rejected before the run"
         if zone is not None:
             self.zone_of[name] = zone
-        self.cluster.add(name, prepare=lambda: self._expect(name))
-        self.fault_state.tell(self._desired, "links")
+        self.cluster.add(name, prepare=lambda: self._prepare_server(name))
+        self.fault_state.push(self._desired, "links")
 
     def speak(self, name: str, peer_protocol: int) -> None:
         self.cluster.nodes[name].speak(peer_protocol)
 
     def readdress(self, name: str, address: str, *, told: bool) -> None:
-        self.fault_state.starts(name)
+        self.fault_state.before_restart(name)
         self.cluster.readdress(name, endpoint(address)[1] if address else 0)
         if not told:
             return
@@ -200,7 +202,7 @@ class LiveFaults:
     def slow_apply(self, name: str, apply_s: float) -> EffectCount:
         before = self.fault_state.counts()["slow", name]
         self._desired[name].apply_s = apply_s
-        self.fault_state.tell([name], "apply_s")
+        self.fault_state.push([name], "apply_s")
         return lambda: self.fault_state.counts()["slow", name] > before
 
     def write_peers_json(self, name: str, members: Mapping[str, bool]) -> EffectCount:
@@ -223,9 +225,9 @@ class LiveFaults:
             path.write_text(json.dumps(entries))
         return lambda: not path.exists()
 
-    def _expect(self, name: str) -> None:
+    def _prepare_server(self, name: str) -> None:
         """Write the initial fault file for a server that is about to start, and update the other servers' files."""
-        self._desired[name] = DesiredFaults(disk=self._usual_disk())
+        self._desired[name] = DesiredFaults(disk=self._baseline_disk())
         for other, desired in self._desired.items():
             desired.models = self._models(other)
             self.fault_state.write(other)
@@ -236,7 +238,7 @@ class LiveFaults:
         models = {peer: replace(self.usual_link(name, peer), **self._changes.get((name, peer), {})) for peer in peers}
         return {self._id(peer): model for peer, model in models.items() if model != PERFECT}
 
-    def _usual_disk(self) -> dict[str, Any]:
+    def _baseline_disk(self) -> dict[str, Any]:
         disk = self._disk
         return {} if disk is None else {"sync": plain_delay(Uniform(disk.sync_min_s, disk.sync_max_s))}
 

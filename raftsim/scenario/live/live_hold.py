@@ -36,13 +36,13 @@ class LiveHold:
         return self._release("duplicate", count, newest=newest)
 
     def _release(self, verb: str, count: int | None, *, newest: bool) -> int:
-        self._fault_state.look()
+        self._fault_state.refresh()
         chosen = self.held
         if count is not None:
             chosen = chosen[-count:] if newest else chosen[:count]
         for server, messages in groupby(chosen, key=lambda message: message[1]):
             numbers = [number for _, _, number in messages]
-            self._fault_state.ask(server, {"release": {"hold": self.name, "verb": verb, "numbers": numbers}})
+            self._fault_state.send(server, {"release": {"hold": self.name, "verb": verb, "numbers": numbers}})
         if count is None and verb != "duplicate":
             self._end()
         return len(chosen)
@@ -53,4 +53,4 @@ class LiveHold:
         self.over = True
         for desired in self._fault_state.desired.values():
             desired.holds.pop(self.name, None)
-        self._fault_state.tell(self._fault_state.desired, "holds")
+        self._fault_state.push(self._fault_state.desired, "holds")

@@ -132,12 +132,12 @@ class LiveTarget:
         return "" if self.is_up(name) else self._cluster.nodes[name].failure()
 
     def crash(self, name: str) -> None:
-        self.faults.fault_state.ends(name)
+        self.faults.fault_state.before_stop(name)
         self._cluster.kill(name)
         self._polled = 0.0
 
     def restart(self, name: str) -> None:
-        self.faults.fault_state.starts(name)
+        self.faults.fault_state.before_restart(name)
         try:
             self._cluster.restart(name)
         except ClusterError:
@@ -190,7 +190,7 @@ class LiveTarget:
             if _ready_leaders(self._statuses) <= before:
                 break
         if any(not hold.over for hold in self.faults.holds):
-            self.faults.fault_state.look()
+            self.faults.fault_state.refresh()
         self._polled = time.monotonic()
 
     def _status(self, name: str) -> ServerStatus | None:

@@ -21,7 +21,7 @@ from raftsim.scenario.steps.operator_actions import Change, Join, Operator
 from raftsim.scenario.steps.run_phases import Repeat
 
 # Steps that need access to a server's internals or its messages.
-_INSIDE: Final = ("hold", "deliver", "drop", "duplicate", "disk", "clock", "slow", "save", "restore")
+_NEEDS_INTERNALS: Final = ("hold", "deliver", "drop", "duplicate", "disk", "clock", "slow", "save", "restore")
 _NOT_ON_TCP: Final = ("loss", "duplicate")
 _OWN_TERM: Final = "term without role: leader"
 _FOLLOWER: Final = "role: follower without pre-vote"
@@ -120,8 +120,8 @@ def impossible(scenario: Scenario) -> list[str]:
     menu = scenario.background.menu if scenario.background else ()
     keys += [f"background: {chance.kind}" for chance in menu if chance.kind in ("slow_disk", *_NOT_ON_TCP)]
     keys += [
-        *_of_steps(scenario.steps, adapter.paths),
-        *_of_conditions(scenario.always + scenario.expect, adapter.paths),
+        *_step_features(scenario.steps, adapter.paths),
+        *_condition_features(scenario.always + scenario.expect, adapter.paths),
     ]
     lacks = set(adapter.lacks)
     if not product_of(scenario.on).commands["transfer"]:
@@ -137,21 +137,21 @@ def refusal(scenario: Scenario) -> str:
     return f"{product_of(scenario.on).name} doesn't support {', '.join(keys)}" if keys else ""
 
 
-def _of_steps(steps: Iterable[Step], paths: tuple[str, ...]) -> Iterator[str]:
+def _step_features(steps: Iterable[Step], paths: tuple[str, ...]) -> Iterator[str]:
     for step in steps:
-        if step.verb in (*_INSIDE, "transfer", "readdress", "peers_json"):
+        if step.verb in (*_NEEDS_INTERNALS, "transfer", "readdress", "peers_json"):
             yield step.verb
-        yield from _of_action(step.action, paths)
+        yield from _action_features(step.action, paths)
 
 
-def _of_action(action: Action, paths: tuple[str, ...]) -> Iterator[str]:
+def _action_features(action: Action, paths: tuple[str, ...]) -> Iterator[str]:
     match action:
         case Repeat():
-            yield from _of_steps(action.steps, paths)
+            yield from _step_features(action.steps, paths)
         case Until():
-            yield from _of_conditions([action.condition], paths)
+            yield from _condition_features([action.condition], paths)
         case Run(throughout=conditions) | Check(conditions=conditions):
-            yield from _of_conditions(conditions, paths)
+            yield from _condition_features(conditions, paths)
         case Link():
             yield from (f"link: {key}" for key in _NOT_ON_TCP if action.changes.get(key))
         case Restart() if action.peer_protocol is not None or not action.starts:
@@ -164,13 +164,13 @@ def _of_action(action: Action, paths: tuple[str, ...]) -> Iterator[str]:
             yield f"operator: {action.target.partition('?')[0]}"
 
 
-def _of_conditions(conditions: Iterable[Condition], paths: tuple[str, ...]) -> Iterator[str]:
+def _condition_features(conditions: Iterable[Condition], paths: tuple[str, ...]) -> Iterator[str]:
     for condition in conditions:
         requires_leader = any(isinstance(part, Role) and part.roles == (LEADER,) for part in condition.clauses)
         for part in (*condition.clauses, *condition.unchanged, *condition.final_checks):
             match part:
                 case Answered():
-                    yield from _of_action(part.request, paths)
+                    yield from _action_features(part.request, paths)
                 case ExactlyOnce():  # this checker compares write indexes, which no product reports
                     yield "exactly_once"
                 case Role() if FOLLOWER in part.roles:

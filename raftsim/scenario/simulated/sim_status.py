@@ -28,10 +28,10 @@ _KEYS: Final[Mapping[str, Callable[[Node], Any]]] = {
 
 def lazy_status(node: Node) -> ServerStatus:
     """Return a read-only status that computes each key on demand."""
-    return cast("ServerStatus", PresentStatus(node))
+    return cast("ServerStatus", LazyStatus(node))
 
 
-class PresentStatus(Mapping[str, Any]):
+class LazyStatus(Mapping[str, Any]):
     """A status that computes each key when it's read, so it's never stale. `items` returns the full current status."""
 
     def __init__(self, node: Node) -> None:

@@ -10,88 +10,94 @@ from raftsim.scenario.model.partition_shapes import SHAPES, around
 from raftsim.scenario.model.scenario_model import Background, Chance, ClockDrift
 from raftsim.scenario.steps.run_context import RunContext
 
-USUAL_SYNC_S: Final = 0.0003  # the baseline sync time, which a `slow` disk fault multiplies
+BASELINE_SYNC_S: Final = 0.0003  # the baseline sync time, which a `slow` disk fault multiplies
 
 
 class BackgroundFaults:
     def __init__(self, context: RunContext, background: Background) -> None:
-        self._felt = 0  # number of finished faults that took effect
+        self._effective_count = 0  # number of finished faults that took effect
         self._context = context
         self._background = background
         self._rng = context.random_for("background")
-        self._hit: dict[str, float] = {}  # server -> the time until which it's exempt from new faults
-        self._present: list[Fault] = []  # A fault stays here until its scheduled end, even if a step clears it earlier.
+        self._exempt_until: dict[str, float] = {}  # server -> the time until which it's exempt from new faults
+        self._active: list[Fault] = []  # A fault stays here until its scheduled end, even if a step clears it earlier.
         menu = background.menu
         if not background.all_of_them:
             menu = tuple(self._rng.sample(menu, self._rng.randint(1, len(menu))))
         self._menu = menu
         context.say(f"background: {', '.join(chance.kind for chance in menu)}")
-        self._later()
+        self._schedule_next()
 
-    def seen(self) -> int:
+    def count_effective(self) -> int:
         """Return the number of faults that took effect, including the active ones."""
-        return self._felt + sum(bool(fault.felt()) for fault in self._present if fault.report is not None)
+        return self._effective_count + sum(bool(fault.felt()) for fault in self._active if fault.report is not None)
 
     @property
-    def _out(self) -> set[str]:
+    def _out_of_service(self) -> set[str]:
         """The servers that are crashed, paused, or isolated by a background fault."""
-        return {fault.server for fault in self._present if fault.server and fault.kind != "disk"}
+        return {fault.server for fault in self._active if fault.server and fault.kind != "disk"}
 
     @property
-    def _troubled(self) -> bool:
+    def _has_network_fault(self) -> bool:
         """Whether a background network fault is active. Only one can be active at a time."""
-        return any(fault.kind == "links" for fault in self._present)
+        return any(fault.kind == "links" for fault in self._active)
 
-    def _count(self, _text: str, effect_count: int, _no_effect_reason: str) -> None:
+    def _record_effect(self, _text: str, effect_count: int, _no_effect_reason: str) -> None:
         if effect_count:
-            self._felt += 1
+            self._effective_count += 1
 
-    def _later(self) -> None:
+    def _schedule_next(self) -> None:
         context = self._context
-        context.timed_actions.at(context.target.now() + self._background.every.draw(self._rng), self._strike)
+        context.timed_actions.at(
+            context.target.now() + self._background.every.draw(self._rng), self._inject_random_fault
+        )
 
-    def _strike(self) -> None:
+    def _inject_random_fault(self) -> None:
         """Inject one fault if the constraints allow it, and schedule its end."""
-        self._later()
+        self._schedule_next()
         chance = self._rng.choice(self._menu)
         duration_s = max(self._background.min_down_s, chance.lasts.draw(self._rng))
-        fault = self._cause(chance)
+        fault = self._inject(chance)
         if fault is None:
             return
-        fault.report = self._count
-        self._present.append(fault)
+        fault.report = self._record_effect
+        self._active.append(fault)
         context = self._context
 
         def end_fault() -> None:
-            self._present.remove(fault)
+            self._active.remove(fault)
             context.fault_table.end([fault])
             if fault.kind != "disk":
-                self._hit[fault.server] = context.target.now() + self._background.min_up_s
+                self._exempt_until[fault.server] = context.target.now() + self._background.min_up_s
 
         context.say(f"background {chance.kind} {fault.text or fault.server} for {duration_s:.3f} s")
         context.timed_actions.at(context.target.now() + duration_s, end_fault)
 
-    def _victim(self, chance: Chance) -> str | None:
+    def _pick_server(self, chance: Chance) -> str | None:
         """Return a server that is eligible for a fault, or None."""
         context = self._context
         now = self._context.target.now()
-        victims = [name for name in chance.server.find(context.view()) if self._hit.get(name, 0.0) <= now]
+        victims = [name for name in chance.server.find(context.view()) if self._exempt_until.get(name, 0.0) <= now]
         name = victims[0] if victims else None
-        if name is None or name in self._out | context.server_groups.paused or not context.target.is_up(name):
+        if (
+            name is None
+            or name in self._out_of_service | context.server_groups.paused
+            or not context.target.is_up(name)
+        ):
             return None
-        if self._background.keep_quorum and (self._troubled or not self._may_miss(name)):
+        if self._background.keep_quorum and (self._has_network_fault or not self._keeps_quorum_without(name)):
             return None
         return name
 
-    def _may_miss(self, name: str) -> bool:
+    def _keeps_quorum_without(self, name: str) -> bool:
         """Return whether a majority of the members would stay in service without this server."""
         view = self._context.view()
         leader = view.leader()
         members = set(view.members(leader)) if leader is not None else set()
-        remaining = members & set(self._context.server_groups.in_service()) - self._out - {name}
+        remaining = members & set(self._context.server_groups.in_service()) - self._out_of_service - {name}
         return len(remaining) > len(members) // 2
 
-    def _cause(self, chance: Chance) -> Fault | None:
+    def _inject(self, chance: Chance) -> Fault | None:
         """Inject the fault and return it, or return None if the constraints don't allow it."""
         context = self._context
         background = self._background
@@ -99,12 +105,12 @@ class BackgroundFaults:
         faults = context.target.faults
         names = context.target.names
         name = ""
-        if kind in ("isolate", "partition", "duplicate", "loss") and self._troubled:
+        if kind in ("isolate", "partition", "duplicate", "loss") and self._has_network_fault:
             return None
         if kind == "wipe" and background.keep_copies and not context.view().is_whole():
             return None
         if kind in ("crash", "wipe", "pause", "isolate"):
-            name = self._victim(chance) or ""
+            name = self._pick_server(chance) or ""
             if not name:
                 return None
         match kind:
@@ -121,7 +127,7 @@ class BackgroundFaults:
             case "isolate":
                 fault = Fault("links", name, links=around(name, names))
             case "partition":
-                if len(names) < 2 or (background.keep_quorum and self._out):
+                if len(names) < 2 or (background.keep_quorum and self._out_of_service):
                     return None
                 shape = self._rng.choice(chance.value)
                 shuffled = self._rng.sample(names, len(names))
@@ -131,7 +137,7 @@ class BackgroundFaults:
                 if not servers:
                     return None
                 sync_s = chance.value.draw(self._rng)
-                slowness = max(2, round(sync_s / USUAL_SYNC_S))
+                slowness = max(2, round(sync_s / BASELINE_SYNC_S))
                 effect_count = faults.disk(servers[0], "slow", slowness)
                 fault = Fault(
                     "disk", servers[0], f"{servers[0]}, {sync_s * 1000:.0f} ms per sync", effect_count, level=slowness
@@ -143,7 +149,7 @@ class BackgroundFaults:
         return context.fault_table.begin(fault)
 
 
-def wander(context: RunContext, clock: ClockDrift) -> None:
+def drift_clock(context: RunContext, clock: ClockDrift) -> None:
     """Run a clock fast until it's off by `max_error_s`, then run it slow, and keep alternating."""
     table = context.fault_table
     name = clock.server
@@ -156,5 +162,5 @@ def wander(context: RunContext, clock: ClockDrift) -> None:
         # Each swing goes from one limit to the other, except the first, which starts in the middle.
         swing_s = clock.max_error_s * (2 if existing else 1)
         context.timed_actions.at(
-            context.target.now() + swing_s / abs(clock.drift), lambda: wander(context, reversed_drift)
+            context.target.now() + swing_s / abs(clock.drift), lambda: drift_clock(context, reversed_drift)
         )

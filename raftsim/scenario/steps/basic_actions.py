@@ -23,7 +23,7 @@ from raftsim.server.faults.message_match import Comparison
 from raftsim.server.requests import OK
 
 NO_LOSS: Final = "no messages were dropped"
-ENDED_BY_CALM: Final[tuple[Kind, ...]] = ("background", "links", "disk", "clock", "pause")
+CLEARED_BY_CALM: Final[tuple[Kind, ...]] = ("background", "links", "disk", "clock", "pause")
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,7 +124,9 @@ class Restart:
     peer_protocol: int | None  # the version to use from this start on, or None to keep the current one
 
     async def take(self, context: RunContext) -> None:
-        servers = context.find(self.server, of=lambda name: not context.target.is_up(name), wish=" that is down")
+        servers = context.find(
+            self.server, where=lambda name: not context.target.is_up(name), qualifier=" that is down"
+        )
         for name in servers:
             if self.peer_protocol is not None:
                 context.target.faults.speak(name, self.peer_protocol)
@@ -152,10 +154,10 @@ class Restart:
             )
         if context.product.adds_again:
             for name in servers:
-                await _add_again(context, name, self.within_s)
+                await _re_add(context, name, self.within_s)
 
 
-async def _add_again(context: RunContext, name: str, within_s: float) -> None:
+async def _re_add(context: RunContext, name: str, within_s: float) -> None:
     """Re-add a removed server as a non-voter after it restarts, as a leader does when gossip rediscovers it."""
     id = context.target.ids[name]
     leader = context.view().leader()
@@ -244,19 +246,21 @@ class Put:
             if self.only:
                 batch.pump()  # send the write now, because a caption may follow before any time passes
             noun = "client" if self.clients == 1 else "clients"
-            context.say(f"put {self._what} from {self.clients} {noun}, in the background", verb="put")
+            context.say(f"put {self._label} from {self.clients} {noun}, in the background", verb="put")
             return
         if not await context.wait(lambda _: batch.done, self.within_s):
             batch.give_up()
         counts = batch.counts()
         failure_reasons = f" ({', '.join(sorted(batch.failures))})" if batch.failures else ""
         if not self.acked.holds(counts[OK]):
-            raise context.violated(f"put {self._what}: {tell(counts)}{failure_reasons}, but acked must be {self.acked}")
+            raise context.violated(
+                f"put {self._label}: {tell(counts)}{failure_reasons}, but acked must be {self.acked}"
+            )
         context.report.expectations += 1
-        context.say(f"put {self._what} via {self.via.text}  {tell(counts)}{failure_reasons}", verb="put")
+        context.say(f"put {self._label} via {self.via.text}  {tell(counts)}{failure_reasons}", verb="put")
 
     @property
-    def _what(self) -> str:
+    def _label(self) -> str:
         return f"{self.only.path}={self.only.value}" if self.only else str(self.count)
 
 
@@ -324,7 +328,7 @@ class EndFaults:
         context.timed_actions.clear()
         table = context.fault_table
         target = context.target
-        for kind in ENDED_BY_CALM:
+        for kind in CLEARED_BY_CALM:
             table.end(sorted(table.of(kind), key=lambda fault: fault.server))
         down = [name for name in target.names if not target.is_up(name)]
         table.forget(table.of("down"))

@@ -16,10 +16,10 @@ from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, Ended, RunConte
 from raftsim.scenario.steps.run_report import DURABILITY, INVALID, LIVENESS, UNDECIDED
 from raftsim.server.requests import OK, Outcome
 
-IDLE_S: Final = 20.0  # how long to wait for the clients' last operations to finish
+DRAIN_TIMEOUT_S: Final = 20.0  # how long to wait for the clients' last operations to finish
 NOT_LIVE: Final = "can only be checked in virtual time when you use a custom state machine"
-AGAIN_S: Final = 0.05  # delay between retries of a request
-FRESH: Final = "scenario/fresh"
+RETRY_DELAY_S: Final = 0.05  # delay between retries of a request
+PROBE_PATH: Final = "scenario/fresh"
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,13 +32,13 @@ class Durable:
     on: Selector | None = None
 
     async def take(self, context: RunContext) -> None:
-        await _end_batches(context)
+        await _finish_batches(context)
         if context.target.samples is not None:
-            await _durable_commands(context)
+            await _check_commands_durable(context)
             return
         committed_index = context.committed_by(context.find(self.on)) if self.on is not None else None
         expected = context.expected_values()
-        history = (await _rested_histories(context))[-1]
+        history = (await _drained_histories(context))[-1]
         if not expected and not any(operation.returned is not None for operation in history):
             raise Ended(INVALID, "'acked: present' has nothing to verify, because no write was acknowledged")
         for path, values in expected.items():
@@ -51,22 +51,24 @@ class Durable:
         final = {key: await _read(context, key) for key in sorted({operation.key for operation in history})}
         for violation in lost_writes(history, final, context.target.now(), Map()):
             raise context.violated(violation.sentence, DURABILITY)
-        _resume(context)
+        _resume_clients(context)
 
 
-async def _durable_commands(context: RunContext) -> None:
+async def _check_commands_durable(context: RunContext) -> None:
     """Check durability for a custom state machine.
 
     Its values can't be read back, so this verifies that the leader applied every acknowledged command.
     """
-    await _rested_histories(context)
-    await _ask(context, WriteVariable(FRESH, ""))  # once this succeeds, the leader has applied all earlier entries
+    await _drained_histories(context)
+    await _submit_with_retries(
+        context, WriteVariable(PROBE_PATH, "")
+    )  # once this succeeds, the leader has applied all earlier entries
     lost = context.target.lost()
     if lost is None:
         raise Ended(UNDECIDED, f"'acked: present' {NOT_LIVE}", DURABILITY)
     if lost:
         raise context.violated(f"acknowledged command '{lost[0]}' was lost", DURABILITY)
-    _resume(context)
+    _resume_clients(context)
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +83,7 @@ class Linearizable:
     async def take(self, context: RunContext) -> None:
         histories = _histories(context)
         if context.target.samples is not None:
-            _compared(context, len(histories[-1]))
+            _record_comparison(context, len(histories[-1]))
             return
         run_history = context.server_groups.history
         recovered = tuple(
@@ -99,7 +101,7 @@ class Linearizable:
                 raise Ended(UNDECIDED, str(result), LINEARIZABILITY)
 
 
-def _compared(context: RunContext, operations: int) -> None:
+def _record_comparison(context: RunContext, operations: int) -> None:
     """Record the linearizability result for a custom state machine.
 
     The simulator has already compared each of its responses with the response of a reference machine that never
@@ -132,7 +134,7 @@ class FreshWrite:
     """Check that the cluster acknowledges a new write within the default timeout."""
 
     async def take(self, context: RunContext) -> None:
-        await _ask(context, WriteVariable(FRESH, f"{context.target.now():.6f}"))
+        await _submit_with_retries(context, WriteVariable(PROBE_PATH, f"{context.target.now():.6f}"))
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,7 +142,7 @@ class FreshRead:
     """Check that the cluster serves a linearizable read within the default timeout."""
 
     async def take(self, context: RunContext) -> None:
-        await _ask(context, ReadVariable(FRESH))
+        await _submit_with_retries(context, ReadVariable(PROBE_PATH))
 
 
 @dataclass(frozen=True, slots=True)
@@ -202,30 +204,30 @@ def _histories(context: RunContext) -> list[list[Operation]]:
     return list(periods(operations, context.server_groups.history.restores))
 
 
-async def _rested_histories(context: RunContext) -> list[list[Operation]]:
+async def _drained_histories(context: RunContext) -> list[list[Operation]]:
     """Stop the clients, wait for their operations to finish, and return the same as `_histories`."""
     client_results = context.server_groups.history.client_results.values()
     if not client_results:
         return [[]]
     for results in client_results:
         results.rest()
-    if not await context.wait(lambda _: all(results.idle for results in client_results), IDLE_S):
+    if not await context.wait(lambda _: all(results.idle for results in client_results), DRAIN_TIMEOUT_S):
         raise context.violated("a client operation never completed, not even with an error", LIVENESS)
     return _histories(context)
 
 
-def _resume(context: RunContext) -> None:
+def _resume_clients(context: RunContext) -> None:
     for results in context.server_groups.history.client_results.values():
         results.go_on()
 
 
-async def _end_batches(context: RunContext) -> None:
+async def _finish_batches(context: RunContext) -> None:
     if not await context.wait(lambda _: all(batch.done for batch in context.batches), DEFAULT_WITHIN_S):
         for batch in context.batches:
             batch.give_up()
 
 
-async def _ask(context: RunContext, request: WriteVariable | ReadVariable) -> Outcome:
+async def _submit_with_retries(context: RunContext, request: WriteVariable | ReadVariable) -> Outcome:
     """Send a request to the servers in service, retrying until it succeeds.
 
     Raises Ended if it doesn't succeed in time.
@@ -243,12 +245,12 @@ async def _ask(context: RunContext, request: WriteVariable | ReadVariable) -> Ou
         if ticket.outcome.kind == OK:
             return ticket.outcome
         reason = ticket.outcome.reason
-        await context.spend(lambda _: False, min(remaining_s, AGAIN_S))
+        await context.spend(lambda _: False, min(remaining_s, RETRY_DELAY_S))
     verb = "read" if isinstance(request, ReadVariable) else "write"
     raise context.violated(f"can't {verb} {request.path} within {DEFAULT_WITHIN_S:g} s ({reason})", LIVENESS)
 
 
 async def _read(context: RunContext, path: str) -> str | None:
     """Return a variable's value from a linearizable read, or None if it doesn't exist."""
-    variable = (await _ask(context, ReadVariable(path))).value["variable"]
+    variable = (await _submit_with_retries(context, ReadVariable(path))).value["variable"]
     return None if variable is None else str(variable["Items"][ITEM])

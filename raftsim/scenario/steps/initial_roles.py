@@ -13,14 +13,14 @@ from raftsim.scenario.steps.operator_actions import Change, RetryPolicy, Transfe
 from raftsim.scenario.steps.run_context import DEFAULT_WITHIN_S, RunContext
 from raftsim.scenario.steps.run_report import LIVENESS
 
-ELECTIONS: Final = 10  # how long to wait for the first leader, in multiples of the maximum election timeout
+MAX_ELECTIONS: Final = 10  # how long to wait for the first leader, in multiples of the maximum election timeout
 
 
-async def give_roles(context: RunContext, cluster: Cluster) -> None:
+async def assign_initial_roles(context: RunContext, cluster: Cluster) -> None:
     """Assign the initial roles. Does nothing if all servers are voters, all are up, and no leader is specified."""
     if not (cluster.non_voters or cluster.leader or cluster.down):
         return
-    within_s = max(DEFAULT_WITHIN_S, ELECTIONS * cluster.settings.election_timeout_max_s)
+    within_s = max(DEFAULT_WITHIN_S, MAX_ELECTIONS * cluster.settings.election_timeout_max_s)
     if not await context.wait(OneLeader(()).holds, within_s):
         raise context.violated(f"no leader was elected within {within_s:g} s", LIVENESS)
     policy = RetryPolicy(LEADER, within_s, within_s)

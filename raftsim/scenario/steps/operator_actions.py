@@ -15,13 +15,13 @@ from raftsim.scenario.model.history_periods import Restore
 from raftsim.scenario.model.observed_state import View
 from raftsim.scenario.model.operator_calls import Call, Reply, change_members, remove_peer, transfer_leadership
 from raftsim.scenario.model.selectors import Selector
-from raftsim.scenario.steps.fault_actions import end, hand_over
-from raftsim.scenario.steps.response_matching import filled, filled_in, mismatch, shown_reply, value_at
+from raftsim.scenario.steps.fault_actions import stop_server, transfer_if_leader
+from raftsim.scenario.steps.response_matching import expand_body, expand_references, format_reply, mismatch, value_at
 from raftsim.scenario.steps.run_context import Ended, RunContext, SavedState
 from raftsim.scenario.steps.run_report import INVALID, LIVENESS
 from raftsim.server.requests import OK, REFUSED
 
-AGAIN_S: Final = 0.5  # delay between attempts when `retry` is set
+RETRY_DELAY_S: Final = 0.5  # delay between attempts when `retry` is set
 AUTOPILOT_S: Final = 15.0  # autopilot promotes a server after it has been healthy for 10 s
 
 
@@ -58,7 +58,7 @@ class Remove:
 
 async def _remove(context: RunContext, name: str, retry_policy: RetryPolicy) -> None:
     id = context.target.ids[name]
-    via, reply = await _repeat_until_done(
+    via, reply = await _retry_until_done(
         context, f"remove {name}", retry_policy, remove_peer(id), lambda view, _: view.is_removed(id)
     )
     context.say(f"removed {name} via {via} (outcome: {reply.outcome})")
@@ -79,9 +79,9 @@ class Leave:
             if not context.target.is_up(name):
                 raise Ended(INVALID, f"leave {name}: the server is down, so use 'remove {name}' instead")
             _check_product(context, ((REMOVE, name),), stops=True)
-            await hand_over(context, name)
+            await transfer_if_leader(context, name)
             await _remove(context, name, self.retry_policy)
-            await end(context, name)
+            await stop_server(context, name)
         context.announce("leave", self.server.text, servers, binding)
 
 
@@ -133,7 +133,7 @@ class Join:
         _check_product(context, tuple((VOTER if self.voter else LEARNER, name) for name in names))
         for name, zone in zip(names, self.zones or (None,) * len(names), strict=True):
             if name in context.target.names:
-                _replace(context, name, keeps=zone is None and self.raft_protocol is None)
+                _rejoin(context, name, keeps=zone is None and self.raft_protocol is None)
             else:
                 context.target.faults.add(name, zone, self.raft_protocol)
                 context.joined(name)
@@ -158,11 +158,11 @@ class Join:
         context.say(f"{', '.join(names)} joined as {role}")
         if self.voter and context.product.adds_before_start:
             for name in names:
-                await end(context, name)
+                await stop_server(context, name)
             context.say(f"{context.product.title} adds a voter before it starts, so start {' '.join(names)} next")
 
 
-def _replace(context: RunContext, name: str, *, keeps: bool) -> None:
+def _rejoin(context: RunContext, name: str, *, keeps: bool) -> None:
     """Restart a removed server with an empty disk. `keeps` is True if the step doesn't set a zone or protocol."""
     if context.view().membership(context.target.ids[name]) != REMOVE:
         raise Ended(INVALID, f"{name} can't join because it's already a member")
@@ -183,7 +183,7 @@ class SaveSnapshot:
     async def take(self, context: RunContext) -> None:
         writes = context.expected_values()
         started_s = context.target.now()
-        archive = await _ask_about_snapshot(context, "save", self.name, self.retry_policy, "GET")
+        archive = await _snapshot_request(context, "save", self.name, self.retry_policy, "GET")
         context.snapshots[self.name] = SavedState(archive, writes, started_s, context.target.now())
 
 
@@ -196,9 +196,9 @@ class RestoreSnapshot:
 
     async def take(self, context: RunContext) -> None:
         saved = context.snapshots[self.name]
-        completed_counts = [batch.ended() for batch in context.batches]
+        completed_counts = [batch.completed_counts() for batch in context.batches]
         sent_s = context.target.now()
-        await _ask_about_snapshot(context, "restore", self.name, self.retry_policy, "PUT", saved.archive)
+        await _snapshot_request(context, "restore", self.name, self.retry_policy, "PUT", saved.archive)
         for batch, completed in zip(context.batches, completed_counts, strict=True):
             batch.restored(completed)
         context.restored = saved.writes
@@ -206,16 +206,16 @@ class RestoreSnapshot:
         context.server_groups.history.restores.append(restore)
 
 
-async def _ask_about_snapshot(
+async def _snapshot_request(
     context: RunContext, verb: str, snapshot: str, retry_policy: RetryPolicy, method: str, archive: bytes = b""
 ) -> bytes:
     """Send a snapshot request and return the response body. Raises Ended if the request fails."""
     label = f"{verb} {snapshot}"
     call = Call(method, "/v1/operator/snapshot", archive)
-    via, reply = await _repeat_until_done(context, label, retry_policy, call, lambda *_: True, verb=verb)
+    via, reply = await _retry_until_done(context, label, retry_policy, call, lambda *_: True, verb=verb)
     if reply.outcome != OK:
-        raise context.violated(f"{label} via {via}: {shown_reply(reply)}")
-    context.say(f"{label} via {via}  {shown_reply(reply)}", verb=verb)
+        raise context.violated(f"{label} via {via}: {format_reply(reply)}")
+    context.say(f"{label} via {via}  {format_reply(reply)}", verb=verb)
     return reply.content
 
 
@@ -250,8 +250,9 @@ async def _promote(context: RunContext, servers: tuple[str, ...], retry_policy: 
 
 
 async def _wait_stable(context: RunContext, servers: tuple[str, ...], step: Promote) -> None:
-    """Wait until the servers have followed the leader, with nearly all committed entries, for `after_stable_s`
-    straight.
+    """Wait until the servers have been stable for `after_stable_s` seconds without interruption.
+
+    A stable server follows the leader and has nearly all committed entries.
     """
     since = context.target.now()
 
@@ -293,7 +294,7 @@ class Transfer:
             return
         context.announce("transfer", self.server.text, (name,), binding)
         label = f"transfer {self.server.text} = {name}{binding}"
-        await _repeat_until_done(context, label, self.retry_policy, call, is_done)
+        await _retry_until_done(context, label, self.retry_policy, call, is_done)
         context.report.expectations += 1
         context.say("done")
 
@@ -318,16 +319,16 @@ class Operator:
     async def take(self, context: RunContext) -> None:
         deadline = context.target.now() + self.retry_s * context.target.slack
         while True:
-            name, reply = await ask(context, self)
-            problem = mismatch(reply, self.status, filled_in(self.body, context))
+            name, reply = await send_request(context, self)
+            problem = mismatch(reply, self.status, expand_body(self.body, context))
             problem = problem or self._keep(context, reply)
-            context.say(f"operator {self.text} = {name}  {shown_reply(reply)}", verb="operator")
+            context.say(f"operator {self.text} = {name}  {format_reply(reply)}", verb="operator")
             if not problem:
                 context.report.expectations += 1
                 return
             if context.target.now() >= deadline:
                 raise context.violated(f"operator {self.text}: {problem}")
-            await context.spend(lambda _: False, AGAIN_S)
+            await context.spend(lambda _: False, RETRY_DELAY_S)
 
     def _keep(self, context: RunContext, reply: Reply) -> str:
         """Save values from the response for later steps. Returns an error message if one is missing, or else ""."""
@@ -335,15 +336,15 @@ class Operator:
             try:
                 context.kept[name] = value_at(reply, path)
             except ValueError as error:
-                return f"can't keep {name}: {error} in {shown_reply(reply)}"
+                return f"can't keep {name}: {error} in {format_reply(reply)}"
         return ""
 
 
-async def ask(context: RunContext, step: Operator) -> tuple[str, Reply]:
+async def send_request(context: RunContext, step: Operator) -> tuple[str, Reply]:
     """Send the request and wait for the response. Returns the server's name and the response."""
     name = context.find(step.server)[0]
-    target = filled(step.target, context, partial(quote, safe=""))
-    body = filled(step.send, context, lambda value: json.dumps(value)[1:-1]).encode()
+    target = expand_references(step.target, context, partial(quote, safe=""))
+    body = expand_references(step.send, context, lambda value: json.dumps(value)[1:-1]).encode()
     ticket = context.target.call(name, Call(step.method, target, body, step.token, step.reset_index))
     if not await context.wait(lambda _: ticket.reply is not None, step.within_s) or ticket.reply is None:
         raise context.violated(f"operator {step.text}: no response within {step.within_s:g} s", LIVENESS)
@@ -373,7 +374,7 @@ async def _change(
     def is_done(view: View, reply: Reply) -> bool:
         return reply.outcome == OK or all(view.membership(context.target.ids[name]) == op for op, name in changes)
 
-    await _repeat_until_done(context, label, retry_policy, _members(context, changes), is_done)
+    await _retry_until_done(context, label, retry_policy, _members(context, changes), is_done)
 
 
 def _members(context: RunContext, changes: tuple[tuple[str, str], ...]) -> Call:
@@ -381,7 +382,7 @@ def _members(context: RunContext, changes: tuple[tuple[str, str], ...]) -> Call:
     return change_members((op, target.ids[name], target.address(name)) for op, name in changes)
 
 
-async def _repeat_until_done(
+async def _retry_until_done(
     context: RunContext,
     label: str,
     retry_policy: RetryPolicy,
@@ -397,19 +398,19 @@ async def _repeat_until_done(
     """
     deadline = context.target.now() + retry_policy.retry_s * context.target.slack
     while True:
-        name, reply = await _try(context, retry_policy, call, is_done)
+        name, reply = await _attempt(context, retry_policy, call, is_done)
         if reply is not None and reply.outcome != REFUSED:
             return name, reply
         if context.target.now() >= deadline:
             if reply is not None:
-                raise context.violated(f"{label} via {name} was rejected: {shown_reply(reply)}")
+                raise context.violated(f"{label} via {name} was rejected: {format_reply(reply)}")
             via = f"via {name}" if name else "(no server available)"
             raise context.violated(f"{label} {via} didn't complete within {retry_policy.within_s:g} s", LIVENESS)
-        context.say(f"{label}: {shown_reply(reply)}, retrying", verb=verb)
-        await context.spend(lambda _: False, AGAIN_S)
+        context.say(f"{label}: {format_reply(reply)}, retrying", verb=verb)
+        await context.spend(lambda _: False, RETRY_DELAY_S)
 
 
-async def _try(
+async def _attempt(
     context: RunContext, retry_policy: RetryPolicy, call: Call, is_done: Callable[[View, Reply], bool]
 ) -> tuple[str, Reply | None]:
     """Make one attempt, and return the server's name and its response.

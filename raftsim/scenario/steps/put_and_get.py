@@ -50,7 +50,7 @@ class Batch:
     def __init__(self, writes: Sequence[WriteVariable], clients: int, send: Send, before: Iterable[Batch] = ()) -> None:
         self._send = send
         self._clients = [Client(deque()) for _ in range(clients)]
-        self._ended: dict[str, list[tuple[str, str]]] = {}  # path -> (value, outcome), in order
+        self._results: dict[str, list[tuple[str, str]]] = {}  # path -> (value, outcome), in order
         self.failures: Counter[str] = Counter()  # by reason, for messages
         paths = {path: position for position, path in enumerate(dict.fromkeys(write.path for write in writes))}
         for write in writes:
@@ -60,11 +60,13 @@ class Batch:
             (path, value)
             for batch in before
             for path in paths
-            for value, kind in batch._ended.get(path, ())
+            for value, kind in batch._results.get(path, ())
             if kind == OK
         }
-        self._since: dict[str, int] = {}  # path -> number of writes completed at the last snapshot restore
-        self._amid: set[str] = set()  # values whose writes were in flight during that restore
+        self._completed_at_restore: dict[
+            str, int
+        ] = {}  # path -> number of writes completed at the last snapshot restore
+        self._in_flight_at_restore: set[str] = set()  # values whose writes were in flight during that restore
 
     def pump(self) -> None:
         """Record the outcomes of completed writes, and send the next writes."""
@@ -73,7 +75,7 @@ class Batch:
                 write, ticket = client.outstanding
                 if ticket.outcome is None:
                     continue
-                self._end(write, ticket.outcome)
+                self._record(write, ticket.outcome)
                 client.outstanding = None
             if not client.queue:
                 self._clients = [other for other in self._clients if other is not client]
@@ -88,24 +90,24 @@ class Batch:
         """Stop sending writes, and record the outcome of any in-flight write as unknown."""
         for client in self._clients:
             if client.outstanding is not None:
-                self._end(client.outstanding[0], Outcome(UNKNOWN, reason="timed out"))
+                self._record(client.outstanding[0], Outcome(UNKNOWN, reason="timed out"))
             for write in client.queue:
-                self._ended.setdefault(write.path, []).append((write.value, NOT_SENT))
+                self._results.setdefault(write.path, []).append((write.value, NOT_SENT))
         self._clients = []
 
     def counts(self) -> Counter[str]:
         """Return the number of writes with each outcome."""
-        return Counter(kind for results in self._ended.values() for _, kind in results)
+        return Counter(kind for results in self._results.values() for _, kind in results)
 
     def expect(self, values: dict[str, list[str]]) -> None:
         """Add to `values` the possible values of every path that has an acknowledged write.
 
         The last acknowledged value comes first in each list.
         """
-        for path, results in sorted(self._ended.items()):
-            later = results[self._since.get(path, 0) :]
-            acked = [value for value, kind in later if kind == OK and value not in self._amid]
-            unknown = [value for value, kind in results if kind == UNKNOWN or value in self._amid]
+        for path, results in sorted(self._results.items()):
+            later = results[self._completed_at_restore.get(path, 0) :]
+            acked = [value for value, kind in later if kind == OK and value not in self._in_flight_at_restore]
+            unknown = [value for value, kind in results if kind == UNKNOWN or value in self._in_flight_at_restore]
             previous = values.get(path, [])
             if acked:
                 still_possible = [value for value in previous if (path, value) not in self._replaced]
@@ -113,9 +115,9 @@ class Batch:
             elif previous:
                 values[path] = [*previous, *unknown]
 
-    def ended(self) -> dict[str, int]:
+    def completed_counts(self) -> dict[str, int]:
         """Return the number of completed writes for each path."""
-        return {path: len(results) for path, results in self._ended.items()}
+        return {path: len(results) for path, results in self._results.items()}
 
     def restored(self, counts_before: dict[str, int]) -> None:
         """Record that a snapshot restore discarded the writes that had already completed.
@@ -123,14 +125,16 @@ class Batch:
         `counts_before` is what `completed_counts` returned when the restore started. Any write in flight since then may
         be ordered either before or after the restore.
         """
-        self._since = counts_before
-        self._amid = {
-            value for path, results in self._ended.items() for value, _ in results[counts_before.get(path, 0) :]
+        self._completed_at_restore = counts_before
+        self._in_flight_at_restore = {
+            value for path, results in self._results.items() for value, _ in results[counts_before.get(path, 0) :]
         }
-        self._amid.update(client.outstanding[0].value for client in self._clients if client.outstanding is not None)
+        self._in_flight_at_restore.update(
+            client.outstanding[0].value for client in self._clients if client.outstanding is not None
+        )
 
-    def _end(self, write: WriteVariable, outcome: Outcome) -> None:
-        self._ended.setdefault(write.path, []).append((write.value, outcome.kind))
+    def _record(self, write: WriteVariable, outcome: Outcome) -> None:
+        self._results.setdefault(write.path, []).append((write.value, outcome.kind))
         if outcome.kind != OK:
             self.failures[outcome.reason] += 1
 
@@ -153,7 +157,7 @@ class Reads:
         self._every_s = every_s
         self._send = send
         self._path = path
-        self._asked = 0
+        self._sent_count = 0
         self._tickets: list[Ticket] = []
 
     def pump(self, now: float) -> None:
@@ -162,8 +166,8 @@ class Reads:
             ticket = self._send(ReadVariable(self._path))
             if ticket is not None:
                 self._tickets.append(ticket)
-            self._asked += 1
-            self.next_at = self.next_at + self._every_s if self._asked < self._count else inf
+            self._sent_count += 1
+            self.next_at = self.next_at + self._every_s if self._sent_count < self._count else inf
 
     @property
     def done(self) -> bool:

@@ -14,7 +14,7 @@ MAX_SHOWN: Final = 120
 GZIP: Final = b"\x1f\x8b"  # the magic number at the start of a gzip file
 
 
-def filled(text: str, context: RunContext, encode: Callable[[str], str] = str) -> str:
+def expand_references(text: str, context: RunContext, encode: Callable[[str], str] = str) -> str:
     """Expand the `${...}` references in `text`.
 
     `${n1}` or `${old}` becomes that server's Raft ID, and `${kept}` becomes the value that `keep` saved under that
@@ -40,16 +40,16 @@ def filled(text: str, context: RunContext, encode: Callable[[str], str] = str) -
     return REFERENCE.sub(fill, text)
 
 
-def filled_in(expected: Any, context: RunContext) -> Any:
+def expand_body(expected: Any, context: RunContext) -> Any:
     """Expand the references in every string of an expected body."""
     if isinstance(expected, str):
-        return filled(expected, context)
+        return expand_references(expected, context)
     if isinstance(expected, dict):
-        return {key: filled_in(value, context) for key, value in expected.items()}
-    return [filled_in(item, context) for item in expected] if isinstance(expected, list) else expected
+        return {key: expand_body(value, context) for key, value in expected.items()}
+    return [expand_body(item, context) for item in expected] if isinstance(expected, list) else expected
 
 
-def shown_reply(reply: Reply | None) -> str:
+def format_reply(reply: Reply | None) -> str:
     """Format the response on one line, as in `500 No cluster leader`."""
     if reply is None:
         return "no response"
@@ -67,16 +67,16 @@ def mismatch(reply: Reply, status: int | None, body: Any) -> str:
     """
     is_expected = 200 <= reply.status < 300 if status is None else reply.status == status
     if not is_expected:
-        return f"expected status {status or '2xx'}, got {shown_reply(reply)}"
+        return f"expected status {status or '2xx'}, got {format_reply(reply)}"
     if isinstance(body, str):
-        return "" if body in reply.body else f"expected the body to contain {body!r}, got {shown_reply(reply)}"
+        return "" if body in reply.body else f"expected the body to contain {body!r}, got {format_reply(reply)}"
     if body is not None:
         try:
             document = json.loads(reply.body)
         except ValueError:
-            return f"expected JSON, got {shown_reply(reply)}"
-        if not fits(document, body):
-            return f"expected the body to contain {json.dumps(body)}, got {shown_reply(reply)}"
+            return f"expected JSON, got {format_reply(reply)}"
+        if not body_matches(document, body):
+            return f"expected the body to contain {json.dumps(body)}, got {format_reply(reply)}"
     return ""
 
 
@@ -93,15 +93,17 @@ def value_at(reply: Reply, path: str) -> str:
     return value if isinstance(value, str) else json.dumps(value)
 
 
-def fits(value: Any, expected: Any) -> bool:
+def body_matches(value: Any, expected: Any) -> bool:
     """Return whether `value` contains everything in `expected`.
 
     Every key of an expected mapping must match, and every item of an expected list must match some item in `value`.
     """
     if isinstance(expected, dict):
-        return isinstance(value, dict) and all(key in value and fits(value[key], expected[key]) for key in expected)
+        return isinstance(value, dict) and all(
+            key in value and body_matches(value[key], expected[key]) for key in expected
+        )
     if isinstance(expected, list):
         return isinstance(value, list) and all(
-            any(fits(item, expected_item) for item in value) for expected_item in expected
+            any(body_matches(item, expected_item) for item in value) for expected_item in expected
         )
     return bool(value == expected)

@@ -11,19 +11,19 @@ class RoleLines:
     """Reports each of a server's roles only once between two other output lines, and counts any further elections."""
 
     def __init__(self) -> None:
-        self._told: set[tuple[str, str]] = set()
+        self._reported: set[tuple[str, str]] = set()
         self._elections: Counter[str] = Counter()  # by server
 
-    def tells(self, name: str, role: str, previous_role: str) -> bool:
+    def should_report(self, name: str, role: str, previous_role: str) -> bool:
         """Record a role change, and return whether it gets its own output line."""
-        if role == LEADER or (name, role) not in self._told:
-            self._told.add((name, role))
+        if role == LEADER or (name, role) not in self._reported:
+            self._reported.add((name, role))
             return True
         if previous_role == FOLLOWER:
             self._elections[name] += 1
         return False
 
-    def sum_up(self) -> str:
+    def summarize(self) -> str:
         """Summarize the elections omitted since the last call, or return "" if there were none.
 
         Call this before printing any other line.
@@ -32,6 +32,6 @@ class RoleLines:
         for name, count in sorted(self._elections.items()):
             times = "times" if count > 1 else "time"
             summaries.append(f"{name} campaigned {count} more {times}")
-        self._told.clear()
+        self._reported.clear()
         self._elections.clear()
         return "; ".join(summaries)

@@ -50,7 +50,7 @@ class RunContext:
         self.target = target
         self.report = report
         self.fault_table = fault_table or FaultTable(target)
-        self._chances: dict[str, Random] = {}
+        self._rngs: dict[str, Random] = {}
         self.server_groups = ServerGroups(target.names, self.random_for("scenario"), self.fault_table.rows)
         self.server_groups.zone_of = {name: target.zone_of(name) for name in target.names}
         self.batches: list[Batch] = []
@@ -67,19 +67,19 @@ class RunContext:
         self._tell = tell
         self._look = look
         self._until_s = until_s
-        self._seen: dict[str, tuple[str, int] | None] = dict.fromkeys(target.names)
+        self._last_roles: dict[str, tuple[str, int] | None] = dict.fromkeys(target.names)
         self._role_lines = RoleLines()
         self._view = View({}, self._names_by_id, self.server_groups)  # the latest observation
         self._configured = 0, frozenset[str]()  # index and members of the latest committed configuration seen
 
     def random_for(self, purpose: str) -> Random:
         """Create a random generator dedicated to one purpose."""
-        rng = self._chances[purpose] = Random(f"{self.report.seed}/{purpose}")
+        rng = self._rngs[purpose] = Random(f"{self.report.seed}/{purpose}")
         return rng
 
     def redraw(self, seed: str) -> None:
         """Reseed all of the scenario's random generators."""
-        for purpose, rng in self._chances.items():
+        for purpose, rng in self._rngs.items():
             rng.seed(f"{seed}/{purpose}")
 
     def say(self, text: str, *, verb: str = "") -> None:
@@ -99,7 +99,7 @@ class RunContext:
 
     def sum_up_elections(self) -> None:
         """Report how many elections were omitted from the output since the last line."""
-        if text := self._role_lines.sum_up():
+        if text := self._role_lines.summarize():
             self._tell(Line(self.target.now(), text, self.report.line))
 
     def view(self) -> View:
@@ -164,7 +164,7 @@ class RunContext:
         return values
 
     def watch(self, fault: Fault) -> Fault:
-        """Add a fault to the table, unless it changes nothing. Its effect is reported when the fault or the run ends."""
+        """Add a fault to the table, unless it changes nothing. Its effect is reported when it or the run ends."""
         fault.report = self.report_effect
         if self.fault_table.adds_nothing(fault):
             self.vacuous.append(f"{fault.text}: these links were already cut")
@@ -181,7 +181,7 @@ class RunContext:
             self.vacuous.append(f"{fault}: {no_effect_reason}")
 
     def find(
-        self, selector: Selector, *, of: Callable[[str], bool] = lambda _: True, wish: str = ""
+        self, selector: Selector, *, where: Callable[[str], bool] = lambda _: True, qualifier: str = ""
     ) -> tuple[str, ...]:
         """Return the servers that currently match the selector and pass the `where` filter.
 
@@ -189,9 +189,9 @@ class RunContext:
         nothing.
         """
         view = self.view()
-        servers = tuple(name for name in selector.find(view) if of(name))
+        servers = tuple(name for name in selector.find(view) if where(name))
         if not servers:
-            raise Ended(INVALID, f"'{selector.text}' doesn't match any server{wish}", state=view.describe())
+            raise Ended(INVALID, f"'{selector.text}' doesn't match any server{qualifier}", state=view.describe())
         return servers
 
     def joined(self, name: str) -> None:
@@ -200,7 +200,7 @@ class RunContext:
         self.server_groups.names = self.target.names
         self.server_groups.zone_of[name] = self.target.zone_of(name)
         self._names_by_id[self.target.ids[name]] = name
-        self._seen[name] = None
+        self._last_roles[name] = None
 
     def start_clients(self, groups: Iterable[ClientGroup]) -> None:
         """Start the given client groups."""
@@ -264,16 +264,16 @@ class RunContext:
                 self.say(f"autopilot removed {name}")
 
     def _note_role(self, name: str, role: str, term: int) -> None:
-        previous = self._seen[name]
+        previous = self._last_roles[name]
         if previous == (role, term):
             return
-        self._seen[name] = role, term
+        self._last_roles[name] = role, term
         if role == LEADER:
             self.report.elections += 1
             self.server_groups.history.elections.append(self.target.now())
         # Don't report a follower that only learns of a new term, or a server's initial follower role.
         old_role = previous[0] if previous else FOLLOWER
-        if role != old_role and self._role_lines.tells(name, role, old_role):
+        if role != old_role and self._role_lines.should_report(name, role, old_role):
             if role == LEADER:
                 self.sum_up_elections()
             self._tell(Line(self.target.now(), f"{name} {role.upper()} term {term}", self.report.line, role=role))

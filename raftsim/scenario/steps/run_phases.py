@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.fault_table import Fault
 from raftsim.scenario.model.scenario_model import Scenario, Step
-from raftsim.scenario.steps.background_faults import BackgroundFaults, wander
+from raftsim.scenario.steps.background_faults import BackgroundFaults, drift_clock
 from raftsim.scenario.steps.basic_actions import expect
 from raftsim.scenario.steps.final_checks import Linearizable
-from raftsim.scenario.steps.initial_roles import give_roles
+from raftsim.scenario.steps.initial_roles import assign_initial_roles
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import VACUOUS
 
@@ -20,16 +20,21 @@ async def begin(context: RunContext, scenario: Scenario) -> None:
     context.say(f"{len(context.target.names)} servers started")
     for name, value in scenario.varies.items():
         context.say(f"vary {name} = {value}")
-    await give_roles(context, scenario.cluster)
+    await assign_initial_roles(context, scenario.cluster)
     context.product = scenario.cluster.product
     context.start_clients(scenario.clients)
     context.always = scenario.always
     for clock in scenario.clocks:
-        wander(context, clock)
+        drift_clock(context, clock)
     if scenario.background is not None:
         background = BackgroundFaults(context, scenario.background)
         context.watch(
-            Fault("background", text="background", felt=background.seen, unfelt="none of the faults took effect")
+            Fault(
+                "background",
+                text="background",
+                felt=background.count_effective,
+                unfelt="none of the faults took effect",
+            )
         )
 
 
@@ -61,7 +66,7 @@ class Repeat:
 async def finish(context: RunContext, scenario: Scenario) -> None:
     """Check the final conditions, and check that every fault took effect. Raises Ended."""
     context.report.line = 0
-    await expect(context, demanded(scenario), "expect")
+    await expect(context, final_conditions(scenario), "expect")
     context.report.line = 0
     for fault in context.fault_table.rows:
         fault.tell()
@@ -72,7 +77,7 @@ async def finish(context: RunContext, scenario: Scenario) -> None:
         raise Ended(VACUOUS, "; ".join(context.vacuous))
 
 
-def demanded(scenario: Scenario) -> tuple[Condition, ...]:
+def final_conditions(scenario: Scenario) -> tuple[Condition, ...]:
     """Return the final conditions: the scenario's own, plus linearizability if it has clients."""
     checks_linearizability = any(
         isinstance(final_check, Linearizable) for condition in scenario.expect for final_check in condition.final_checks

@@ -18,7 +18,7 @@ from raftsim.cli.main import main
 from raftsim.local_cluster.history import moments
 from raftsim.ops.drill import session as drills
 from raftsim.ops.drill.debrief import debrief
-from raftsim.ops.drill.session import DRILLS, MARK, Drill, NoDrill, broken_by, is_well
+from raftsim.ops.drill.session import DRILLS, MARK, Drill, NoDrill, cut_before_repair, is_healthy
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.library import names
 from tests.cli.terminal import run
@@ -27,18 +27,18 @@ from tests.cli.terminal import run
 @pytest.mark.parametrize("name", [*DRILLS, "crash-mid-replication"])
 def test_a_drill_has_all_faults_before_the_first_repair(name: str) -> None:
     """All faults before the first repair remain, after some time without faults."""
-    steps = broken_by(load(str(names()[name])), 7.0).steps
+    steps = cut_before_repair(load(str(names()[name])), 7.0).steps
     verbs = [step.verb for step in steps]
     assert verbs[0] == "until"
-    assert verbs[-1] in drills.BREAKS
+    assert verbs[-1] in drills.FAULT_STEPS
     assert not set(verbs[: verbs.index("run")]) - set(drills.HARMLESS)
     assert set(verbs[: verbs.index("run") + 2]) - set(drills.HARMLESS)
-    assert not set(verbs) & set(drills.MENDS)
+    assert not set(verbs) & set(drills.REPAIR_STEPS)
 
 
 def test_a_scenario_without_faults_is_no_drill(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(NoDrill):
-        broken_by(parse("name: x\nsteps:\n  - heal: all\n  - crash: n1\n", "x"), 1.0)
+        cut_before_repair(parse("name: x\nsteps:\n  - heal: all\n  - crash: n1\n", "x"), 1.0)
     assert main(["drill", "clean-election"]) == 2
     reason, others = capsys.readouterr().err.splitlines()
     assert reason.endswith("clean-election.yaml breaks nothing that could be mended by hand")
@@ -55,7 +55,7 @@ def test_a_scenario_for_the_simulator_alone_is_no_drill(capsys: pytest.CaptureFi
     reason = "needs virtual time, and a drill has real servers: settings.stickiness\n"
     assert f"figure-8.yaml {reason}" in capsys.readouterr().err
     with pytest.raises(NoDrill, match="is a program"):
-        broken_by(parse("def scenario(c):\n    c.crash('n1')\n", "my.py"), 1.0)
+        cut_before_repair(parse("def scenario(c):\n    c.crash('n1')\n", "my.py"), 1.0)
 
 
 def test_an_isolated_server_costs_its_client_one_try(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -109,13 +109,13 @@ WELL = {"a": followed(role="leader"), "b": followed(), "c": followed(commit=8)}
 def test_a_drill_ends_only_when_every_member_follows_and_writes_succeed(
     changes: dict[str, Any], answers: list[float], well: bool
 ) -> None:
-    assert is_well(WELL | changes, answers, since=5.0) == well
+    assert is_healthy(WELL | changes, answers, since=5.0) == well
 
 
 @pytest.mark.slow
 @pytest.mark.live
 def test_a_real_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(drills, "CALM_S", (0.1, 0.2))
+    monkeypatch.setattr(drills, "WARMUP_S", (0.1, 0.2))
     scenario = load(str(names()["lost-quorum"]))
     directory = tmp_path / "clusters" / "drill-0"
     said: list[str] = []

@@ -54,7 +54,7 @@ def remembered(scenario: Scenario | None = None) -> Iterator[tuple[RewindableClu
 def _going_on(cluster: VirtualCluster | RewindableCluster, ports: HttpPorts) -> Iterator[None]:
     over = threading.Event()
 
-    def go_on() -> None:
+    def advance() -> None:
         while not over.is_set():
             ports.serve(cluster.turn())
 

@@ -121,10 +121,10 @@ def test_the_page_of_a_cluster_with_acls_gets_no_secrets() -> None:
             put = run("var", "put", "-force", "a/b", f"user=alice{count}", NOMAD_ADDR=address, NOMAD_TOKEN=secret)
             assert (put.code, put.err) == (0, "")
         assert "alice7" in run("var", "get", "a/b", NOMAD_ADDR=address, NOMAD_TOKEN=secret).out
-        cluster.desk.do({"wipe": "n3"}).result(PATIENCE_S)
-        cluster.desk.do({"restart": "n3"}).result(PATIENCE_S)
+        cluster.step_runner.do({"wipe": "n3"}).result(PATIENCE_S)
+        cluster.step_runner.do({"restart": "n3"}).result(PATIENCE_S)
         cluster.target.world.after(0, lambda: None)
-        shown = "".join(line for lines in cluster.reel.recorded() for line in lines)
+        shown = "".join(line for lines in cluster.trace_buffer.recorded() for line in lines)
         assert b"a/b".hex() in shown
         for text in (secret, "alice"):
             assert text not in shown

@@ -23,12 +23,12 @@ def test_time_passes_at_its_speed_and_in_steps() -> None:
     pace.passed(0.005)
     assert pace.allows() == pytest.approx(0.015)
     pace.passed(0.015)
-    assert pace.still
+    assert pace.is_paused
     pace.step()
     assert pace.allows() > 1
-    pace.happened()
-    assert pace.still
-    pace.happened()
+    pace.on_event()
+    assert pace.is_paused
+    pace.on_event()
     wall[0] = 70
     assert pace.allows() == 0
 

@@ -13,13 +13,18 @@ import pytest
 
 from raftsim.base.errors import Refused
 from raftsim.raft.messages import Message
-from raftsim.scenario.interactive.simulated_steps import GONE, MAX_WAITING
+from raftsim.scenario.interactive.simulated_steps import GONE
+from raftsim.scenario.interactive.simulated_steps import MAX_WAITING
 from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.scenario.language.read_scenario import headed
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.trace.event_json import plain
-from tests.scenario.interactive.serving import PATIENCE_S, THREE, events, served, with_leader
+from tests.scenario.interactive.serving import PATIENCE_S
+from tests.scenario.interactive.serving import THREE
+from tests.scenario.interactive.serving import events
+from tests.scenario.interactive.serving import served
+from tests.scenario.interactive.serving import with_leader
 from tests.scenario.interactive.test_http_ports import asked
 
 ROUNDING_S = 1e-9
@@ -36,7 +41,7 @@ def led() -> RewindableCluster:
     history = RewindableCluster(headed(THREE, ""), 1)
     history.pace.set(0)
     while history.present.target.leader() is None:
-        if history.pace.still:
+        if history.pace.is_paused:
             history.pace.step()  # to the next event, so that the inputs of all runs come at the same time
         history.turn()
     return history
@@ -144,24 +149,24 @@ def test_steps_by_hand() -> None:
     with served() as (cluster, ports):
         gone = next(name for name in cluster.target.names if name != cluster.target.leader())
         cluster.pace.set(0)
-        assert cluster.desk.do({"crash": gone}).result(PATIENCE_S) == f"{gone} was killed", "which takes no time"
-        written = cluster.desk.do({"put": 1})
+        assert cluster.step_runner.do({"crash": gone}).result(PATIENCE_S) == f"{gone} was killed", "which takes no time"
+        written = cluster.step_runner.do({"put": 1})
         with pytest.raises(TimeoutError):
             written.result(0.1)
         cluster.pace.set(1)
         assert written.result(PATIENCE_S) == "put 1 via any  1 write: 1 acknowledged"
         with pytest.raises(Refused, match="unknown server 'n9'"):
-            cluster.desk.do({"crash": "n9"}).result(PATIENCE_S)
-        assert cluster.desk.do({"join": 1}).result(PATIENCE_S) == "n4 joined with a vote"
+            cluster.step_runner.do({"crash": "n9"}).result(PATIENCE_S)
+        assert cluster.step_runner.do({"join": 1}).result(PATIENCE_S) == "n4 joined with a vote"
         with asked(ports, "n4", "/v1/status/leader"):
             pass
-        assert f"\n  - crash: {gone}\n  - put: 1\n" in cluster.desk.script
+        assert f"\n  - crash: {gone}\n  - put: 1\n" in cluster.step_runner.script
 
 
 def test_steps_by_hand_need_no_token() -> None:
     with served(acl=True) as (cluster, ports):
         heir = next(name for name in cluster.target.names if name != cluster.target.leader())
-        assert cluster.desk.do({"transfer": heir}).result(PATIENCE_S) == f"{heir} leads"
+        assert cluster.step_runner.do({"transfer": heir}).result(PATIENCE_S) == f"{heir} leads"
         with closing(HTTPConnection("127.0.0.1", ports.numbers[heir], timeout=PATIENCE_S)) as client:
             client.request("GET", "/v1/operator/raft/configuration")
             assert client.getresponse().status == 403
@@ -178,7 +183,7 @@ def test_the_selected_message_is_caught() -> None:
 
         def catch(message: Message, fate: Any, **more: float) -> str:
             cluster.pace.set(0)
-            told = cluster.desk.do({"catch": plain(message), "fate": fate, **more})
+            told = cluster.step_runner.do({"catch": plain(message), "fate": fate, **more})
             cluster.turn()
             cluster.pace.set(1)
             return told.result(0)
@@ -193,7 +198,7 @@ def test_the_selected_message_is_caught() -> None:
             catch(first, ["drop"])
         assert catch(first, "hold") == f"the heartbeat from {src} to {dst} waits as m2"
         assert [message for _, message in network.holds[0].held] == [first]
-        assert cluster.desk.holds["m2"]["catch"] == plain(first)
+        assert cluster.step_runner.holds["m2"]["catch"] == plain(first)
         assert catch(third, "duplicate").endswith("arrives twice")
         before = network.delivered
         target.wait(lambda: False, 0)
@@ -204,14 +209,14 @@ def test_the_selected_message_is_caught() -> None:
             catch(late, "delay", by_ms=60_001)
         due = target.now() + 0.02
         assert catch(late, "delay", by_ms=20) == f"the heartbeat from {src} to {dst} is late, as m4"
-        assert target.wait(lambda: "m4" not in cluster.desk.holds, 0.03)
+        assert target.wait(lambda: "m4" not in cluster.step_runner.holds, 0.03)
         assert target.now() == pytest.approx(due)
-        assert "  - deliver: m4\n" in cluster.desk.script
+        assert "  - deliver: m4\n" in cluster.step_runner.script
 
 
 def test_the_number_of_waiting_steps_is_limited() -> None:
     with with_leader() as (cluster, _):
         for _ in range(MAX_WAITING):
-            cluster.desk.do({"put": 1})
+            cluster.step_runner.do({"put": 1})
         with pytest.raises(Refused, match=f"{MAX_WAITING} steps wait already"):
-            cluster.desk.do({"put": 1}).result(0)
+            cluster.step_runner.do({"put": 1}).result(0)

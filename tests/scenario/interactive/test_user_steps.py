@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from raftsim.base.errors import Refused
-from raftsim.scenario.interactive.live_steps import Seen, changes
+from raftsim.scenario.interactive.live_steps import ObservedFaults, changes
 from raftsim.scenario.interactive.user_steps import FULL, NAME, InteractiveSteps
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.read_scenario import headed
@@ -27,7 +27,7 @@ def target() -> SimTarget:
 
 
 @pytest.fixture
-def desk(target: SimTarget) -> InteractiveSteps:
+def step_runner(target: SimTarget) -> InteractiveSteps:
     return InteractiveSteps(target, {}, target.now)
 
 
@@ -71,8 +71,8 @@ def test_with_acls_the_page_tells_no_secrets(target: SimTarget) -> None:
 
 
 def test_changes_by_other_commands_become_steps() -> None:
-    before = Seen(frozenset({"n1"}), frozenset({"n2", "n3"}), frozenset({"n4"}))
-    now = Seen(frozenset({"n2"}), frozenset({"n5"}), frozenset({"n1"}))
+    before = ObservedFaults(frozenset({"n1"}), frozenset({"n2", "n3"}), frozenset({"n4"}))
+    now = ObservedFaults(frozenset({"n2"}), frozenset({"n5"}), frozenset({"n1"}))
     told = [{"resume": "n3"}, {"restart": "n1"}, {"crash": "n2"}, {"pause": "n5"}, {"heal": "all"}, {"isolate": "n1"}]
     assert list(changes(before, now)) == told
     assert list(changes(now, now)) == []
