@@ -38,9 +38,9 @@ class VirtualCluster:
     """A cluster that runs `scenario` and then keeps running. Each call to `turn` advances it.
 
     `ended` receives the scenario's report, and `tell` receives the output lines. `ports` lets clients reach the
-    servers. Between events, `step_runner` runs the user's steps and `between` is called. `trace_buffer` holds the events, and
-    `input_log` holds the external inputs. If `past` is given, the cluster starts by replaying another cluster's history
-    as fast as possible.
+    servers. Between events, `step_runner` runs the user's steps and `between` is called. `trace_buffer` holds the
+    events, and `input_log` holds the external inputs. If `past` is given, the cluster starts by replaying another
+    cluster's history as fast as possible.
 
     Raises OSError if a port can't be opened, either on creation or later.
     """
