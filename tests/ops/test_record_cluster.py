@@ -1,4 +1,4 @@
-"""The history of a real cluster becomes the scenario of `raftsim record`."""
+"""`raftsim record`: converting a live cluster's history into a scenario."""
 
 import time
 from pathlib import Path
@@ -23,7 +23,7 @@ BEGIN = [
 
 
 def told(*moments: HistoryEvent) -> list[str]:
-    """The recorded steps without the fixed beginning and end, shortened."""
+    """Return the recorded steps in short form, without the fixed opening and closing steps."""
     story = ScenarioFromLog(PLAN, [*BEGIN, *moments])
     steps = [" ".join(f"{verb} {value}" for verb, value in step.items()) for step in story.steps[2:]]
     return steps[: steps.index("put 5") - 1] if "put 5" in steps else steps
@@ -74,7 +74,7 @@ def test_membership_changes_are_recorded() -> None:
     ]
 
 
-def test_a_pause_is_never_shorter_than_it_was() -> None:
+def test_delays_are_rounded_up() -> None:
     times = (2.0, 2.003, 2.103, 2.2031, 3.4)
     story = told(
         *(HistoryEvent(time_s, (action_log.PAUSE, action_log.RESUME)[i % 2], "n2") for i, time_s in enumerate(times))
@@ -84,7 +84,7 @@ def test_a_pause_is_never_shorter_than_it_was() -> None:
     ]  # fmt: skip
 
 
-def test_steps_without_a_counterpart_are_named_and_the_length_is_limited() -> None:
+def test_unsupported_changes_are_listed_and_the_length_is_limited() -> None:
     other = HistoryEvent(2.0, history.REQUEST, "n1", "PUT path=/v1/operator/autopilot/configuration?cas=3 status=200")
     assert ScenarioFromLog(PLAN, [*BEGIN, other]).left_out == ["PUT /v1/operator/autopilot/configuration"]
     endless = [HistoryEvent(2.0 + i, (action_log.PAUSE, action_log.RESUME)[i % 2], "n2") for i in range(100)]
@@ -103,7 +103,7 @@ def test_the_action_log_has_a_limit_and_may_be_torn(tmp_path: Path, monkeypatch:
 
 @pytest.mark.slow
 @pytest.mark.live
-def test_record_a_real_cluster(
+def test_record_a_live_cluster(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))

@@ -169,8 +169,8 @@ def nothing(*_: Any, **__: Any) -> None: ...
 @pytest.mark.parametrize(
     ("name", "fault", "reason"),
     [
-        ("leader-isolated", (World, "cut"), "isolate n1: no message was lost to the cut"),
-        ("bridge", (World, "cut"), "no message was lost to it"),
+        ("leader-isolated", (World, "cut"), "isolate n1: no messages were dropped"),
+        ("bridge", (World, "cut"), "no messages were dropped"),
         ("leader-crash", (Host, "crash"), "crash leader: n1 is still up"),
         ("remove-dead-peer", (Host, "crash"), "is still up"),
     ],

@@ -90,7 +90,7 @@ def test_failures_raise_exceptions() -> None:
     other = Cluster.simulated()
     other.until({"leader": "one"})
     other.isolate("leader")
-    with pytest.raises(Ended, match="no message was lost to the cut"):
+    with pytest.raises(Ended, match="no messages were dropped"):
         other.finish()
 
 

@@ -9,15 +9,26 @@ from raftsim.check.violation import Violation
 from raftsim.scenario import runner
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.simulated_only import only_simulated
-from raftsim.scenario.model.target import InvariantBroken, TargetError, Ticket
-from raftsim.scenario.model.variable_requests import Ask, ReadVariable
-from raftsim.scenario.runner import play_live, play_simulated
+from raftsim.scenario.model.target import InvariantBroken
+from raftsim.scenario.model.target import TargetError
+from raftsim.scenario.model.target import Ticket
+from raftsim.scenario.model.variable_requests import Ask
+from raftsim.scenario.model.variable_requests import ReadVariable
+from raftsim.scenario.runner import play_live
+from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.run_context import Line
-from raftsim.scenario.steps.run_report import DURABILITY, INVALID, PASS, UNREACHABLE, VACUOUS, VIOLATED
-from raftsim.server.requests import OK, Outcome
+from raftsim.scenario.steps.run_report import DURABILITY
+from raftsim.scenario.steps.run_report import INVALID
+from raftsim.scenario.steps.run_report import PASS
+from raftsim.scenario.steps.run_report import UNREACHABLE
+from raftsim.scenario.steps.run_report import VACUOUS
+from raftsim.scenario.steps.run_report import VIOLATED
+from raftsim.server.requests import OK
+from raftsim.server.requests import Outcome
 from raftsim.server.status_types import ServerStatus
-from tests.scenario.steps.test_fault_actions import HEAD, ends
+from tests.scenario.steps.test_fault_actions import HEAD
+from tests.scenario.steps.test_fault_actions import ends
 
 
 @pytest.mark.parametrize(
@@ -29,51 +40,56 @@ from tests.scenario.steps.test_fault_actions import HEAD, ends
             "  - until: {leader: none}\n    within: 2s\n",
             VIOLATED,
             5,
-            "until {leader: none} ran out after 2 s; there is",
+            "until {leader: none} timed out after 2 s. State:",
         ),
-        ("  - check: {term: '> 90'}\n", VIOLATED, 5, "check {term: > 90} does not hold; there is: n1 "),
+        ("  - check: {term: '> 90'}\n", VIOLATED, 5, "check {term: > 90} does not hold. State: n1 "),
         ("  - put: 3\nexpect: {leader: none}\n", VIOLATED, 6, "expect {leader: none} does not hold"),
         (
             "  - put: 3\n    wait: false\n  - run: 2s\n    throughout: [{leader: one}, {committed: unchanged}]\n",
             VIOLATED,
             7,
-            "throughout {committed: unchanged} does not hold any more",
+            "throughout {committed: unchanged} no longer holds",
         ),
         ("  - put: 3\n    acked: '< 3'\n", VIOLATED, 5, "put 3: 3 writes: 3 acknowledged, but acked must be < 3"),
         (
             "  - crash: {others: first}\n  - put: 3\n    via: first\n    within: 100ms\n",
             VIOLATED,
             6,
-            "put 3: 3 writes: 1 unknown, 2 not sent (no answer in time), but acked must be == 3",
+            "put 3: 3 writes: 1 unknown, 2 not sent (timed out), but acked must be == 3",
         ),
         (
             "  - crash: follower:1\n    as: dead\n  - remove: dead\n  - remove: dead\n",
             VIOLATED,
             8,
-            "was refused: 500 id ",
+            "was rejected: 500 id ",
         ),
         (
             "  - crash: {others: first}\n  - remove: n1\n    via: first\n    within: 50ms\n",
             VIOLATED,
             6,
-            "was not done within 0.05 s",
+            "didn't complete within 0.05 s",
         ),
         # invalid
-        ("  - crash: follower:3\n", INVALID, 5, "'follower:3' finds no such server; there is: n1"),
-        ("  - restart: all\n", INVALID, 5, "'all' finds no such server"),
-        ("  - restart: first\n", INVALID, 5, "'first' finds no such server"),
-        ("  - crash: all\n  - put: 1\n", INVALID, 6, "'any' finds no such server; there is: n1 down; n2 down; n3 down"),
+        ("  - crash: follower:3\n", INVALID, 5, "'follower:3' doesn't match any server. State: n1"),
+        ("  - restart: all\n", INVALID, 5, "'all' doesn't match any server"),
+        ("  - restart: first\n", INVALID, 5, "'first' doesn't match any server"),
+        (
+            "  - crash: all\n  - put: 1\n",
+            INVALID,
+            6,
+            "'any' doesn't match any server. State: n1 down; n2 down; n3 down",
+        ),
         (
             "  - crash: all\n  - run: 1s\n    throughout: {term: unchanged}\n",
             INVALID,
             6,
-            "throughout {term: unchanged} has nothing to begin with",
+            "throughout {term: unchanged} has no initial value to compare against",
         ),
         ("  - check: {acked: present}\n", INVALID, 5, "no write was acknowledged"),
         # vacuous
-        ("  - crash: n2\n  - crash: n2\n", VACUOUS, 0, "crash n2: n2 was down already"),
+        ("  - crash: n2\n  - crash: n2\n", VACUOUS, 0, "crash n2: n2 was already down"),
         ("  - isolate: leader\n", VACUOUS, 0, "isolate n"),
-        ("  - isolate: leader\n  - heal: all\n  - run: 1s\n", VACUOUS, 0, ": no message was lost to the cut"),
+        ("  - isolate: leader\n  - heal: all\n  - run: 1s\n", VACUOUS, 0, ": no messages were dropped"),
         ("  - heal: all\n", VACUOUS, 0, "heal all: no server was isolated"),
         # `violated` has priority
         ("  - heal: all\n  - check: {leader: none}\n", VIOLATED, 6, "check {leader: none} does not hold"),
@@ -116,7 +132,7 @@ def test_an_acknowledged_write_that_is_lost_is_a_violation() -> None:
     scenario = parse(HEAD + "  - put: 3\n  - check: {acked: present}\n", "x.yaml")
     report = runner.run(scenario, Forgetful(scenario, 1), 1, lambda _: None)
     assert report.verdict == VIOLATED
-    assert "the acknowledged write scenario/put-1/key-1 = 1-1 is lost: it reads nothing" in report.reason
+    assert "acknowledged write scenario/put-1/key-1 = 1-1 was lost: a read returned nothing" in report.reason
     assert report.judge == DURABILITY
 
 
@@ -190,7 +206,7 @@ def test_leaving_the_path_to_a_violation_passes() -> None:
     steps = "  - hold: {kind: install}\n    as: some\n  - deliver: some\n    count: 1\n  - restart: first\n"
     report = play_simulated(parse(LEFT + steps, "x.yaml"), 7, lines.append)
     assert (report.verdict, report.reason) == (PASS, "")
-    assert [line.text for line in lines if line.text.startswith("skipped: 'first' finds no such server")]
+    assert [line.text for line in lines if line.text.startswith("skipped: 'first' doesn't match any server")]
     assert ends(steps).verdict == INVALID
 
 

@@ -177,7 +177,7 @@ def test_the_clock_needs_the_token() -> None:
         for body, told in (
             ('{"speed": 0}', {"speed": 0}),
             ('{"step_ms": 10}', {"speed": 0}),
-            ('{"speed": 1001}', {"error": "the speed must be from 0 to 1000"}),
+            ('{"speed": 1001}', {"error": "the speed must be between 0 and 1000"}),
             ('{"step_ms": "x"}', {"error": 'time takes {"speed": 0.1}, {"step_ms": 10} or {"step": "event"}'}),
             (f'{{"step_ms": 1{"0" * 400}}}', {"error": "integer division result too large for a float"}),
         ):

@@ -27,10 +27,10 @@ OUTAGES = {  # the arguments of each run, and words that its output must have
     "nomad": {"outage-recovery": "PASS", "rolling-restart": "PASS"},
     "consul": {
         "outages/consul-rolling-reboot": "PASS",
-        "outages/k8s-new-addresses": r"until \{leader: one\} ran out",
+        "outages/k8s-new-addresses": r"until \{leader: one\} timed out",
         "outages/k8s-new-addresses -set=cluster.retry_join=true": "PASS",
         "outage-recovery": "PASS",
-        "outages/roblox-2021": "disk, transfer cannot be done",
+        "outages/roblox-2021": "doesn't support disk, transfer",
     },
 }
 
@@ -105,7 +105,7 @@ def drill(folder: Path, product: str, name: str) -> Iterator[Row]:
                 terminal.remove(product, first)
             typed = terminal.remove(product, second)
         result = process.stdout.read()
-    is_graded = "Grade          A" in result and "does not log requests" in result
+    is_graded = "Grade           A" in result and "doesn't log requests" in result
     yield Row(f"drill {name}", " ".join(result.split()[-18:]), typed, is_graded and not [*folder.glob("clusters/*")])
 
 

@@ -93,7 +93,7 @@ def test_a_dead_end_is_one_in_the_simulator_too(
         assert mapper.goal is not None
         text = as_scenario(mapper.worlds, result.story, result.violation, mapper.goal.condition)
         found = play(text)
-        assert (found.verdict, found.reason.split(" ran out")[0]) == (VIOLATED, f"until {condition}")
+        assert (found.verdict, found.reason.split(" timed out")[0]) == (VIOLATED, f"until {condition}")
     assert play(text).verdict == PASS
 
 

@@ -160,7 +160,7 @@ def test_unreadable_entries_are_warnings_at_the_end(tmp_path: Path, shown: Any) 
         '{"LogType":"LogCommand","Term":1,"Index":3,"Body":"wcE="}',
         '{"LogType":"LogCommand","Term":1,"Index":4}',
     ]
-    assert err == "Warning: index 2: the command is not MessagePack; its body is left out\n"
+    assert err == "Warning: index 2: the command isn't valid MessagePack, so its body is omitted\n"
 
 
 def test_a_joint_configuration_and_a_non_voter(tmp_path: Path, shown: Any) -> None:
@@ -230,7 +230,7 @@ def test_state_at_an_index_that_was_compacted(tmp_path: Path, shown: Any) -> Non
     data.append([Write(1, HardState(1, A))])
     data.close()
     assert json.loads(shown("state", tmp_path)[1]) == {"Index": 50, "Variables": []}
-    error = "what led to the state at index 7 is not in the log any more\n"
+    error = "can't rebuild the state at index 7: the entries it needs are no longer in the log\n"
     assert shown("state", "-last-index=7", tmp_path) == (1, "", error)
 
 

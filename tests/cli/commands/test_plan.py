@@ -8,9 +8,12 @@ import pytest
 
 from raftsim.cli.main import main
 from raftsim.ops.plan import verdict_text
-from raftsim.ops.plan.further_failures import DIES, DISK, Failure
+from raftsim.ops.plan.further_failures import DIES
+from raftsim.ops.plan.further_failures import DISK
+from raftsim.ops.plan.further_failures import Failure
 from raftsim.ops.plan.rehearsal import Members
-from raftsim.ops.plan.step_safety import Problem, Row
+from raftsim.ops.plan.step_safety import Problem
+from raftsim.ops.plan.step_safety import Row
 
 Capture = pytest.CaptureFixture[str]
 REPLACE = "stop n2; remove n2; add n6; promote n6"
@@ -39,7 +42,7 @@ def test_a_plan_that_is_not_safe(mine: str, tmp_path: Path, capsys: Capture) -> 
     assert [(row[:2], row[-2:]) for row in counts_and_pauses] == [(["2", "0"], ["no", "end"])] * 2
     replay = next(line for line in lines if line.startswith("Replay: raftsim "))
     assert main(shlex.split(replay)[2:]) == 1
-    assert "ran out" in capsys.readouterr().out
+    assert "timed out" in capsys.readouterr().out
     assert "Right after step 1" in report.read_text()
     planned, failure, order = json.loads(report.with_suffix(".json").read_text())["plan"]
     assert [(step["step"], step["status"], step["safe"]) for step in planned["steps"]] == [
@@ -73,7 +76,7 @@ def test_refused_steps_have_the_answer_of_the_cluster(mine: str, tmp_path: Path,
     report = tmp_path / "plan.html"
     assert main(["plan", mine, "-do=add n4; stop n4; promote n4; stop n3", "-seeds=1", f"-report={report}"]) == 1
     first = capsys.readouterr().out.splitlines()[0]
-    assert first.startswith("Not possible at step 3 (promote n4): promote n4 via n1 was refused: 500 refused")
+    assert first.startswith("Not possible at step 3 (promote n4): promote n4 via n1 was rejected: 500 refused")
     assert "behind, and its last contact was" in first
     planned, failure = json.loads(report.with_suffix(".json").read_text())["plan"]
     assert [step["status"] for step in planned["steps"]] == ["1 may fail"] * 3 + ["refused", "not reached"]
@@ -83,7 +86,7 @@ def test_refused_steps_have_the_answer_of_the_cluster(mine: str, tmp_path: Path,
     assert main(["plan", mine, "-do=remove n3; remove n2; remove n1", "-seeds=1"]) == 1
     first, second, *_ = capsys.readouterr().out.splitlines()
     assert first.startswith("Right after step 1 (remove n3) nothing else may fail")
-    assert second.startswith("Not possible at step 3 (remove n1): remove n1 via n1 was refused: 500")
+    assert second.startswith("Not possible at step 3 (remove n1): remove n1 via n1 was rejected: 500")
 
 
 @pytest.mark.slow

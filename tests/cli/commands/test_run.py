@@ -94,7 +94,7 @@ def test_the_account_of_a_run(files: Path, capsys: pytest.CaptureFixture[str]) -
     assert lines[0].endswith("(seed 5, virtual time)")
     assert lines[1] == "    0.000s  3 servers started"
     assert any(line.endswith("LEADER term 1") for line in lines)
-    assert lines[-3].startswith("FAIL  scenarios/violated.yaml:3: until {term: > 90} ran out after 1 s; there is: n1 ")
+    assert lines[-3].startswith("FAIL  scenarios/violated.yaml:3: until {term: > 90} timed out after 1 s. State: n1 ")
     assert lines[-2].startswith("      0 expectations, 1 election, no writes, ")
     assert lines[-1] == "Replay: raftsim run scenarios/violated.yaml -seed=5"
     assert not err
@@ -159,7 +159,7 @@ def test_a_run_that_is_stopped_proves_nothing(files: Path, capsys: pytest.Captur
     assert files.is_dir()
     assert main(["run", "simulated", "-seed=5", "-until=300ms"]) == 3
     lines = capsys.readouterr().out.splitlines()
-    assert lines[-3] == "STOPPED  scenarios/simulated.yaml:5: it was stopped after 0.3 s"
+    assert lines[-3] == "STOPPED  scenarios/simulated.yaml:5: the run was stopped after 0.3 s"
     assert ", 0.3 virtual s in " in lines[-2]
     assert lines[-1] == "Replay: raftsim run scenarios/simulated.yaml -seed=5 -until=300ms"
     assert main(["run", "simulated", "-seed=5", "-until=1m"]) == 0

@@ -50,14 +50,14 @@ def test_the_file_that_is_written_fails_by_the_same_judge(file: Path, capsys: py
     assert not err
     lines = out.splitlines()
     assert lines[0].startswith("SHRUNK  7 steps to 3, in ")
-    assert lines[1].startswith("        expectation: expect {leader: one} does not hold; there is: ")
+    assert lines[1].startswith("        expectation: expect {leader: one} does not hold. State: ")
     assert lines[2] == "        20 of 20 seeds fail so"
     assert lines[3] == "Replay: raftsim run small.yaml -seed=3"
     small = load("small.yaml")
     assert small.name == "too-much-shrunk"
     assert [next(iter(step)) for step in read(small.text)["steps"]] == ["until", "crash", "run"]
     comment = [line for line in small.text.splitlines() if line.startswith("#")]
-    assert comment[0].startswith("# Fails by the judge 'expectation': expect {leader: one} does not hold; there is: ")
+    assert comment[0].startswith("# Fails by the judge 'expectation': expect {leader: one} does not hold. State: ")
     assert any("s  crash leader = n" in line for line in comment)
     assert comment[-2:] == ["# 20 of the seeds 0 to 19 fail so.", "# Replay: raftsim run small.yaml -seed=3"]
     assert main(["run", "small.yaml", "-seed=3"]) == 1

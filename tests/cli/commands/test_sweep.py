@@ -149,7 +149,7 @@ def test_a_vacuous_scenario(tmp_path: Path, capsys: Capture) -> None:
     file = tmp_path / "nobody-there.yaml"
     file.write_text(VACUOUS_SCENARIO)
     assert main(["sweep", str(file), "-seeds=0..2", "-j=1"]) == 3
-    assert "VACUOUS  3 seeds: vacuous: crash #: # was down already" in capsys.readouterr().out
+    assert "VACUOUS  3 seeds: vacuous: crash #: # was already down" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(

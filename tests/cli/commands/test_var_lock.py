@@ -100,7 +100,7 @@ def test_a_lost_lock_ends_the_command(server: Stub) -> None:
     code, out, err = ended(start(server, TTL, "jobs/worker", FOREVER))
     assert (code, out) == (3, "ready\n")
     assert err == (
-        "Lock lost, ending the command: Unexpected response code: 409 (attempting to modify locked variable)\n"
+        "Lock lost, stopping the command: Unexpected response code: 409 (attempting to modify locked variable)\n"
     )
     assert RELEASE not in asked(server)
 
@@ -115,7 +115,7 @@ def test_a_command_that_may_not_be_signalled_is_reported(monkeypatch: pytest.Mon
     monkeypatch.setattr(locked_command, "GRACE_S", 0.01)
     with subprocess.Popen(["sleep", "30"], start_new_session=True) as child:
         try:
-            with pytest.raises(Failure, match=f"process {child.pid} still runs, without the lock"):
+            with pytest.raises(Failure, match=f"process {child.pid} is still running without the lock"):
                 locked_command._end(child)
         finally:
             child.kill()
@@ -124,7 +124,7 @@ def test_a_command_that_may_not_be_signalled_is_reported(monkeypatch: pytest.Mon
 def test_a_lock_that_cannot_be_renewed_in_time_is_lost(server: Stub) -> None:
     server.on("PUT", RENEW, "No cluster leader", status=500)
     code, _, err = ended(start(server, TTL, "jobs/worker", "exec sleep 60"))
-    assert (code, err) == (128 + signal.SIGTERM, "Lock lost, ending the command: it could not be renewed in time\n")
+    assert (code, err) == (128 + signal.SIGTERM, "Lock lost, stopping the command: the lock wasn't renewed in time\n")
 
 
 def test_a_server_that_does_not_answer_ends_the_command(server: Stub) -> None:
@@ -165,7 +165,8 @@ def test_a_lock_that_is_not_released_expires(server: Stub) -> None:
     code, _, err = run("var", "lock", "jobs/worker", "exit 4", NOMAD_ADDR=server.address)
     assert code == 4
     assert err == (
-        "The lock was not released, it expires by itself: Unexpected response code: 500 (No cluster leader)\n"
+        "Can't release the lock, so it will be held until it expires: Unexpected response code: 500 (No cluster "
+        "leader)\n"
     )
 
 

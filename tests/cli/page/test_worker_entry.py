@@ -44,9 +44,9 @@ def test_a_user_acts_and_goes_back() -> None:
     assert "killed" in json.loads(page.ask("do", crash="leader"))["told"]
     assert "crash" in json.loads(page.ask("actions"))["script"]
     assert '"kind":"crash"' in page.ask("recorded")
-    assert "1 act are undone" in json.loads(page.ask("back", undo="deed"))["told"]
-    assert json.loads(page.ask("back", undo="deed")) == {"error": "nothing was done yet"}
-    assert json.loads(page.ask("time", speed=-1)) == {"error": "the speed must be from 0 to 1000"}
+    assert " and 1 action" in json.loads(page.ask("back", undo="deed"))["told"]
+    assert json.loads(page.ask("back", undo="deed")) == {"error": "nothing to undo"}
+    assert json.loads(page.ask("time", speed=-1)) == {"error": "the speed must be between 0 and 1000"}
 
 
 def test_an_impossible_number_of_servers_is_refused() -> None:

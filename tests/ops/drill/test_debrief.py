@@ -1,4 +1,4 @@
-"""The history of a real cluster becomes the summary of a drill."""
+"""Building a drill's debrief from a live cluster's history."""
 
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.history import HistoryEvent
@@ -11,7 +11,7 @@ def request(time: float, text: str, status: int = 200) -> HistoryEvent:
     return HistoryEvent(time, history.REQUEST, "n2", f"{method} path={path} status={status}")
 
 
-def test_a_debriefing() -> None:
+def test_debrief_timeline_and_grade() -> None:
     course = Course(100.0, ["crash leader = n1"], 190.0, [99.0, 99.5, 140.0, 140.5, *range(141, 190)])
     found = debrief(
         course,
@@ -31,25 +31,25 @@ def test_a_debriefing() -> None:
         MARK,
     )
     assert (found.detected_s, found.mended_s, found.wrong, found.lost_s) == (61.0, 90.0, 2, 40.5)
-    assert found.grade == "C"  # late, and with wrong commands
+    assert found.grade == "C"  # slow detection and wrong commands
     assert summary_lines(found) == [
         "  00:00  crash leader = n1",
-        "  01:01  first look",
-        "  01:10  asked n2: DELETE /v1/operator/raft/peer?id=x:1 -> 500  (this did not help)",
-        "  01:11  killed n3  (this did not help)",
+        "  01:01  started investigating",
+        "  01:10  request to n2: DELETE /v1/operator/raft/peer?id=x:1 -> 500  (didn't help)",
+        "  01:11  killed n3  (didn't help)",
         "  01:20  restarted n1",
-        "  01:21  n2 leads",
-        "  01:30  all is well",
+        "  01:21  n2 became the leader",
+        "  01:30  cluster recovered",
         "",
-        "Detected       after 01:01",
-        "Mended         after 01:30",
-        "Wrong          2 commands",
-        "Service lost   40.5 s",
-        "Grade          C",
+        "Detected        after 01:01",
+        "Repaired        after 01:30",
+        "Wrong commands  2",
+        "Downtime        40.5 s",
+        "Grade           C",
     ]
 
 
-def test_a_survivor_may_be_stopped_to_read_its_peers_json() -> None:
+def test_stopping_a_survivor_for_peers_json_is_not_penalized() -> None:
     course = Course(100.0, ["wipe others: survivor = n1, n3"], 120.0, [99.9])
     recovery = HistoryEvent(112.0, history.RECOVERY, "n2", "/x/peers.json")
     stops = [HistoryEvent(110.0, action_log.KILL, "n2"), HistoryEvent(111.0, action_log.START, "n2")]
@@ -61,7 +61,7 @@ def test_a_survivor_may_be_stopped_to_read_its_peers_json() -> None:
     assert debrief(course, [*stops, recovery, late], 120.0, MARK).wrong == 1
 
 
-def test_a_debriefing_without_any_request_of_the_trainee() -> None:
+def test_debrief_when_the_trainee_did_nothing() -> None:
     found = debrief(Course(100.0, ["isolate n1"], None, [99.9]), [], 160.0, MARK)
     assert (found.detected_s, found.mended_s, found.wrong, found.lost_s, found.grade) == (None, None, 0, 60.1, "F")
-    assert "Detected       never" in summary_lines(found)
+    assert "Detected        never" in summary_lines(found)

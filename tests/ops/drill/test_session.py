@@ -1,4 +1,4 @@
-"""`raftsim drill`: the outage, and when it is repaired."""
+"""`raftsim drill`: injecting the outage and detecting the repair."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from tests.cli.terminal import run
 
 @pytest.mark.parametrize("name", [*DRILLS, "crash-mid-replication"])
 def test_a_drill_has_all_faults_before_the_first_repair(name: str) -> None:
-    """All faults before the first repair remain, after some time without faults."""
+    """The drill keeps every fault before the first repair, and starts with a fault-free warmup."""
     steps = cut_before_repair(load(str(names()[name])), 7.0).steps
     verbs = [step.verb for step in steps]
     assert verbs[0] == "until"
@@ -36,12 +36,12 @@ def test_a_drill_has_all_faults_before_the_first_repair(name: str) -> None:
     assert not set(verbs) & set(drills.REPAIR_STEPS)
 
 
-def test_a_scenario_without_faults_is_no_drill(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_scenario_without_faults_is_rejected(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(NoDrill):
         cut_before_repair(parse("name: x\nsteps:\n  - heal: all\n  - crash: n1\n", "x"), 1.0)
     assert main(["drill", "clean-election"]) == 2
     reason, others = capsys.readouterr().err.splitlines()
-    assert reason.endswith("clean-election.yaml breaks nothing that could be mended by hand")
+    assert reason.endswith("clean-election.yaml has no faults that you could repair manually")
     assert others.startswith("These can be drilled: bit-rot, ")
     assert "clean-election" not in others
     assert main(["drill", "lost-quorom"]) == 2
@@ -50,15 +50,15 @@ def test_a_scenario_without_faults_is_no_drill(capsys: pytest.CaptureFixture[str
     assert again == others
 
 
-def test_a_scenario_for_the_simulator_alone_is_no_drill(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_simulator_only_scenario_is_rejected(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["drill", "figure-8"]) == 2
-    reason = "needs virtual time, and a drill has real servers: settings.stickiness\n"
+    reason = "needs virtual time for settings.stickiness, but drills run on live servers\n"
     assert f"figure-8.yaml {reason}" in capsys.readouterr().err
-    with pytest.raises(NoDrill, match="is a program"):
+    with pytest.raises(NoDrill, match="is a Python scenario"):
         cut_before_repair(parse("def scenario(c):\n    c.crash('n1')\n", "my.py"), 1.0)
 
 
-def test_an_isolated_server_costs_its_client_one_try(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_client_tries_an_isolated_server_only_once(monkeypatch: pytest.MonkeyPatch) -> None:
     asked: list[int] = []
     nodes = {name: SimpleNamespace(state=lambda: RUNNING, plan=SimpleNamespace(http_port=int(name))) for name in "123"}
     cluster: Any = SimpleNamespace(nodes=nodes)
@@ -71,14 +71,14 @@ def test_an_isolated_server_costs_its_client_one_try(monkeypatch: pytest.MonkeyP
             running.close()
         return port == 2
 
-    monkeypatch.setattr(drills, "_takes_write", put)
-    monkeypatch.setattr(drills, "_ASK_EVERY_S", 0.0)
-    running._ask()
+    monkeypatch.setattr(drills, "_accepts_write", put)
+    monkeypatch.setattr(drills, "_WRITE_INTERVAL_S", 0.0)
+    running._write_loop()
     assert asked == [1, 2, 2, 2]
 
 
 def followed(by: str = "a", commit: int = 10, **changes: Any) -> dict[str, Any]:
-    """The status of a server that follows `a`, in a cluster of a, b and c."""
+    """Return the status of a server that follows `a`, in a cluster of a, b, and c."""
     configuration = {"servers": [{"id": id} for id in "abc"]}
     return {
         "role": "follower",
@@ -89,14 +89,14 @@ def followed(by: str = "a", commit: int = 10, **changes: Any) -> dict[str, Any]:
     } | changes
 
 
-WELL = {"a": followed(role="leader"), "b": followed(), "c": followed(commit=8)}
+HEALTHY = {"a": followed(role="leader"), "b": followed(), "c": followed(commit=8)}
 
 
 @pytest.mark.parametrize(
-    ("changes", "answers", "well"),
+    ("changes", "answers", "healthy"),
     [
         ({}, [5.0], True),
-        ({"d": None}, [5.0], True),  # it is no member
+        ({"d": None}, [5.0], True),  # not a member
         ({"a": followed()}, [5.0], False),
         ({}, [], False),
         ({}, [4.9], False),
@@ -107,9 +107,9 @@ WELL = {"a": followed(role="leader"), "b": followed(), "c": followed(commit=8)}
     ],
 )
 def test_a_drill_ends_only_when_every_member_follows_and_writes_succeed(
-    changes: dict[str, Any], answers: list[float], well: bool
+    changes: dict[str, Any], answers: list[float], healthy: bool
 ) -> None:
-    assert is_healthy(WELL | changes, answers, since=5.0) == well
+    assert is_healthy(HEALTHY | changes, answers, since=5.0) == healthy
 
 
 @pytest.mark.slow
@@ -121,7 +121,7 @@ def test_a_real_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPat
     said: list[str] = []
     with drills.drill(scenario, 1, directory, 0, 0) as running:
         course = running.wreck()
-        down = sorted(line.partition(" = ")[2].split()[0] for line in course.told)
+        down = sorted(line.partition(" = ")[2].split()[0] for line in course.fault_lines)
         assert len(down) == 2
 
         def trainee() -> None:

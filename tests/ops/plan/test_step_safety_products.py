@@ -94,7 +94,7 @@ def test_a_removed_server_that_returns_has_no_vote_at_first(wait: str, works: bo
 
 
 def test_a_step_that_the_release_has_no_command_for(planned: Planned) -> None:
-    assert "step 1 (transfer n2): Consul 1.7.3 has no command that transfers" in planned(CONSUL, "transfer n2")
+    assert "step 1 (transfer n2): Consul 1.7.3 has no command to transfer" in planned(CONSUL, "transfer n2")
     assert "transfer-leader -id=" in planned(CONSUL.replace("1.7.3", "1.20.1"), "transfer n2", "-runbook")
     for version in ("new", "1.20"):  # a plan writes the number 1.20 as 1.2
         with pytest.raises(BadScenario, match=r"expected a version such as 1\.7\.3"):

@@ -1,4 +1,4 @@
-"""Virtual clusters with ports. A thread lets them go on, as `raftsim demo -time=virtual` does in its main one."""
+"""Virtual clusters with ports. A thread drives them, as the main thread does in `raftsim demo -time=virtual`."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def events(history: RewindableCluster) -> list[str]:
 
 @contextmanager
 def with_leader(**cluster: Any) -> Iterator[tuple[VirtualCluster, HttpPorts]]:
-    """Three servers. `cluster`: more keys of that section of a scenario."""
+    """Start three servers and wait for a leader. `cluster` holds extra keys for the scenario's `cluster` section."""
     scenario = headed({"name": "three", "cluster": {"nodes": 3, **cluster}}, "")
     with HttpPorts(acl=scenario.cluster.acl) as ports, closing(VirtualCluster(scenario, 1, ports)) as three:
         while three.target.leader() is None:
@@ -34,24 +34,24 @@ def with_leader(**cluster: Any) -> Iterator[tuple[VirtualCluster, HttpPorts]]:
 
 @contextmanager
 def served(**cluster: Any) -> Iterator[tuple[VirtualCluster, HttpPorts]]:
-    """The same, and they go on until the end of the block."""
-    with with_leader(**cluster) as (three, ports), _going_on(three, ports):
+    """Like `with_leader`, but keep the cluster running until the block exits."""
+    with with_leader(**cluster) as (three, ports), _running(three, ports):
         yield three, ports
 
 
 @contextmanager
 def remembered(scenario: Scenario | None = None) -> Iterator[tuple[RewindableCluster, HttpPorts]]:
-    """A cluster that goes on and can go back."""
+    """Run a rewindable cluster until the block exits."""
     with (
         HttpPorts() as ports,
         closing(RewindableCluster(scenario or headed(THREE, ""), 1, ports)) as history,
-        _going_on(history, ports),
+        _running(history, ports),
     ):
         yield history, ports
 
 
 @contextmanager
-def _going_on(cluster: VirtualCluster | RewindableCluster, ports: HttpPorts) -> Iterator[None]:
+def _running(cluster: VirtualCluster | RewindableCluster, ports: HttpPorts) -> Iterator[None]:
     over = threading.Event()
 
     def advance() -> None:
@@ -59,7 +59,7 @@ def _going_on(cluster: VirtualCluster | RewindableCluster, ports: HttpPorts) -> 
             ports.serve(cluster.turn())
 
     with ThreadPoolExecutor(1) as pool:
-        passing = pool.submit(go_on)
+        passing = pool.submit(advance)
         try:
             yield
         finally:

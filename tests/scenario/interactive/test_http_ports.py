@@ -1,4 +1,4 @@
-"""Simulated servers answer HTTP requests as real ones do, in virtual time."""
+"""Simulated servers handle HTTP requests like live servers, but in virtual time."""
 
 import json
 import socket
@@ -18,7 +18,7 @@ from tests.scenario.interactive.serving import PATIENCE_S, served, with_leader
 
 @contextmanager
 def asked(ports: HttpPorts, name: str, path: str) -> Iterator[socket.socket]:
-    """Send a request; the socket never waits."""
+    """Send a request, and yield the non-blocking socket."""
     host, port = ports.address(name).split(":")
     with socket.create_connection((host, int(port))) as client:
         client.sendall(f"GET {path} HTTP/1.0\r\n\r\n".encode())
@@ -27,7 +27,7 @@ def asked(ports: HttpPorts, name: str, path: str) -> Iterator[socket.socket]:
 
 
 def answer(client: socket.socket) -> bytes | None:
-    """The data that have arrived; b"": the connection has ended, None: there are none."""
+    """Return the data received so far, b"" if the connection is closed, or None if nothing has arrived."""
     try:
         return client.recv(1 << 16)
     except BlockingIOError:
@@ -35,7 +35,7 @@ def answer(client: socket.socket) -> bytes | None:
 
 
 def comes(cluster: VirtualCluster, ports: HttpPorts, client: socket.socket) -> bytes:
-    """The data that arrive within a second of virtual time, which is taken in steps."""
+    """Step through up to one second of virtual time, and return the first data received."""
     for _ in range(100):
         cluster.pace.step(0.01)
         ports.serve(cluster.turn())
@@ -44,7 +44,7 @@ def comes(cluster: VirtualCluster, ports: HttpPorts, client: socket.socket) -> b
     raise AssertionError("no answer")
 
 
-def test_clients_and_commands_of_real_clusters() -> None:
+def test_standard_clients_and_commands_work() -> None:
     with served() as (cluster, ports):
         address = f"http://{ports.address('n2')}"
         client = nomad.Nomad(address=address, timeout=PATIENCE_S)
@@ -64,7 +64,7 @@ def test_clients_and_commands_of_real_clusters() -> None:
 
 
 def test_streamed_responses() -> None:
-    """The log, also of another server, the events of the machine, and a blocking query."""
+    """Cover another server's log stream, the event stream, and a blocking query."""
     with served() as (cluster, ports), closing(HTTPConnection(ports.address("n1"), timeout=PATIENCE_S)) as first:
         other = next(name for name in cluster.target.names if name != "n1")
         first.request("GET", f"/v1/agent/monitor?plain=true&server_id={other}.global")
@@ -83,7 +83,7 @@ def test_streamed_responses() -> None:
         assert b" [INFO]  raftsim.raft: " in log.readline()
 
 
-def test_requests_wait_while_time_stands_still() -> None:
+def test_requests_wait_while_time_is_paused() -> None:
     with with_leader() as (cluster, ports):
         cluster.pace.set(0)
         with asked(ports, "n1", "/v1/status/leader") as client:
@@ -113,7 +113,7 @@ def test_a_crashed_server_refuses_connections_and_a_paused_one_delays_them() -> 
             assert comes(cluster, ports, client).startswith(b"HTTP/1.0 200 OK")
 
 
-def test_the_page_of_a_cluster_with_acls_gets_no_secrets() -> None:
+def test_the_web_ui_gets_no_secrets_when_acls_are_enabled() -> None:
     with served(acl=True, snapshot={"threshold": 5, "trailing": 1}) as (cluster, ports):
         address = f"http://{ports.address('n1')}"
         secret = json.loads(run("acl", "bootstrap", "-json", NOMAD_ADDR=address).out)["SecretID"]
@@ -131,7 +131,7 @@ def test_the_page_of_a_cluster_with_acls_gets_no_secrets() -> None:
             assert text.encode().hex() not in shown
 
 
-def test_secrets_do_not_follow_from_the_seed() -> None:
+def test_secrets_are_not_derived_from_the_seed() -> None:
     with with_leader() as (cluster, ports):
         agents = [VirtualAgent(cluster.target.world, "n1", ports.lives, cluster.input_log, 1, acl=True) for _ in "ab"]
         ids = [agent.new_id() for agent in agents]

@@ -1,4 +1,4 @@
-"""The speed of virtual time: it follows the setting, and never catches up."""
+"""Virtual time follows the speed setting, and doesn't catch up after falling behind."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ def test_time_passes_at_its_speed_and_in_steps() -> None:
     wall[0] = 0.01
     assert pace.allows() == pytest.approx(0.01)
     pace.passed(0.004)
-    assert pace.allows() == pytest.approx(0.006), "what did not pass is not lost"
+    assert pace.allows() == pytest.approx(0.006), "unused time carries over"
     pace.set(10)
     wall[0] = 60
-    assert pace.allows() == pytest.approx(0.5), "nor is it made up for"
+    assert pace.allows() == pytest.approx(0.5), "a long lag is capped"
     pace.set(0)
     assert pace.allows() == 0
     pace.step(0.02)
@@ -34,12 +34,12 @@ def test_time_passes_at_its_speed_and_in_steps() -> None:
 
 
 @pytest.mark.parametrize("speed", [-1, 1001, float("nan")])
-def test_an_invalid_speed_is_refused(speed: float) -> None:
-    with pytest.raises(ValueError, match="the speed must be from 0 to 1000"):
+def test_an_invalid_speed_is_rejected(speed: float) -> None:
+    with pytest.raises(ValueError, match="the speed must be between 0 and 1000"):
         Pace(lambda: 0.0).set(speed)
 
 
 @pytest.mark.parametrize("seconds", [0, -1, 61, float("nan")])
-def test_an_invalid_step_is_refused(seconds: float) -> None:
-    with pytest.raises(ValueError, match="a step must be"):
+def test_an_invalid_step_is_rejected(seconds: float) -> None:
+    with pytest.raises(ValueError, match="the time step must be"):
         Pace(lambda: 0.0).step(seconds)

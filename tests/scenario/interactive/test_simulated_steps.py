@@ -1,4 +1,4 @@
-"""Steps of users that take time: the cluster goes on meanwhile, its clock obeys, and its past can be played again."""
+"""Long-running user steps: the cluster keeps running, the clock stays controllable, and the run can be replayed."""
 
 from __future__ import annotations
 
@@ -37,12 +37,12 @@ def history() -> Iterator[RewindableCluster]:
 
 
 def led() -> RewindableCluster:
-    """Time stands still, and passes only in the steps of this test."""
+    """Return a paused cluster that has a leader. Time passes only when the test advances it."""
     history = RewindableCluster(headed(THREE, ""), 1)
     history.pace.set(0)
     while history.present.target.leader() is None:
         if history.pace.is_paused:
-            history.pace.step()  # to the next event, so that the inputs of all runs come at the same time
+            history.pace.step()  # step to the next event, so that inputs arrive at the same time in every run
         history.turn()
     return history
 
@@ -62,22 +62,22 @@ def result(history: RewindableCluster, answer: Future[str]) -> str:
 
 
 def begin(history: RewindableCluster, step: dict[str, Any]) -> Future[str]:
-    """Begin a step now, before time passes."""
+    """Start a step immediately, before any time passes."""
     answer = history.do(step)
     history.turn()
     return answer
 
 
 def without_majority(history: RewindableCluster) -> Future[str]:
-    """A write that waits for a majority."""
+    """Kill the followers, and start a write that blocks waiting for a majority."""
     leader = history.present.target.leader()
     for name in history.present.target.names:
         if name != leader:
-            assert result(history, history.do({"crash": name})) == f"{name} was killed"
+            assert result(history, history.do({"crash": name})) == f"killed {name}"
     return begin(history, {"put": 1})
 
 
-def test_the_clock_obeys_and_undo_works_while_a_write_waits(history: RewindableCluster) -> None:
+def test_pause_and_undo_work_while_a_write_waits(history: RewindableCluster) -> None:
     written = without_majority(history)
     pass_time(history, 0.25)
     before, now = events(history), history.present.target.now()
@@ -85,10 +85,10 @@ def test_the_clock_obeys_and_undo_works_while_a_write_waits(history: RewindableC
         history.turn()
     assert (events(history), history.present.target.now(), written.done()) == (before, now, False)
     pass_time(history, 0.25)
-    assert len(events(history)) > len(before), "the servers go on"
+    assert len(events(history)) > len(before), "the servers keep running"
     restarted = begin(history, {"restart": "down"})
     assert not restarted.done(), "it waits for the write"
-    assert "0.500 s and 1 act are undone" in result(history, history.undo())
+    assert "undoing 0.500 s and 1 action" in result(history, history.undo())
     for answer in (written, restarted):
         with pytest.raises(Refused, match=GONE):
             answer.result(0)
@@ -99,15 +99,15 @@ def test_the_clock_obeys_and_undo_works_while_a_write_waits(history: RewindableC
     assert again.result(0) == "put 1 via any  1 write: 1 acknowledged"
 
 
-def test_a_write_ends_when_its_leader_has_given_up(history: RewindableCluster) -> None:
+def test_a_write_fails_when_its_leader_steps_down(history: RewindableCluster) -> None:
     written = without_majority(history)
     pass_time(history, 30)
     with pytest.raises(Refused, match="put 1: 1 write: 1 unknown"):
         written.result(0)
-    assert result(history, history.do({"crash": "n1"})) == "n1 was killed", "and the next step is taken"
+    assert result(history, history.do({"crash": "n1"})) == "killed n1", "the next step still runs"
 
 
-def test_the_same_inputs_give_the_same_trace_in_parts_of_any_length(history: RewindableCluster) -> None:
+def test_the_same_inputs_give_the_same_trace_for_any_slice_length(history: RewindableCluster) -> None:
     def write(history: RewindableCluster, part_s: float) -> list[str]:
         written = without_majority(history)
         for _ in range(round(4 / part_s)):
@@ -118,24 +118,24 @@ def test_the_same_inputs_give_the_same_trace_in_parts_of_any_length(history: Rew
     whole = write(history, 4.0)
     with closing(led()) as other:
         parts = write(other, 0.125)
-    count = min(len(whole), len(parts))  # the end of the last part is rounded
+    count = min(len(whole), len(parts))  # the end of the last slice is subject to rounding
     assert count > len(whole) - 10
     assert parts[:count] == whole[:count]
 
 
-def test_a_past_with_steps_that_took_time_is_played_again(history: RewindableCluster) -> None:
-    """Also a moment in the middle of a step: the step goes on from there."""
+def test_long_running_steps_are_replayed(history: RewindableCluster) -> None:
+    """After a rewind to the middle of a step, the step continues from that point."""
     joined, written = begin(history, {"join": 1}), history.do({"put": 20})
     pass_time(history, 0.01)
     assert not joined.done()
     middle = json.loads(events(history)[-1])["time"]
     pass_time(history, 5)
     assert [answer.result(0) for answer in (joined, written)] == [
-        "n4 joined with a vote",
+        "n4 joined as a voter",
         "put 20 via any  20 writes: 20 acknowledged",
     ]
     whole = events(history)
-    assert result(history, history.do({"crash": "n4"})) == "n4 was killed"
+    assert result(history, history.do({"crash": "n4"})) == "killed n4"
     result(history, history.undo())
     assert events(history) == whole
     result(history, history.go_back(middle, 1))
@@ -145,11 +145,11 @@ def test_a_past_with_steps_that_took_time_is_played_again(history: RewindableClu
     assert "  - join: 1\n" in history.script
 
 
-def test_steps_by_hand() -> None:
+def test_manual_steps() -> None:
     with served() as (cluster, ports):
         gone = next(name for name in cluster.target.names if name != cluster.target.leader())
         cluster.pace.set(0)
-        assert cluster.step_runner.do({"crash": gone}).result(PATIENCE_S) == f"{gone} was killed", "which takes no time"
+        assert cluster.step_runner.do({"crash": gone}).result(PATIENCE_S) == f"killed {gone}", "a crash takes no time"
         written = cluster.step_runner.do({"put": 1})
         with pytest.raises(TimeoutError):
             written.result(0.1)
@@ -157,16 +157,16 @@ def test_steps_by_hand() -> None:
         assert written.result(PATIENCE_S) == "put 1 via any  1 write: 1 acknowledged"
         with pytest.raises(Refused, match="unknown server 'n9'"):
             cluster.step_runner.do({"crash": "n9"}).result(PATIENCE_S)
-        assert cluster.step_runner.do({"join": 1}).result(PATIENCE_S) == "n4 joined with a vote"
+        assert cluster.step_runner.do({"join": 1}).result(PATIENCE_S) == "n4 joined as a voter"
         with asked(ports, "n4", "/v1/status/leader"):
             pass
         assert f"\n  - crash: {gone}\n  - put: 1\n" in cluster.step_runner.script
 
 
-def test_steps_by_hand_need_no_token() -> None:
+def test_manual_steps_do_not_require_a_token() -> None:
     with served(acl=True) as (cluster, ports):
         heir = next(name for name in cluster.target.names if name != cluster.target.leader())
-        assert cluster.step_runner.do({"transfer": heir}).result(PATIENCE_S) == f"{heir} leads"
+        assert cluster.step_runner.do({"transfer": heir}).result(PATIENCE_S) == f"transferred leadership to {heir}"
         with closing(HTTPConnection("127.0.0.1", ports.numbers[heir], timeout=PATIENCE_S)) as client:
             client.request("GET", "/v1/operator/raft/configuration")
             assert client.getresponse().status == 403
@@ -190,16 +190,16 @@ def test_the_selected_message_is_caught() -> None:
 
         assert target.wait(lambda: len(flying()) == 3, PATIENCE_S)
         first, second, third = flying()
-        assert catch(second, "drop") == f"the heartbeat from {src} to {dst} is lost"
+        assert catch(second, "drop") == f"the heartbeat from {src} to {dst} was dropped"
         assert flying() == [first, third]
-        with pytest.raises(Refused, match="not on its way any more"):
+        with pytest.raises(Refused, match="no longer in flight"):
             catch(second, "hold")
-        with pytest.raises(Refused, match="then there is hold, drop, deliver, duplicate, delay"):
+        with pytest.raises(Refused, match="'fate' must be one of hold, drop, deliver, duplicate, delay"):
             catch(first, ["drop"])
-        assert catch(first, "hold") == f"the heartbeat from {src} to {dst} waits as m2"
+        assert catch(first, "hold") == f"the heartbeat from {src} to {dst} is held as m2"
         assert [message for _, message in network.holds[0].held] == [first]
         assert cluster.step_runner.holds["m2"]["catch"] == plain(first)
-        assert catch(third, "duplicate").endswith("arrives twice")
+        assert catch(third, "duplicate").endswith("will arrive twice")
         before = network.delivered
         target.wait(lambda: False, 0)
         assert (network.delivered - before, flying()) == (2, [])
@@ -208,7 +208,7 @@ def test_the_selected_message_is_caught() -> None:
         with pytest.raises(Refused, match="at most 60,000 ms"):
             catch(late, "delay", by_ms=60_001)
         due = target.now() + 0.02
-        assert catch(late, "delay", by_ms=20) == f"the heartbeat from {src} to {dst} is late, as m4"
+        assert catch(late, "delay", by_ms=20) == f"the heartbeat from {src} to {dst} is delayed (held as m4)"
         assert target.wait(lambda: "m4" not in cluster.step_runner.holds, 0.03)
         assert target.now() == pytest.approx(due)
         assert "  - deliver: m4\n" in cluster.step_runner.script
@@ -218,5 +218,5 @@ def test_the_number_of_waiting_steps_is_limited() -> None:
     with with_leader() as (cluster, _):
         for _ in range(MAX_WAITING):
             cluster.step_runner.do({"put": 1})
-        with pytest.raises(Refused, match=f"{MAX_WAITING} steps wait already"):
+        with pytest.raises(Refused, match=f"{MAX_WAITING} steps are already queued"):
             cluster.step_runner.do({"put": 1}).result(0)

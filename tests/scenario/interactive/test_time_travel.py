@@ -1,4 +1,4 @@
-"""Time travel: the past of a simulated cluster is repeated exactly, and later events are undone."""
+"""Time travel: a simulated cluster's history is replayed exactly, and later events are undone."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def write(ports: HttpPorts, path: str) -> None:
 
 
 def last(lines: list[str]) -> tuple[float, int]:
-    """The end of a trace, as the page names it."""
+    """Return the position of a trace's last event, in the form that the web UI uses."""
     times = [json.loads(line)["time"] for line in lines]
     return times[-1], times.count(times[-1])
 
@@ -49,7 +49,7 @@ def last(lines: list[str]) -> tuple[float, int]:
 def test_a_cluster_goes_back_and_continues_from_there(served: tuple[RewindableCluster, HttpPorts]) -> None:
     history, ports = served
     write(ports, "before")
-    assert history.do({"join": 1}).result(PATIENCE_S) == "n4 joined with a vote"
+    assert history.do({"join": 1}).result(PATIENCE_S) == "n4 joined as a voter"
     history.pace.set(0)
     moment = last(before := events(history))
     address = ports.address("n1")
@@ -58,25 +58,25 @@ def test_a_cluster_goes_back_and_continues_from_there(served: tuple[RewindableCl
         client.request("GET", "/v1/event/stream?topic=Variable")
         stream = client.getresponse()
         write(ports, "after")
-        assert history.do({"crash": "n4"}).result(PATIENCE_S) == "n4 was killed"
-        assert " s and 1 act are undone" in history.go_back(*moment).result(PATIENCE_S)
-        assert b"after" in stream.read(), "and it ends"
+        assert history.do({"crash": "n4"}).result(PATIENCE_S) == "killed n4"
+        assert " s and 1 action" in history.go_back(*moment).result(PATIENCE_S)
+        assert b"after" in stream.read(), "the rewind closes the stream"
     again = events(history)
     assert again[: len(before)] == before
-    assert last(again)[0] == moment[0], "when the turn of that event has ended"
+    assert last(again)[0] == moment[0], "the rewind stops at the end of that event's turn"
     assert history.script.endswith("  - join: 1\n  - run: 1s\n")
     assert ports.address("n1") == address
     history.pace.set(1)
     assert [found["Path"] for found in ask(ports, "GET", "/v1/vars")] == ["before"]
 
 
-def test_undo_and_a_future_with_other_random_numbers(history: RewindableCluster) -> None:
-    with pytest.raises(Refused, match="nothing was done yet"):
+def test_undo_and_rewind_with_a_new_seed(history: RewindableCluster) -> None:
+    with pytest.raises(Refused, match="nothing to undo"):
         history.undo().result(PATIENCE_S)
     history.do({"put": 1}).result(PATIENCE_S)
     history.do({"crash": "leader"}).result(PATIENCE_S)
     first = events(history)
-    assert " s and 1 act are undone" in history.undo().result(PATIENCE_S)
+    assert " s and 1 action" in history.undo().result(PATIENCE_S)
     moment = last(before := events(history))
     assert before == first[: len(before)]
     found = set()
@@ -89,26 +89,26 @@ def test_undo_and_a_future_with_other_random_numbers(history: RewindableCluster)
     assert len(found) == 3, "the first two are the same"
 
 
-def test_a_run_that_is_too_long_to_go_back(history: RewindableCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_run_that_is_too_long_to_rewind(history: RewindableCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     history.do({"put": 1}).result(PATIENCE_S)
     moment = last(events(history))
     monkeypatch.setattr(input_log, "MAX_EVENTS", 1)
     history.do({"put": 1}).result(PATIENCE_S)
-    with pytest.raises(Refused, match=r"this run is too long: only its first \d s can be played again"):
+    with pytest.raises(Refused, match=r"this run is too long to rewind: only the first \d s can be replayed"):
         history.undo().result(PATIENCE_S)
     history.go_back(*moment).result(PATIENCE_S)
-    with pytest.raises(Refused, match="that moment is not kept any more"):
+    with pytest.raises(Refused, match="that point in the run is no longer available"):
         history.go_back(1e9, 1).result(PATIENCE_S)
 
 
-def test_a_program_is_served_and_played_again() -> None:
-    """It blocks while it waits."""
+def test_a_python_scenario_is_served_and_replayed() -> None:
+    """A Python scenario blocks the turn while it waits."""
     waiting = program("def scenario(c):\n    while c.status('n3'):\n        c.run('50ms')\n", "waiting.py")
     with remembered(waiting) as (history, ports):
         write(ports, "before")
         before = events(history)
         assert history.do({"put": 1}).result(PATIENCE_S) == "put 1 via any  1 write: 1 acknowledged"
-        assert " s and 1 act are undone" in history.undo().result(PATIENCE_S)
+        assert " s and 1 action" in history.undo().result(PATIENCE_S)
         assert events(history)[: len(before)] == before
         history.pace.set(1)
         assert [found["Path"] for found in ask(ports, "GET", "/v1/vars")] == ["before"]

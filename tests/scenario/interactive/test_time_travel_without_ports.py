@@ -1,4 +1,4 @@
-"""A simulated cluster without ports and threads, as a browser runs it."""
+"""A simulated cluster without ports or threads, as it runs in a browser."""
 
 import subprocess
 import sys
@@ -41,7 +41,7 @@ def test_a_served_scenario_is_the_same_run_as_a_simulated_one() -> None:
     ]
 
 
-# A simulated cluster needs no server, no thread and no event loop: its caller lets it go on, as in a browser.
+# A simulated cluster doesn't need a server, thread, or event loop. Its caller drives it, as in a browser.
 
 NOT_IN_A_BROWSER = {"aiohttp", "asyncio", "resource", "selectors", "signal", "socket", "ssl", "subprocess"}
 IMPORT = """
@@ -61,7 +61,7 @@ def history() -> Iterator[RewindableCluster]:
 
 
 def act(history: RewindableCluster, path: str, wish: dict[str, Any]) -> dict[str, Any]:
-    """The answer to a request of the page."""
+    """Return the response to a web UI request."""
     answer = page_actions(history, history.pace, history, None)[path](wish)
     if isinstance(answer, Future):
         while not answer.done():
@@ -77,7 +77,7 @@ def test_it_imports_nothing_that_a_browser_does_not_have() -> None:
     assert not NOT_IN_A_BROWSER.intersection(imported)
 
 
-def test_steps_and_ways_back_by_turns_alone(history: RewindableCluster) -> None:
+def test_steps_and_rewinds_need_only_turns(history: RewindableCluster) -> None:
     lines = history.follow()
     assert next(lines)[0].startswith('{"schema"')
     while history.present.target.leader() is None:
@@ -91,10 +91,10 @@ def test_steps_and_ways_back_by_turns_alone(history: RewindableCluster) -> None:
     assert any('"kind":"crash"' in line for line in next(lines))
     assert next(lines) == []
     undone = act(history, "back", {"undo": "deed"})
-    assert "0.000 s and 1 act are undone" in undone["told"]
+    assert "undoing 0.000 s and 1 action" in undone["told"]
     assert undone["script"] == "", "the steps of one request are undone together"
     assert history.present.target.now() == moment
-    assert next(lines)[0].startswith('{"schema"'), "another trace begins"
-    assert "it is 0.000 s again" in act(history, "back", {"time": 0, "nth": 1})["told"]
+    assert next(lines)[0].startswith('{"schema"'), "a new trace starts"
+    assert "rewound to 0.000 s" in act(history, "back", {"time": 0, "nth": 1})["told"]
     assert history.present.target.leader() is None
     assert act(history, "actions", {})["speed"] == 0

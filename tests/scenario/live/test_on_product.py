@@ -1,4 +1,4 @@
-"""`-on` names the steps that a product cannot do before anything starts. Scripts stand for the programs."""
+"""`-on` reports a product's unsupported steps before anything starts. Stub scripts stand in for the programs."""
 
 from __future__ import annotations
 
@@ -75,11 +75,11 @@ def scenario_on(program, steps="{put: 1}", head=""):
         ("etcd", "{run: 1s, throughout: {node: n1, role: follower, term: unchanged}}", []),
     ],
 )
-def test_impossible_steps_are_named(programs, product, steps, keys):
+def test_unsupported_steps_are_reported(programs, product, steps, keys):
     assert impossible(scenario_on(programs / product, steps)) == keys
 
 
-def test_impossible_parts_of_the_head_are_named(programs):
+def test_unsupported_top_level_keys_are_reported(programs):
     head = "network: {loss: 1%}\nclients: [{name: a, retry: same_id}]\nsettings: {autopilot: true}"
     assert impossible(scenario_on(programs / "etcd", head=head)) == [
         "settings.autopilot",
@@ -93,16 +93,18 @@ def test_etcd_without_pre_vote_cannot_show_that_a_server_follows(programs):
     assert impossible(scenario) == ["role: follower without pre-vote"]
 
 
-def test_a_drawn_value_that_a_product_cannot_have_is_named(programs):
+def test_an_unsupported_vary_value_is_reported(programs):
     scenario = scenario_on(programs / "etcd", head="vary: {loss: {choose: [0%, 5%]}}\nnetwork: {loss: $loss}")
     seed = next(seed for seed in range(99) if drawn(scenario, seed).network.model.loss)
     report = play_live(scenario, seed, 1.0, print)
-    assert (report.verdict, report.reason) == ("invalid", "network.loss cannot be done on etcd 3.4.23")
+    assert (report.verdict, report.reason) == ("invalid", "etcd 3.4.23 doesn't support network.loss")
 
 
-def test_the_simulation_gets_the_timeouts_that_the_product_has(programs):
+def test_the_simulation_uses_the_products_timeouts(programs):
     scenario = scenario_on(programs / "consul", head="cluster: {election: [500ms, 1s]}\nsettings: {dead_after: 2s}")
-    assert settings_on(scenario).endswith("1 to 2 s, every 'within' times 5; it keeps its own dead_after, prevote")
+    assert settings_on(scenario).endswith(
+        "1 to 2 s and every 'within' multiplied by 5 (ignored settings: dead_after, prevote)"
+    )
     settings = as_simulated(scenario).cluster.settings
     assert (settings.election_timeout_min_s, settings.election_timeout_max_s, settings.pre_vote) == (1, 2, False)
 
@@ -114,7 +116,7 @@ def test_the_simulation_gets_the_timeouts_that_the_product_has(programs):
         ("run leader-crash -live -on=zookeeper", "expected nomad, consul, vault, etcd"),
         ("run leader-crash -live -on=nomad-other", "is not nomad"),
         ("run leader-crash -on=nomad", "-on needs -live"),
-        ("run slow-disks -live -on=nomad", "cannot be done on Nomad 1.11.3"),
+        ("run slow-disks -live -on=nomad", "Nomad 1.11.3 doesn't support"),
         ("demo -on=etcd -tls", "-tls is of raftsim's own servers"),
     ],
 )
@@ -125,7 +127,7 @@ def test_bad_input_starts_nothing(programs, words, message):
 
 
 @pytest.mark.parametrize("product", VERSIONS)
-def test_a_configuration_names_only_loopback(programs, product, tmp_path):
+def test_configurations_use_only_loopback_addresses(programs, product, tmp_path):
     configuration = cluster_of(programs / product, tmp_path, nodes=3).nodes["n2"].configuration()
     assert set(re.findall(r"\d+\.\d+\.\d+\.\d+", json.dumps(configuration))) == {"127.0.0.1", "127.0.0.2"}
     assert configuration.get("disable_update_check", product in ("vault", "etcd"))
@@ -155,7 +157,7 @@ def test_only_a_write_that_was_not_sent_is_refused(error, kind):
     [Query(("get", "default", "k")), Command(put_command("default", "k", {"value": "v"}, 7, 1))],
     ids=["get", "cas"],
 )
-def test_an_answer_that_breaks_off_is_no_missing_key_and_no_conflict(programs, tmp_path, asked, answer):
+def test_a_truncated_response_is_not_a_missing_key_or_a_conflict(programs, tmp_path, asked, answer):
     node = cluster_of(programs / "nomad", tmp_path).nodes["n1"]
     with socket.create_server(("127.0.0.1", node.plan.http_port)) as server, ThreadPoolExecutor(1) as pool:
         outcome = pool.submit(ask_product, node, asked)
@@ -165,7 +167,7 @@ def test_an_answer_that_breaks_off_is_no_missing_key_and_no_conflict(programs, t
             assert outcome.result().kind == "unknown"
 
 
-def test_the_variables_for_a_trainee_lead_to_no_other_cluster(programs, tmp_path, monkeypatch):
+def test_the_trainees_environment_points_only_at_the_drill_cluster(programs, tmp_path, monkeypatch):
     others = ("VAULT_AGENT_ADDR", "VAULT_NAMESPACE", "NOMAD_ADDR", "CONSUL_HTTP_ADDR")
     for name in (*others, "VAULT_ADDR", "VAULT_TOKEN"):
         monkeypatch.setenv(name, "mine")
@@ -186,7 +188,7 @@ def test_another_server_at_the_http_port_gets_no_request(programs, tmp_path):
             mine.accept()
 
 
-def test_why_does_not_take_a_dead_server_of_a_product_for_one_of_its_own(programs, tmp_path):
+def test_why_does_not_mistake_a_dead_product_server_for_raftsim(programs, tmp_path):
     spec = ClusterSpec(1, http_port=0, rpc_port=0, raft_protocol=3, program=str(programs / "consul"))
     address = (
         LocalCluster.create(tmp_path / "clusters" / "demo", spec, adapter_of=adapter_of).plan.nodes[0].http_address
@@ -211,7 +213,7 @@ with socket.create_server(("127.0.0.1", port)):
 
 
 @pytest.mark.slow
-def test_a_script_that_runs_the_server_as_its_child_is_refused(tmp_path):
+def test_a_script_that_runs_the_server_as_its_child_is_rejected(tmp_path):
     (tmp_path / "child.py").write_text(CHILD)
     (script := tmp_path / "etcd").write_text(f'#!/bin/sh\n"{sys.executable}" "{tmp_path}/child.py" "$@"\nexit\n')
     script.chmod(0o755)

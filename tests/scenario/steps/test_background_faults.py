@@ -1,4 +1,4 @@
-"""Background faults, and the step `calm` that ends them."""
+"""Background faults, and the `calm` step that clears them."""
 
 import pytest
 
@@ -47,7 +47,7 @@ def test_background_faults_begin_and_end(fault: str) -> None:
 
 
 @pytest.mark.slow
-def test_a_seed_draws_a_part_of_the_menu_unless_pick_is_given() -> None:
+def test_each_seed_uses_a_subset_of_the_faults_unless_pick_is_set() -> None:
     menu = "\n  ".join(FAULTS[fault] for fault in ("crash", "pause", "duplicate"))
     menus = {next(line for line in ends(STORM % menu, seed)[1] if line.startswith("background:")) for seed in range(4)}
     assert len(menus) > 1
@@ -55,12 +55,12 @@ def test_a_seed_draws_a_part_of_the_menu_unless_pick_is_given() -> None:
     assert "background: pause, crash" in told
 
 
-def test_a_background_without_effect_makes_a_run_vacuous() -> None:
+def test_ineffective_background_faults_make_a_run_vacuous() -> None:
     report, _ = ends((STORM % FAULTS["crash"]).replace("every: 500ms", "every: 60m"))
-    assert (report.verdict, report.reason) == (VACUOUS, "background: none of its faults was felt")
+    assert (report.verdict, report.reason) == (VACUOUS, "background: none of the faults took effect")
 
 
-def test_the_same_seed_has_the_same_background() -> None:
+def test_the_same_seed_injects_the_same_faults() -> None:
     text = STORM % "\n  ".join(FAULTS[fault] for fault in ("crash", "pause", "loss", "partition"))
     assert ends(text)[0].digest == ends(text)[0].digest
 
@@ -77,6 +77,6 @@ def test_calm_repairs_everything() -> None:
 
 
 def test_a_fault_that_lasts_until_calm_counts() -> None:
-    """The only fault of this seed is a partition that still lasts when the background ends."""
+    """This seed's only fault is a partition that is still active when the background faults stop."""
     storm = load(str(names()["storm"]))
     assert play_simulated(storm, 176, lambda _: None).verdict == PASS

@@ -1,4 +1,4 @@
-"""Faults in virtual time: a fault without effect makes the run vacuous."""
+"""Fault steps. A fault that has no effect makes the run vacuous."""
 
 from __future__ import annotations
 
@@ -14,8 +14,13 @@ from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.steps.run_context import Line
-from raftsim.scenario.steps.run_report import INVALID, PASS, VACUOUS, VIOLATED, Report
-from raftsim.trace.events import FAULT, Event
+from raftsim.scenario.steps.run_report import INVALID
+from raftsim.scenario.steps.run_report import PASS
+from raftsim.scenario.steps.run_report import VACUOUS
+from raftsim.scenario.steps.run_report import VIOLATED
+from raftsim.scenario.steps.run_report import Report
+from raftsim.trace.events import FAULT
+from raftsim.trace.events import Event
 
 HEAD = "name: x\nsteps:\n  - until: {leader: one}\n    as: first\n"
 
@@ -57,7 +62,7 @@ FELT = {
 }
 
 
-# In each of these, faults leave no majority, and another fault begins or ends in the middle.
+# In each case, the faults break quorum, and another fault starts or ends partway through.
 APART = "  - partition: [[n1], [n2], [n3]]\n  - run: 50ms\n"
 LATER = "  - crash: n2\n  - run: 3s\n"
 OVERLAPPING = {
@@ -81,7 +86,7 @@ OVERLAPPING = {
 
 
 def overlapping(name: str) -> str:
-    """The text of a scenario in which no write succeeds at the end."""
+    """Return the text of a scenario that ends with no write succeeding."""
     steps, background, rest = OVERLAPPING[name].partition("background:")
     return (
         f"name: x\ncluster: {{leader: n1}}\n{background}{rest}steps:\n  - until: {{leader: one}}\n{steps}  - run: 4s\n"
@@ -90,7 +95,7 @@ def overlapping(name: str) -> str:
 
 
 @pytest.mark.parametrize("name", OVERLAPPING)
-def test_a_fault_ends_only_itself(name: str) -> None:
+def test_ending_a_fault_leaves_others_active(name: str) -> None:
     report = play_simulated(parse(overlapping(name), "x.yaml"), 7, lambda _: None)
     assert report.verdict == PASS, report.reason
 
@@ -98,7 +103,7 @@ def test_a_fault_ends_only_itself(name: str) -> None:
 @pytest.mark.slow
 @pytest.mark.live
 @pytest.mark.parametrize("name", list(OVERLAPPING)[:6])
-def test_a_fault_of_real_servers_ends_only_itself(
+def test_ending_a_live_fault_leaves_others_active(
     name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file = tmp_path / "fault.yaml"
@@ -106,7 +111,7 @@ def test_a_fault_of_real_servers_ends_only_itself(
     assert main(["run", str(file), "-live"]) == 0, capsys.readouterr().out
 
 
-def test_a_short_stall_of_a_real_disk_ends_no_longer_one() -> None:
+def test_a_short_live_disk_stall_does_not_shorten_a_longer_one() -> None:
     wish: dict[str, float] = {}
     faults, began = MagicMock(_disk=None, _desired={"n1": MagicMock(disk=wish)}), time.monotonic()
     for seconds in (3600, 0.1):
@@ -124,7 +129,7 @@ def test_a_fault_with_an_effect(name: str) -> None:
 @pytest.mark.slow
 @pytest.mark.live
 @pytest.mark.parametrize("name", [name for name in FELT if not only_simulated(parse(HEAD + FELT[name], "x.yaml"))])
-def test_the_same_fault_on_real_servers(name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_same_fault_on_live_servers(name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "fault.yaml"
     file.write_text(HEAD + FELT[name])
     assert main(["run", str(file), "-live", "-slack=6"]) == 0, capsys.readouterr().out
@@ -134,25 +139,25 @@ def test_the_same_fault_on_real_servers(name: str, tmp_path: Path, capsys: pytes
 @pytest.mark.parametrize(
     ("steps", "reason"),
     [
-        ("  - hold: {kind: install}\n    as: h\n  - run: 1s\n", "hold h: no message was caught"),
-        (HEARTBEATS + "  - deliver: h\n", "deliver h: nothing was held"),
-        ("  - link: {from: n1, to: n2, cut: true}\n  - heal: all\n  - run: 1s\n", "no message felt it"),
-        ("  - link: {from: n1, to: n1, delay: 5ms}\n  - run: 1s\n", "no message felt it"),
-        ("  - partition: [[n1, n2, n3], [n3]]\n  - run: 1s\n", "no message was lost to it"),
-        ("  - isolate: n1\n  - run: 2s\n  - partition: [[n1], [n2, n3]]\n  - run: 1s\n", "were cut already"),
-        ("  - disk: {node: follower:1, stall: forever}\n  - run: 1s\n", "did not feel it"),
-        ("  - disk: {node: n1, slow: 9}\n  - disk: {node: n1, mend: true}\n  - put: 9\n", "did not feel it"),
-        ("  - disk: {node: all, fail: sync}\n", "did not feel it"),
-        ("  - disk: {node: n1, read_only: true}\n", "did not feel it"),
-        ("  - disk: {node: n1, misdirect: 512}\n", "did not feel it"),
-        ("  - disk: {node: n1, cut_power: 999999}\n  - put: 1\n", "n1 did not feel it"),
-        ("  - disk: {node: n1, rot: 100}\n  - run: 1s\n", "n1 did not feel it"),
-        ("  - clock: {node: n1, jump: 5s}\n", "n1 did not look at it"),
-        ("  - clock: {node: n1, rate: 1}\n  - run: 1s\n", "n1 has this rate already"),
-        ("  - pause: n1\n  - resume: n1\n", "pause n1: it went on at once"),
-        ("  - pause: n1\n  - run: 1us\n  - resume: n1\n", "pause n1: it went on at once"),
-        ("  - pause: n1\n  - pause: n1\n  - run: 1s\n", "pause n1: n1 was paused already"),
-        ("  - slow: {node: n1, apply: 5ms}\n  - run: 1s\n", "slow n1: it applied nothing"),
+        ("  - hold: {kind: install}\n    as: h\n  - run: 1s\n", "hold h: no messages matched"),
+        (HEARTBEATS + "  - deliver: h\n", "deliver h: no messages were held"),
+        ("  - link: {from: n1, to: n2, cut: true}\n  - heal: all\n  - run: 1s\n", "no messages were affected"),
+        ("  - link: {from: n1, to: n1, delay: 5ms}\n  - run: 1s\n", "no messages were affected"),
+        ("  - partition: [[n1, n2, n3], [n3]]\n  - run: 1s\n", "no messages were dropped"),
+        ("  - isolate: n1\n  - run: 2s\n  - partition: [[n1], [n2, n3]]\n  - run: 1s\n", "were already cut"),
+        ("  - disk: {node: follower:1, stall: forever}\n  - run: 1s\n", "the fault had no effect on"),
+        ("  - disk: {node: n1, slow: 9}\n  - disk: {node: n1, mend: true}\n  - put: 9\n", "the fault had no effect on"),
+        ("  - disk: {node: all, fail: sync}\n", "the fault had no effect on"),
+        ("  - disk: {node: n1, read_only: true}\n", "the fault had no effect on"),
+        ("  - disk: {node: n1, misdirect: 512}\n", "the fault had no effect on"),
+        ("  - disk: {node: n1, cut_power: 999999}\n  - put: 1\n", "the fault had no effect on n1"),
+        ("  - disk: {node: n1, rot: 100}\n  - run: 1s\n", "the fault had no effect on n1"),
+        ("  - clock: {node: n1, jump: 5s}\n", "n1 never read its clock"),
+        ("  - clock: {node: n1, rate: 1}\n  - run: 1s\n", "n1's clock already runs at this rate"),
+        ("  - pause: n1\n  - resume: n1\n", "pause n1: the server resumed before anything was delayed"),
+        ("  - pause: n1\n  - run: 1us\n  - resume: n1\n", "pause n1: the server resumed before anything was delayed"),
+        ("  - pause: n1\n  - pause: n1\n  - run: 1s\n", "pause n1: n1 was already paused"),
+        ("  - slow: {node: n1, apply: 5ms}\n  - run: 1s\n", "slow n1: the server didn't apply any entries"),
     ],
 )
 def test_a_fault_without_effect_makes_the_run_vacuous(steps: str, reason: str) -> None:
@@ -174,18 +179,18 @@ SLOW_DISK = "disk: {node: all, slow: 9}"
         ([SLOW_DISK, "put: 3", SLOW_DISK], "it didn't change anything"),
         (["disk: {node: n1, lie: true}", "put: 3", "disk: {node: n1, lie: true}"], "it didn't change anything"),
         (["slow: {node: n1, apply: 1ms}", "put: 3", "slow: {node: n1, apply: 1ms}"], "it didn't change anything"),
-        # Followers send nothing to each other, and the other links had this loss.
-        (["link: {from: first, to: all, loss: 9%}", "link: {from: all, to: follower:1, loss: 9%}"], "no message felt"),
-        # The first step is replaced before anything feels it.
-        ([LOSS, "link: {from: all, to: all, loss: 5%}"], "10%}: no message felt it"),
-        (["link: {from: n1, to: all, loss: 50%}", "isolate: n1"], "50%}: no message felt it"),
-        ([SLOW_DISK, "disk: {node: all, slow: 5}"], "9}: n1 did not feel it"),
-        (["disk: {node: n1, stall: 1s}", "disk: {node: n1, stall: 2s}"], "1s}: n1 did not feel it"),
+        # Followers send nothing to each other, and the other links already had this loss rate.
         (
-            [f"disk: {{node: follower:1, stall: {t}}}\n  - put: 1" for t in ("forever", "1s")],
-            "it didn't change anything",
+            ["link: {from: first, to: all, loss: 9%}", "link: {from: all, to: follower:1, loss: 9%}"],
+            "no messages were affected",
         ),
-        (["clock: {node: n1, rate: 1.1}", "clock: {node: n1, rate: 1.2}"], "1.1}: n1 did not look at it"),
+        # The first step is replaced before it takes effect.
+        ([LOSS, "link: {from: all, to: all, loss: 5%}"], "10%}: no messages were affected"),
+        (["link: {from: n1, to: all, loss: 50%}", "isolate: n1"], "50%}: no messages were affected"),
+        ([SLOW_DISK, "disk: {node: all, slow: 5}"], "9}: the fault had no effect on n1"),
+        (["disk: {node: n1, stall: 1s}", "disk: {node: n1, stall: 2s}"], "1s}: the fault had no effect on n1"),
+        ([f"disk: {{node: follower:1, stall: {t}}}\n  - put: 1" for t in ("forever", "1s")], "it didn't change anything"),
+        (["clock: {node: n1, rate: 1.1}", "clock: {node: n1, rate: 1.2}"], "1.1}: n1 never read its clock"),
         # Each of these steps has an effect.
         ([LOSS, "run: 2s", "link: {from: all, to: all, loss: 5%}", "run: 2s", LOSS], ""),
         ([LOSS, "link: {from: all, to: all, loss: 10%, delay: 3ms}"], ""),
@@ -197,12 +202,12 @@ SLOW_DISK = "disk: {node: all, slow: 9}"
         (["disk: {node: n1, stall: 50ms}", "put: 3", "run: 1s", "disk: {node: n1, stall: 50ms}", "put: 3"], ""),
     ],
 )
-def test_a_fault_is_felt_only_for_its_own_changes(steps: list[str], unfelt: str) -> None:
+def test_a_fault_is_credited_only_for_its_own_changes(steps: list[str], unfelt: str) -> None:
     report = ends("".join(f"  - {step}\n" for step in [*steps, "run: 2s", "put: 3", "run: 1s"]))
     assert (report.verdict, unfelt in report.reason) == (VACUOUS if unfelt else PASS, True), report.reason
 
 
-def test_the_last_of_all_servers_is_isolated_too() -> None:
+def test_isolating_all_servers_includes_the_last_one() -> None:
     report = ends("  - isolate: all\n  - run: 2s\n  - heal: all\n")
     assert report.verdict == PASS, report.reason
 
@@ -223,15 +228,15 @@ def test_effects_before_a_crash_count() -> None:
 
 def test_wiping_an_empty_disk_has_no_effect() -> None:
     report = play_simulated(parse("name: x\nsteps:\n  - wipe: n1\n", "x"), 1, lambda _: None)
-    assert (report.verdict, report.reason) == (VACUOUS, "wipe n1: it had nothing to lose")
+    assert (report.verdict, report.reason) == (VACUOUS, "wipe n1: the server had no data to lose")
 
 
 @pytest.mark.parametrize(
     ("steps", "reason"),
     [
-        (HEARTBEATS + "  - until: {held: h}\n  - drop: h\n  - drop: h\n", "drop h: this hold has ended"),
+        (HEARTBEATS + "  - until: {held: h}\n  - drop: h\n  - drop: h\n", "drop h: this hold has already ended"),
         ("  - disk: {node: n1, rot: 99999999}\n", "no durable byte at 99999999 in n1/raft/wal/0000000001.wal"),
-        ("  - clock: {node: follower:3, jump: 1s}\n", "finds no such server"),
+        ("  - clock: {node: follower:3, jump: 1s}\n", "doesn't match any server"),
     ],
 )
 def test_an_impossible_fault_makes_the_run_invalid(steps: str, reason: str) -> None:
@@ -243,14 +248,14 @@ def test_an_impossible_fault_makes_the_run_invalid(steps: str, reason: str) -> N
 def test_a_restart_must_fail_with_starts_false_and_succeed_otherwise() -> None:
     healthy = ends("  - crash: follower:1\n    as: well\n  - restart: well\n    starts: false\n")
     assert healthy.verdict == VIOLATED
-    assert "starts, and must not" in healthy.reason
+    assert "started, but was expected to fail" in healthy.reason
     damaged = ends(FELT["rot"].replace("starts: false", "within: 1s"))
     assert (damaged.verdict, damaged.line) == (VIOLATED, 9)
-    assert damaged.reason.startswith("restart bad: no answer within 1 s")
+    assert damaged.reason.startswith("restart bad: no response within 1 s")
     assert "damaged at offset 40" in damaged.reason
 
 
-def test_a_damaged_disk_can_be_replaced() -> None:
+def test_a_corrupt_disk_can_be_replaced() -> None:
     report = ends(FELT["rot"] + "  - wipe: bad\n  - restart: bad\n  - until: {converged: true}\n")
     assert report.verdict == PASS, report.reason
 
@@ -260,13 +265,13 @@ def test_reads_are_sent_at_fixed_times_and_counted() -> None:
     report = ends("  - put: 1\n  - get: {count: 100, every: 10ms}\n    via: first\n", lines)
     assert report.verdict == PASS, report.reason
     asked, told = lines[-2].time_s, lines[-1]
-    assert told.text == "get 100 via first  100 answered"
+    assert told.text == "get 100 via first  100 succeeded"
     assert 0.99 < told.time_s - asked < 1.1
     alone = "  - put: 1\n  - isolate: first\n  - get: {count: 5, every: 1ms}\n    via: first\n    acked: 0\n"
     assert ends(alone).verdict == PASS
     wrong = ends(alone.replace("acked: 0", "within: 1s"))
     assert (wrong.verdict, wrong.line) == (VIOLATED, 7)
-    assert wrong.reason.startswith("get 5: 0 answered, but acked must be == 5")
+    assert wrong.reason.startswith("get 5: 0 succeeded, but acked must be == 5")
 
 
 def test_heal_resets_links() -> None:
@@ -286,7 +291,7 @@ def test_the_same_seed_is_the_same_run() -> None:
 
 
 @pytest.mark.parametrize("fault", ["cut_power: 100", "lie: true", "misdirect: 512"])
-def test_faults_of_simulated_disks_are_refused_live(
+def test_simulator_only_disk_faults_are_rejected_live(
     fault: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file = tmp_path / "x.yaml"

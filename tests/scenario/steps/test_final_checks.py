@@ -1,4 +1,4 @@
-"""Groups of clients, and the conditions and final checks on their results."""
+"""Client groups, and the conditions and final checks on their results."""
 
 from pathlib import Path
 
@@ -67,8 +67,8 @@ expect:
         ("{unavailable: {client: near, max: 2s}}", "does not hold"),
         ("{elections: {max: 1}}", "does not hold"),
         ("{latency: {client: far, max: 1ms}}", "does not hold"),
-        ("{operator: {get: /v1/status/leader}, body: banana}", "'banana' is not in the answer"),
-        ("{peers_json: consumed}", "there was none"),
+        ("{operator: {get: /v1/status/leader}, body: banana}", "expected the body to contain 'banana'"),
+        ("{peers_json: consumed}", "no peers.json was written"),
     ],
 )
 def test_final_checks_that_fail(wish: str, reason: str) -> None:
@@ -87,13 +87,13 @@ def test_clients_stop_and_start_again() -> None:
 def test_always_is_checked_during_the_whole_run() -> None:
     report = ends(CUT + "always: {elections: {max: 1}}\n")
     assert (report.verdict, report.line) == (VIOLATED, 13)
-    assert report.reason.startswith("always {elections: {max: 1}} does not hold any more")
+    assert report.reason.startswith("always {elections: {max: 1}} no longer holds")
 
 
 def test_clients_without_any_response_make_a_run_vacuous() -> None:
     head = "name: x\nclients: [{name: app}]\nsteps:\n"
     report = ends("  - crash: [n2, n3]\n  - run: 1s\n", head)
-    assert (report.verdict, report.reason) == (VACUOUS, "clients app: none of them ever had an answer")
+    assert (report.verdict, report.reason) == (VACUOUS, "clients app: no operation was ever acknowledged")
 
 
 def test_peers_json_restores_a_survivor_with_its_data() -> None:
@@ -135,28 +135,28 @@ steps:
 
 
 @pytest.mark.parametrize("restore", ["", "  - restore: early\n  - run: 500ms\n", "  - restore: late\n  - run: 500ms\n"])
-def test_a_restore_hides_no_lost_write(restore: str) -> None:
-    """Writes that `behind` did not receive are lost, and clients have seen that."""
+def test_a_restore_does_not_hide_lost_writes(restore: str) -> None:
+    """Writes that `behind` didn't receive are lost, and the clients observed the loss."""
     report = ends(restore, LOSS)
     assert (report.verdict, report.judge) == (VIOLATED, "linearizability")
 
 
 @pytest.mark.parametrize("wish", ["", "expect: {acked: present, exactly_once: true}\n"])
-def test_writes_of_clients_may_be_lost_by_a_restore(wish: str) -> None:
+def test_a_restore_may_discard_client_writes(wish: str) -> None:
     twice = "  - save: a\n  - run: 1s\n  - restore: a\n  - run: 1s\n  - save: b\n  - run: 1s\n"
     report = ends(f"  - run: 1s\n{twice}  - restore: a\n  - run: 1s\n  - restore: b\n  - run: 1s\n{wish}")
     assert report.verdict == PASS, report.reason
 
 
-def test_operations_without_an_answer_count_in_the_latency() -> None:
-    """For most of the time there is no majority. Reads are refused then."""
+def test_latency_includes_failed_operations() -> None:
+    """The cluster has no quorum for most of the run, so reads are refused."""
     steps = "  - run: 2s\n  - crash: [n1, n2, n3]\n  - run: 20s\n  - check: {latency: {client: app, p90: 50ms}}\n"
     report = ends(steps, "name: x\ncluster: {nodes: 5}\nclients: [{name: app, mix: {get: 1}}]\nsteps:\n")
     assert report.verdict == VIOLATED
     assert "does not hold: p90 is " in report.reason
 
 
-def test_an_operation_without_an_answer_lasts_until_the_next_answer() -> None:
+def test_a_failed_operation_lasts_until_the_next_response() -> None:
     steps = "  - run: 2s\n  - crash: leader\n    as: old\n  - run: 30s\n  - check: {latency: {client: app, max: 10s}}\n"
     stopped = "  - crash: {others: old}\n  - run: 3s\n  - stop: {client: app}\n  - run: 30s\n"
     wishes = "".join(f"  - check: {{latency: {{client: app, max: {wish}}}}}\n" for wish in ("{min: 2s}", "15s"))

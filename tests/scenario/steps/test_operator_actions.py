@@ -1,4 +1,4 @@
-"""The steps of operators: transfers of leadership and changes of the membership, with and without `wait`."""
+"""Operator steps: leadership transfers and membership changes, with and without `wait`."""
 
 from __future__ import annotations
 
@@ -12,7 +12,12 @@ from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.model.partition_shapes import SHAPES
 from raftsim.scenario.runner import play_simulated
-from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, LIVENESS, PASS, VIOLATED, Report
+from raftsim.scenario.steps.run_report import EXPECTATION
+from raftsim.scenario.steps.run_report import INVALID
+from raftsim.scenario.steps.run_report import LIVENESS
+from raftsim.scenario.steps.run_report import PASS
+from raftsim.scenario.steps.run_report import VIOLATED
+from raftsim.scenario.steps.run_report import Report
 
 HEAD = "name: x\nsteps:\n  - until: {converged: true}\n"
 CHANGES = """\
@@ -53,18 +58,18 @@ def test_random_selectors_skip_removed_servers() -> None:
             "change: {n1: remove, n2: remove, n3: remove}",
             VIOLATED,
             EXPECTATION,
-            "was refused: 400 nothing was done: no voters would remain",
+            "was rejected: 400 nothing was done: no voters would remain",
         ),
-        ("transfer: dead", VIOLATED, LIVENESS, "via n1 was not done within 10 s"),
-        ("transfer: n1\n    via: dead", VIOLATED, EXPECTATION, "via n2 was refused: connection refused"),
+        ("transfer: dead", VIOLATED, LIVENESS, "via n1 didn't complete within 10 s"),
+        ("transfer: n1\n    via: dead", VIOLATED, EXPECTATION, "via n2 was rejected: connection refused"),
         ("change: {dead: voter}\n    via: dead\n    wait: false", PASS, "", ""),
         (
             "transfer: dead\n    within: 1ms",
             VIOLATED,
             LIVENESS,
-            "via n1 was not done within 0.001 s",
+            "via n1 didn't complete within 0.001 s",
         ),
-        ("resume: n1", INVALID, "", "'n1' finds no such server"),
+        ("resume: n1", INVALID, "", "'n1' doesn't match any server"),
     ],
 )
 def test_operator_steps_that_fail(step: str, verdict: str, judge: str, reason: str) -> None:
@@ -111,8 +116,8 @@ def test_servers_stop_start_and_move() -> None:
 MOVED = "cluster: {raft_protocol: 3}\n" + HEAD
 
 
-def test_servers_get_the_addresses_of_others() -> None:
-    """Each keeps its vote, as after a reschedule in which addresses are reused."""
+def test_servers_swap_addresses() -> None:
+    """Each server stays a voter, as it would after a reschedule that reuses addresses."""
     cycle = """\
   - readdress: {n1: n2.address, n2: n3.address, n3: n1.address}
   - until: {converged: true}
@@ -129,12 +134,12 @@ def test_servers_get_the_addresses_of_others() -> None:
     report = play_simulated(parse(MOVED + cycle, "x"), 7, print)
     assert report.verdict == PASS, report.reason
     taken = play_simulated(parse(f"{MOVED}  - readdress: {{n1: n2.address}}\n", "x"), 7, print)
-    assert (taken.verdict, taken.reason) == (INVALID, "readdress [n1]: n2 runs at 127.0.0.1:4657")
+    assert (taken.verdict, taken.reason) == (INVALID, "readdress [n1]: 127.0.0.1:4657 is in use by n2")
     with pytest.raises(BadScenario, match=r"expected a server address such as n2\.address"):
         parse(f"{MOVED}  - readdress: {{n1: n2}}\n", "x")
 
 
-def test_servers_that_all_moved_find_each_other_only_when_they_are_told() -> None:
+def test_servers_that_all_moved_need_a_join_to_find_each_other() -> None:
     lost = MOVED.replace("3}", "3, retry_join: false}") + "  - readdress: all\n  - run: 5s\n"
     join = "  - operator: {node: n%d, put: '/v1/agent/join?address=${n%d.address}'}\n"
     joined = join % (1, 2) + "  - until: {leader: one}\n    as: new\n" + join.replace("n%d.", "new.") % 3
@@ -143,10 +148,10 @@ def test_servers_that_all_moved_find_each_other_only_when_they_are_told() -> Non
         text = f"{lost}{steps}  - until: {{leader: one, voters: 3, converged: true}}\n"
         report = play_simulated(parse(text, "x"), 7, lambda line: told.append(line.text))
         assert report.verdict == verdict, report.reason
-    assert "readdress all: none is told where the others are" in told
+    assert "readdress all: no server knows the others' new addresses" in told
 
 
-def test_an_operator_tries_again_while_there_is_no_leader() -> None:
+def test_an_operator_step_retries_while_there_is_no_leader() -> None:
     cut = "  - crash: [n1, n2]\n  - remove: n1\n    within: 1s\n"
     assert ends(cut).verdict != PASS
     told = ends("  - crash: leader\n    as: dead\n  - remove: dead\n    retry: 20s\n  - until: {voters: 2}\n")
@@ -163,11 +168,11 @@ def test_an_operator_tries_again_while_there_is_no_leader() -> None:
         ),
         (
             "{get: /v1/operator/raft/configuration}\n    body: {Servers: [{Voter: false}]}",
-            'expected {"Servers": [{"Voter":',
+            'expected the body to contain {"Servers": [{"Voter":',
         ),
         ("{get: /v1/nothing}", "expected status 2xx, got 404"),
         ("{get: /v1/nothing}\n    status: 404", ""),
-        ("{get: /v1/status/peers}\n    body: banana", "'banana' is not in the answer: 200 ["),
+        ("{get: /v1/status/peers}\n    body: banana", "expected the body to contain 'banana', got 200 ["),
         ("{put: /v1/var/x, send: {Items: {a: b}}}\n    body: {Items: {a: b}}", ""),
         ("{delete: '/v1/operator/raft/peer?id=${n2}'}", ""),
         ("{delete: '/v1/operator/raft/peer?address=${n2.address}'}", ""),
@@ -184,11 +189,11 @@ def test_a_server_that_is_down_or_paused_does_not_respond() -> None:
     down = ends("  - crash: n2\n  - operator: {node: n2, get: /v1/status/leader}\n")
     assert "got connection refused" in down.reason
     frozen = ends("  - pause: n2\n  - operator: {node: n2, get: /v1/status/leader}\n    within: 1s\n")
-    assert "was not answered within 1 s" in frozen.reason
+    assert "no response within 1 s" in frozen.reason
 
 
 def test_requests_need_tokens() -> None:
-    """A reset file is there only for the request that names it."""
+    """A reset file exists only during the request that specifies it."""
     secret = "5d1c4f6e-0b7a-4c35-9a4e-6f2f5c1e8b90"
     first = f"  - operator: {{put: /v1/acl/bootstrap, send: {{BootstrapSecret: {secret}}}}}\n"
     peers = "get: /v1/operator/raft/configuration"
@@ -200,14 +205,14 @@ def test_requests_need_tokens() -> None:
     assert only_simulated(parse(text, "x")) == ["cluster.acl"]
 
 
-def test_servers_of_another_protocol_join() -> None:
+def test_servers_with_a_different_protocol_join() -> None:
     asked = "  - operator: {get: /v1/operator/raft/configuration}\n"
     both = f"{asked}    body: {{Servers: [{{RaftProtocol: 2}}, {{RaftProtocol: 3}}]}}\n"
     assert ends(f"  - join: {{count: 1, raft_protocol: 3}}\n{both}").verdict == PASS
     assert ends(f"  - join: 1\n{both}").verdict == VIOLATED
 
 
-def test_a_server_that_is_no_member_waits_for_a_change() -> None:
+def test_a_non_member_waits_for_a_membership_change() -> None:
     start, end = "  - join: {ids: [n4], member: false}\n  - run: 2s\n", "  - promote: n4\n    retry: 2s\n"
     assert ends(f"{start}  - change: {{n4: non-voter}}\n{end}").verdict == PASS
     assert "must be added as a non-voter first" in ends(start + end).reason
@@ -218,8 +223,8 @@ def test_a_server_that_is_no_member_waits_for_a_change() -> None:
 def test_a_removed_server_joins_again() -> None:
     again = "  - join: {ids: [n3]}\n"
     assert ends(f"  - remove: n3\n{again}  - put: 3\n  - until: {{converged: true}}\n").verdict == PASS
-    assert "n3 cannot join: it is a member" in ends(f"  - remove: n2\n{again}").reason
-    assert "keeps its zone" in ends("  - remove: n3\n  - join: {ids: [n3], zones: [eu]}\n").reason
+    assert "n3 can't join because it's already a member" in ends(f"  - remove: n2\n{again}").reason
+    assert "can't change its zone" in ends("  - remove: n3\n  - join: {ids: [n3], zones: [eu]}\n").reason
     for steps, message in (
         (again, "server 'n3' already exists"),
         ("  - remove: n3\n  - join: {ids: [n3, n3]}\n", "more than once"),
@@ -243,7 +248,7 @@ steps:
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_a_server_that_the_autopilot_removed_gets_no_requests(seed: int) -> None:
+def test_a_server_removed_by_autopilot_gets_no_requests(seed: int) -> None:
     report = play_simulated(parse(f"{REMOVED}  - run: 2s\n  - put: 10\n", "x"), seed, print)
     assert report.verdict == PASS, report.reason
 
@@ -255,14 +260,14 @@ def test_a_server_that_the_autopilot_removed_gets_no_requests(seed: int) -> None
         "operator: {node: first, put: '/v1/agent/join?address=${chief.address}'}\n    body: {num_joined: 1}",
     ],
 )
-def test_a_server_that_the_autopilot_removed_joins_again(again: str) -> None:
+def test_a_server_removed_by_autopilot_joins_again(again: str) -> None:
     steps = f"{REMOVED}  - pick: leader\n    as: chief\n  - {again}\n"
     report = play_simulated(parse(f"{steps}  - until: {{voters: 3}}\n    within: 30s\n  - put: 10\n", "x"), 7, print)
     assert report.verdict == PASS, report.reason
 
 
-def test_a_cluster_gets_a_saved_state_back_while_clients_work() -> None:
-    """The writes that were acknowledged since then are gone, and that is no loss."""
+def test_restoring_a_snapshot_while_clients_are_running() -> None:
+    """Writes acknowledged after the snapshot are discarded, which doesn't count as data loss."""
     steps = """\
   - put: 10
   - save: backup
@@ -283,7 +288,7 @@ expect: {acked: present}
         parse(HEAD + "  - restore: backup\n", "x")
 
 
-def test_a_value_of_a_response_is_kept_for_later_steps() -> None:
+def test_a_response_value_is_kept_for_later_steps() -> None:
     lock = "put: '/v1/var/job?lock-acquire', send: {Items: {a: 'say \"${n1}\"'}, Lock: {TTL: 60s}}"
     steps = f"""\
   - operator: {{{lock}}}
@@ -297,7 +302,7 @@ def test_a_value_of_a_response_is_kept_for_later_steps() -> None:
 """
     assert ends(steps).verdict == PASS, ends(steps).reason
     missing = ends("  - operator: {get: /v1/status/peers}\n    keep: {first: 7.ID}\n")
-    assert "there is no 7.ID to keep in 200 [" in missing.reason
+    assert "can't keep first: 7.ID not found in 200 [" in missing.reason
 
 
 def test_one_of_several_named_servers_is_selected() -> None:
@@ -312,7 +317,7 @@ def test_one_of_several_named_servers_is_selected() -> None:
   - until: {voters: 2}
 """
     assert ends(steps).verdict == PASS, ends(steps).reason
-    assert "'two.2' finds no such server" in ends("  - pick: [n1, n3]\n    as: two\n  - crash: two.2\n").reason
+    assert "'two.2' doesn't match any server" in ends("  - pick: [n1, n3]\n    as: two\n  - crash: two.2\n").reason
     with pytest.raises(BadScenario, match=r"unknown server 'one\.1'"):
         parse(HEAD + "  - crash: one.1\n", "x")
 
@@ -334,20 +339,20 @@ def test_expected_bodies_refer_to_servers() -> None:
         parse(HEAD + peers + '{Servers: [{ID: "${y}"}]}\n', "x")
 
 
-def test_streamed_responses_need_real_servers() -> None:
-    assert "with -live only" in ends("  - operator: {get: /v1/event/stream}\n").reason
+def test_streamed_responses_need_live_servers() -> None:
+    assert "only available with -live" in ends("  - operator: {get: /v1/event/stream}\n").reason
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("shape", SHAPES)
 @pytest.mark.parametrize("nodes", [3, 5])
-def test_shapes_of_partitions(shape: str, nodes: int) -> None:
+def test_partition_shapes(shape: str, nodes: int) -> None:
     text = f"cluster: {{nodes: {nodes}}}\n{HEAD}  - partition: {shape}\n  - run: 5s\n"
     report = play_simulated(parse(f"{text}  - heal: all\n  - until: {{converged: true}}\n", "x"), 3, lambda _: None)
     assert report.verdict == PASS, report.reason
 
 
-def test_in_a_ring_every_server_sees_another_majority() -> None:
+def test_in_a_ring_every_server_sees_a_different_majority() -> None:
     names = ("n1", "n2", "n3", "n4", "n5")
     cut = SHAPES["ring"](names)
     heard = {frozenset(src for src in names if (src, dst) not in cut) for dst in names}
@@ -367,13 +372,13 @@ def test_disk_models() -> None:
 
 @pytest.mark.slow
 @pytest.mark.live
-def test_operator_steps_on_real_servers(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_operator_steps_on_live_servers(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "changes.yaml"
     file.write_text(HEAD + CHANGES)
     assert main(["run", str(file), "-live"]) == 0, capsys.readouterr().out
 
 
-def test_a_selector_finds_the_servers_of_a_zone() -> None:
+def test_selecting_servers_by_zone() -> None:
     text = """
 name: x
 cluster: {nodes: [{id: a1, zone: eu}, {id: a2, zone: us}, {id: a3, zone: us}]}
