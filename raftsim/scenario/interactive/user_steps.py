@@ -19,7 +19,7 @@ from raftsim.scenario.model.target import Target, TargetError
 from raftsim.scenario.python_api import Cluster
 from raftsim.scenario.steps import response_matching, run_phases
 from raftsim.scenario.steps.coroutines import run_until_complete
-from raftsim.scenario.steps.fault_actions import Disk, Release
+from raftsim.scenario.steps.fault_actions import Disk, Release, Wipe
 from raftsim.scenario.steps.operator_actions import Operator, send_request
 from raftsim.scenario.steps.run_context import Ended, Line, RunContext
 from raftsim.scenario.steps.run_report import Report
@@ -175,13 +175,15 @@ class InteractiveSteps:
         had_no_effect = len(context.vacuous) > vacuous_before and self._fault_counts() == faults_before
         if had_no_effect and not isinstance(step.action, Release):
             raise Refused(context.vacuous[-1])
-        announced = next((line for line in self._lines if line.verb == step.verb), Line(0.0, ""))
+        # A `crash` step with `wipe: true` runs as a wipe, and is announced as one.
+        verb = "wipe" if isinstance(step.action, Wipe) else step.verb
+        announced = next((line for line in self._lines if line.verb == verb), Line(0.0, ""))
         if isinstance(step.action, Disk):
             if step.action.fault == "mend":
                 self._broken_disks.difference_update(announced.servers)
             else:
                 self._broken_disks.update(announced.servers)
-        reply = STEPS[step.verb].format(announced.subject) or self._lines[-1].text
+        reply = STEPS[verb].format(announced.subject) or self._lines[-1].text
         if step.verb == "transfer":  # the API responds before the transfer is complete
             transfer, until_leader = hand_to(announced.servers[0])
             await run_phases.take(context, self._cluster.read(until_leader))

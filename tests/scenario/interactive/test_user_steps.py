@@ -112,6 +112,14 @@ def test_disks_and_clocks() -> None:
     assert (report.verdict, report.reason) == ("pass", "")
 
 
+def test_a_crash_with_wipe_replies_with_the_server_name(runner: InteractiveSteps, target: SimTarget) -> None:
+    leader = str(target.leader())
+    step = {"crash": "leader", "wipe": True}
+    assert runner.do(step) == f"wiped the disk on {leader}"
+    assert not target.is_up(leader)
+    assert step in read(runner.script)["steps"]
+
+
 def test_messages_are_held_and_released(runner: InteractiveSteps, target: SimTarget) -> None:
     follower = next(name for name in target.names if name != target.leader())
     wish = {"kind": "heartbeat", "to": follower, "limit": 1}
