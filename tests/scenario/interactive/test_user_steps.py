@@ -30,7 +30,7 @@ def target() -> SimTarget:
 
 
 @pytest.fixture
-def step_runner(target: SimTarget) -> InteractiveSteps:
+def runner(target: SimTarget) -> InteractiveSteps:
     return InteractiveSteps(target, {}, target.now)
 
 
