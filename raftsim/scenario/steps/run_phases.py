@@ -49,7 +49,7 @@ async def take(context: RunContext, step: Step) -> None:
 
 @dataclass(frozen=True, slots=True)
 class Repeat:
-    """Run `steps` `count` times."""
+    """Repeat a list of steps `count` times."""
 
     count: int
     steps: tuple[Step, ...]

@@ -116,7 +116,7 @@ def test_a_command_that_may_not_be_signalled_is_reported(monkeypatch: pytest.Mon
     with subprocess.Popen(["sleep", "30"], start_new_session=True) as child:
         try:
             with pytest.raises(Failure, match=f"process {child.pid} is still running without the lock"):
-                locked_command._end(child)
+                locked_command._terminate(child)
         finally:
             child.kill()
 
