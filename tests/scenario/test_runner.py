@@ -9,26 +9,15 @@ from raftsim.check.violation import Violation
 from raftsim.scenario import runner
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.simulated_only import only_simulated
-from raftsim.scenario.model.target import InvariantBroken
-from raftsim.scenario.model.target import TargetError
-from raftsim.scenario.model.target import Ticket
-from raftsim.scenario.model.variable_requests import Ask
-from raftsim.scenario.model.variable_requests import ReadVariable
-from raftsim.scenario.runner import play_live
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.model.target import InvariantBroken, TargetError, Ticket
+from raftsim.scenario.model.variable_requests import Ask, ReadVariable
+from raftsim.scenario.runner import play_live, play_simulated
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.run_context import Line
-from raftsim.scenario.steps.run_report import DURABILITY
-from raftsim.scenario.steps.run_report import INVALID
-from raftsim.scenario.steps.run_report import PASS
-from raftsim.scenario.steps.run_report import UNREACHABLE
-from raftsim.scenario.steps.run_report import VACUOUS
-from raftsim.scenario.steps.run_report import VIOLATED
-from raftsim.server.requests import OK
-from raftsim.server.requests import Outcome
+from raftsim.scenario.steps.run_report import DURABILITY, INVALID, PASS, UNREACHABLE, VACUOUS, VIOLATED
+from raftsim.server.requests import OK, Outcome
 from raftsim.server.status_types import ServerStatus
-from tests.scenario.steps.test_fault_actions import HEAD
-from tests.scenario.steps.test_fault_actions import ends
+from tests.scenario.steps.test_fault_actions import HEAD, ends
 
 
 @pytest.mark.parametrize(

@@ -159,7 +159,9 @@ class Undisturbed:
         names = context.find(self.server)
         status = context.view().leader_status()
         if status is None:
-            raise context.violated(f"can't check for disruption by {', '.join(names)}: there's no leader", LIVENESS)
+            raise context.violated(
+                f"can't check for disruption by {', '.join(names)}: the cluster has no leader", LIVENESS
+            )
         term = status["term"]
 
         def has_new_term(view: View) -> bool:

@@ -165,7 +165,7 @@ class Join:
 def _rejoin(context: RunContext, name: str, *, keeps: bool) -> None:
     """Restart a removed server with an empty disk. `keeps` is True if the step doesn't set a zone or protocol."""
     if context.view().membership(context.target.ids[name]) != REMOVE:
-        raise Ended(INVALID, f"{name} can't join because it's already a member")
+        raise Ended(INVALID, f"{name} is already a member, so it can't join")
     if not keeps:
         raise Ended(INVALID, f"{name} can't change its zone or Raft protocol when it rejoins")
     context.wipe(name)

@@ -8,12 +8,9 @@ import pytest
 
 from raftsim.cli.main import main
 from raftsim.ops.plan import verdict_text
-from raftsim.ops.plan.further_failures import DIES
-from raftsim.ops.plan.further_failures import DISK
-from raftsim.ops.plan.further_failures import Failure
+from raftsim.ops.plan.further_failures import DIES, DISK, Failure
 from raftsim.ops.plan.rehearsal import Members
-from raftsim.ops.plan.step_safety import Problem
-from raftsim.ops.plan.step_safety import Row
+from raftsim.ops.plan.step_safety import Problem, Row
 
 Capture = pytest.CaptureFixture[str]
 REPLACE = "stop n2; remove n2; add n6; promote n6"

@@ -13,18 +13,13 @@ import pytest
 
 from raftsim.base.errors import Refused
 from raftsim.raft.messages import Message
-from raftsim.scenario.interactive.simulated_steps import GONE
-from raftsim.scenario.interactive.simulated_steps import MAX_WAITING
+from raftsim.scenario.interactive.simulated_steps import GONE, MAX_WAITING
 from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.scenario.language.read_scenario import headed
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.trace.event_json import plain
-from tests.scenario.interactive.serving import PATIENCE_S
-from tests.scenario.interactive.serving import THREE
-from tests.scenario.interactive.serving import events
-from tests.scenario.interactive.serving import served
-from tests.scenario.interactive.serving import with_leader
+from tests.scenario.interactive.serving import PATIENCE_S, THREE, events, served, with_leader
 from tests.scenario.interactive.test_http_ports import asked
 
 ROUNDING_S = 1e-9

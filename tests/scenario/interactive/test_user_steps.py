@@ -5,11 +5,8 @@ from __future__ import annotations
 import pytest
 
 from raftsim.base.errors import Refused
-from raftsim.scenario.interactive.live_steps import ObservedFaults
-from raftsim.scenario.interactive.live_steps import changes
-from raftsim.scenario.interactive.user_steps import FULL
-from raftsim.scenario.interactive.user_steps import NAME
-from raftsim.scenario.interactive.user_steps import InteractiveSteps
+from raftsim.scenario.interactive.live_steps import ObservedFaults, changes
+from raftsim.scenario.interactive.user_steps import FULL, NAME, InteractiveSteps
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.read_scenario import headed
 from raftsim.scenario.language.yaml_output import read

@@ -14,13 +14,8 @@ from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.steps.run_context import Line
-from raftsim.scenario.steps.run_report import INVALID
-from raftsim.scenario.steps.run_report import PASS
-from raftsim.scenario.steps.run_report import VACUOUS
-from raftsim.scenario.steps.run_report import VIOLATED
-from raftsim.scenario.steps.run_report import Report
-from raftsim.trace.events import FAULT
-from raftsim.trace.events import Event
+from raftsim.scenario.steps.run_report import INVALID, PASS, VACUOUS, VIOLATED, Report
+from raftsim.trace.events import FAULT, Event
 
 HEAD = "name: x\nsteps:\n  - until: {leader: one}\n    as: first\n"
 
@@ -189,7 +184,10 @@ SLOW_DISK = "disk: {node: all, slow: 9}"
         (["link: {from: n1, to: all, loss: 50%}", "isolate: n1"], "50%}: no messages were affected"),
         ([SLOW_DISK, "disk: {node: all, slow: 5}"], "9}: the fault had no effect on n1"),
         (["disk: {node: n1, stall: 1s}", "disk: {node: n1, stall: 2s}"], "1s}: the fault had no effect on n1"),
-        ([f"disk: {{node: follower:1, stall: {t}}}\n  - put: 1" for t in ("forever", "1s")], "it didn't change anything"),
+        (
+            [f"disk: {{node: follower:1, stall: {t}}}\n  - put: 1" for t in ("forever", "1s")],
+            "it didn't change anything",
+        ),
         (["clock: {node: n1, rate: 1.1}", "clock: {node: n1, rate: 1.2}"], "1.1}: n1 never read its clock"),
         # Each of these steps has an effect.
         ([LOSS, "run: 2s", "link: {from: all, to: all, loss: 5%}", "run: 2s", LOSS], ""),

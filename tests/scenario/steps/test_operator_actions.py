@@ -12,12 +12,7 @@ from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.model.partition_shapes import SHAPES
 from raftsim.scenario.runner import play_simulated
-from raftsim.scenario.steps.run_report import EXPECTATION
-from raftsim.scenario.steps.run_report import INVALID
-from raftsim.scenario.steps.run_report import LIVENESS
-from raftsim.scenario.steps.run_report import PASS
-from raftsim.scenario.steps.run_report import VIOLATED
-from raftsim.scenario.steps.run_report import Report
+from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, LIVENESS, PASS, VIOLATED, Report
 
 HEAD = "name: x\nsteps:\n  - until: {converged: true}\n"
 CHANGES = """\
@@ -223,7 +218,7 @@ def test_a_non_member_waits_for_a_membership_change() -> None:
 def test_a_removed_server_joins_again() -> None:
     again = "  - join: {ids: [n3]}\n"
     assert ends(f"  - remove: n3\n{again}  - put: 3\n  - until: {{converged: true}}\n").verdict == PASS
-    assert "n3 can't join because it's already a member" in ends(f"  - remove: n2\n{again}").reason
+    assert "n3 is already a member, so it can't join" in ends(f"  - remove: n2\n{again}").reason
     assert "can't change its zone" in ends("  - remove: n3\n  - join: {ids: [n3], zones: [eu]}\n").reason
     for steps, message in (
         (again, "server 'n3' already exists"),
