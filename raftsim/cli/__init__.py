@@ -1,5 +1,5 @@
-"""The command line. It parses arguments, calls the other packages, and prints the results.
+"""The command-line interface: parses arguments, calls the other packages, and prints the results.
 
-`main.py` is the entry point, `command_tree.py` lists the commands, and `commands/` has a file for each of them.
-`arguments/` and `printing/` hold the parsing and the output that commands share.
+`main.py` is the entry point, `command_tree.py` lists the commands, and `commands/` has one module per command.
+`arguments/` and `printing/` contain the parsing and output code that commands share.
 """

@@ -1,4 +1,4 @@
-"""The group `raftsim` with its subcommands, and the function that runs one of them."""
+"""The top-level `raftsim` command group, and the function that runs its subcommands."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from raftsim.base.errors import Failure
 from raftsim.cli.arguments.go_style_options import GoGroup, Lazy, UnknownCommand
 from raftsim.cli.printing.tables import escaped, show_hint
 
-FIRST, LATER = True, False  # whether `raftsim` alone lists a command, for newcomers
+FIRST, LATER = True, False  # whether a command appears in the short help that a bare `raftsim` prints
 COMMANDS = {
     "Start a cluster": {
         "demo": (FIRST, "Start a local cluster and print its events"),
@@ -79,7 +79,10 @@ COMMANDS = {
 
 
 def _lazy(name: str, first: bool, summary: str) -> Lazy:
-    """The command in commands/NAME.py. Its function has the same name, with `_` if that is a built-in of Python."""
+    """Return a lazy reference to the command defined in commands/NAME.py.
+
+    The function is named after its module, with a trailing underscore if the name would shadow a Python builtin.
+    """
     module = name.replace("-", "_")
     function = f"{module}_" if hasattr(builtins, module) else module
     return Lazy(f"raftsim.cli.commands.{module}:{function}", summary, first)

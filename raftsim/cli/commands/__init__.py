@@ -1,5 +1,6 @@
-"""The commands. `raftsim NAME` is in `NAME.py`, and a large group continues in files that start with its name.
+"""The CLI commands, one module per command.
 
-For example, `raftsim operator raft list-peers` is in `operator_raft.py`. To start quickly, each command imports only
-what it needs.
+`raftsim NAME` is defined in `NAME.py`. Large groups are split across modules that share the group's prefix. For
+example, `raftsim operator raft list-peers` is in `operator_raft.py`. Each command imports only what it needs, to keep
+startup fast.
 """

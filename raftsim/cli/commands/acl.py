@@ -1,4 +1,4 @@
-"""`raftsim acl`: the command group, and `acl bootstrap`, which creates the first management token."""
+"""`raftsim acl`: the command group, plus `acl bootstrap`, which creates the initial management token."""
 
 from __future__ import annotations
 
@@ -42,10 +42,12 @@ acl.add_command(token)
 @document_options("Output the token as JSON.")
 @with_client("Error bootstrapping", writes=True)
 def bootstrap(client: Client, *, path: str, form: Form | None) -> None:
-    """Make the first management token of a cluster.
+    """Create the cluster's initial management token.
 
-    It works once. To make another one when that token is lost, see 'raftsim guide turn-on-acls'. With a path, the
-    secret of the token is read from that file, or from standard input if it is -.
+    You can only bootstrap a cluster once. If you lose the token, see 'raftsim guide turn-on-acls' for how to replace
+    it.
+
+    If you pass a path, the token's secret is read from that file. Use - to read it from standard input.
     """
     document = {"BootstrapSecret": read_text(path, MAX_SECRET_BYTES).strip()} if path else None
     show_token(record(client.write("PUT", "/v1/acl/bootstrap", document)), form)

@@ -1,4 +1,4 @@
-"""`raftsim acl policy`: manages policies, which are named rules that tokens refer to."""
+"""`raftsim acl policy`: manages policies, the named sets of rules that tokens refer to."""
 
 from __future__ import annotations
 
@@ -47,9 +47,10 @@ policy = GoGroup(
 def apply(
     client: Client, *, name: str, path: str, description: str, of_job: str, job: str, group: str, task: str
 ) -> None:
-    """Make a policy, or replace one.
+    """Create or replace a policy.
 
-    The rules are HCL or JSON, in a file or, with -, on standard input. Tokens that have the policy follow it at once.
+    The rules can be HCL or JSON. Pass a file path, or - to read them from standard input. Changes apply immediately to
+    every token that has the policy.
     """
     document: dict[str, Any] = {"Name": name, "Description": description, "Rules": read_text(path, MAX_RULES_BYTES)}
     place = {"namespace": of_job, "job": job, "group": group, "task": task}
@@ -73,7 +74,10 @@ def apply(
 @document_options("Output the policies as JSON.")
 @with_client("Error listing ACL policies")
 def list_policies(client: Client, *, form: Form | None) -> None:
-    """List the policies that may be seen: all of them, or those of a client token."""
+    """List ACL policies.
+
+    A client token can only see its own policies.
+    """
     show_list(records(client.read("/v1/acl/policies")), form, "No policies found", ("Name", "Description"))
 
 
@@ -81,15 +85,16 @@ def list_policies(client: Client, *, form: Form | None) -> None:
 @document_options("Output the policies as JSON.")
 @with_client("Error fetching policies")
 def own(client: Client, *, form: Form | None) -> None:
-    """List the policies of the token that this command is sent with.
+    """List the current token's policies.
 
-    A management token has none of its own: -json and -t show it all policies.
+    A management token has no policies attached, so -json and -t list every policy instead.
     """
     if not form and record(client.read("/v1/acl/token/self")).get("Type") == "management":
         print("This is a management token. No individual policies are assigned.")
         return
     policies = records(client.read(f"{_POLICY}self"))
-    titles = ("Name", "Job ID", "Group Name", "Task Name")  # the last three are for policies of Nomad's workloads
+    # The last three columns only apply to Nomad workload policies.
+    titles = ("Name", "Job ID", "Group Name", "Task Name")
     show_list(policies, form, "No policies found", titles, lambda entry: [entry.get("Name"), *["<unavailable>"] * 3])
 
 
@@ -98,7 +103,7 @@ def own(client: Client, *, form: Form | None) -> None:
 @document_options("Output the policy as JSON.")
 @with_client("Error fetching policy")
 def info(client: Client, *, name: str, form: Form | None) -> None:
-    """Display a policy and its rules."""
+    """Show a policy and its rules."""
     policy = record(client.read(_POLICY + name))
     head = format_kv(fields(policy, "Name", "Description", "CreateIndex", "ModifyIndex"))
     show_answer(policy, form, f"{head}\n\nRules\n\n" + escaped(str(policy.get("Rules", "")), keep="\n\t"))
@@ -108,6 +113,9 @@ def info(client: Client, *, name: str, form: Form | None) -> None:
 @click.argument("name", metavar="<name>")
 @with_client("Error deleting policy", writes=True)
 def delete(client: Client, *, name: str) -> None:
-    """Remove a policy. Tokens that have it lose its rights."""
+    """Delete a policy.
+
+    Tokens that have the policy lose the permissions it granted.
+    """
     client.write("DELETE", _POLICY + name)
     print(f"Successfully deleted {name} policy!")

@@ -1,4 +1,4 @@
-"""`raftsim acl role`: manages roles, which are named lists of policies that tokens refer to."""
+"""`raftsim acl role`: manages roles, the named lists of policies that tokens refer to."""
 
 from __future__ import annotations
 
@@ -34,7 +34,10 @@ role = GoGroup(
 @document_options("Output the role as JSON.")
 @with_client("Error creating ACL role", writes=True)
 def create(client: Client, *, name: str, description: str, policies: tuple[str, ...], form: Form | None) -> None:
-    """Make a role. It needs a name and at least one policy."""
+    """Create a role.
+
+    A role needs a name and at least one policy.
+    """
     _check_complete(name, policies)
     _show(record(client.write("PUT", _ROLE, _document(name, description, policies))), form)
 
@@ -43,7 +46,10 @@ def create(client: Client, *, name: str, description: str, policies: tuple[str, 
 @document_options("Output the roles as JSON.")
 @with_client("Error listing ACL roles")
 def list_roles(client: Client, *, form: Form | None) -> None:
-    """List the roles that may be seen: all of them, or those of a client token."""
+    """List ACL roles.
+
+    A client token can only see its own roles.
+    """
     roles = records(client.read("/v1/acl/roles"))
     titles = ("ID", "Name", "Description", "Policies")
     show_list(roles, form, "No ACL roles found", titles, lambda role: [*map(role.get, titles[:3]), _policies(role)])
@@ -55,7 +61,7 @@ def list_roles(client: Client, *, form: Form | None) -> None:
 @document_options("Output the role as JSON.")
 @with_client("Error reading ACL role")
 def role_info(client: Client, *, id: str, by_name: bool, form: Form | None) -> None:
-    """Display a role."""
+    """Show a role."""
     _show(record(client.read(f"{_ROLE}/name/{id}" if by_name else f"{_ROLE}/{id}")), form)
 
 
@@ -77,9 +83,10 @@ def update(
     no_merge: bool,
     form: Form | None,
 ) -> None:
-    """Change a role, and so the rights of all tokens that have it.
+    """Update a role.
 
-    Settings without an option keep their values, and the given policies are added to those of the role.
+    This changes the permissions of every token that has the role. Settings you don't specify keep their current values,
+    and any policies you specify are added to the existing ones.
     """
     with reported("Error when retrieving ACL role"):
         old = record(client.read(f"{_ROLE}/{id}"))
@@ -98,7 +105,10 @@ def update(
 @click.argument("id", metavar=_ID)
 @with_client("Error deleting ACL role", writes=True)
 def delete_role(client: Client, *, id: str) -> None:
-    """Remove a role. Tokens that have it lose its rights."""
+    """Delete a role.
+
+    Tokens that have the role lose the permissions it granted.
+    """
     client.write("DELETE", f"{_ROLE}/{id}")
     print(f"ACL role {id} successfully deleted")
 

@@ -84,10 +84,10 @@ def create(
     accessor: str,
     form: Form | None,
 ) -> None:
-    """Make a token.
+    """Create a token.
 
-    With -accessor it gets known ids, such as those of a token that was deleted. The path is a file with its secret, or
-    - for standard input. Only a client token can have known ids.
+    To choose the token's IDs yourself, for example to recreate a deleted token, pass -accessor and the path of a file
+    that contains the secret. Use - to read the secret from standard input. This only works for client tokens.
     """
     if bool(path) != bool(accessor):
         raise Failure("Error creating token: -accessor and a path with the secret belong together")
@@ -96,7 +96,7 @@ def create(
         wanted["Roles"] = roles
     if path:
         wanted |= {"AccessorID": accessor, "SecretID": read_text(path, MAX_SECRET_BYTES).strip()}
-    for policy_name in policies:  # the token is made all the same, because the policy may follow
+    for policy_name in policies:  # Only warn about a missing policy, because it may be created later.
         answer = client.ask(f"/v1/acl/policy/{policy_name}")
         if answer.status == 404:
             reason = f"Unexpected response code: 404 ({answer.text})"
@@ -117,7 +117,7 @@ def list_tokens(client: Client, *, form: Form | None) -> None:
 @document_options("Output the token as JSON.")
 @with_client("Error fetching token")
 def info(client: Client, *, accessor: str, form: Form | None) -> None:
-    """Display a token, its secret as well."""
+    """Show a token, including its secret."""
     show_token(record(client.read(f"{_TOKEN}/{accessor}")), form)
 
 
@@ -125,7 +125,7 @@ def info(client: Client, *, accessor: str, form: Form | None) -> None:
 @document_options("Output the token as JSON.")
 @with_client("Error fetching self token")
 def own(client: Client, *, form: Form | None) -> None:
-    """Display the token that this command is sent with."""
+    """Show the current token."""
     show_token(record(client.read(f"{_TOKEN}/self")), form)
 
 
@@ -152,9 +152,10 @@ def update(
     role_names: tuple[str, ...],
     form: Form | None,
 ) -> None:
-    """Change a token. Settings without an option keep their values.
+    """Update a token.
 
-    The given policies replace those of the token, and the given roles its roles.
+    Settings you don't specify keep their current values. If you specify policies or roles, they replace the existing
+    ones.
     """
     path = f"{_TOKEN}/{accessor}"
     with reported("Error fetching token"):
@@ -167,7 +168,8 @@ def update(
         "Roles": _links(role_ids, role_names) or none,
     }
     changed = {**old, **{key: value for key, value in given.items() if value is not None}}
-    changed.pop("SecretID", None)  # with the secret, the request would create a token that was deleted meanwhile
+    # If the token has just been deleted, a request that included the secret would recreate it.
+    changed.pop("SecretID", None)
     show_token(record(client.write("PUT", path, changed)), form)
 
 
@@ -175,13 +177,16 @@ def update(
 @click.argument("accessor", metavar="<accessor id>")
 @with_client("Error deleting token", writes=True)
 def delete(client: Client, *, accessor: str) -> None:
-    """Remove a token. Requests with it are refused from then on."""
+    """Delete a token.
+
+    Any later request that uses the token is rejected.
+    """
     client.write("DELETE", f"{_TOKEN}/{accessor}")
     print(f"Token {accessor} successfully deleted")
 
 
 def show_token(token: dict[str, Any], form: Form | None) -> None:
-    """Print a token as text, or in `form`."""
+    """Print a token as text, or in the format that `form` selects."""
     if form:
         form.show(token)
         return
@@ -215,7 +220,10 @@ def _moment(text: object) -> datetime | None:
 
 
 def _go_time(text: object) -> str:
-    """An RFC 3339 time in UTC as Go prints it, with the same digits; "" for any other text."""
+    """Format an RFC 3339 UTC timestamp the way Go prints it, preserving its precision.
+
+    Returns an empty string if `text` isn't a timestamp.
+    """
     if _moment(text) is None:
         return ""
     date, _, time = str(text).removesuffix("Z").partition("T")

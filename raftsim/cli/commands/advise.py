@@ -51,15 +51,19 @@ PAUSE: Final = "100ms"
 @option("json", dest="as_json", help="Output the advice as JSON.")
 @with_client()
 def advise(client: Client, *, trials: int, seed: int, j: int, as_json: bool, latency: str, **options: Any) -> int:
-    """Propose election timeouts and heartbeat intervals, and show the cost of longer and shorter ones.
+    """Recommend election timeouts and a heartbeat interval.
 
-    Without -latency, the command asks the leader of a running cluster for the recent latencies of its followers and its
-    disk; the one-way latency is half of the round trip to the slowest follower. Each row is computed in closed form and
-    checked with simulated elections: how many of them split, how long the cluster is without a leader after its leader
-    falls silent, and for how long a leader may be silent without losing its role. If the leader's process dies, the
-    other servers replace it sooner (raftsim.fast_failover).
+    The output also shows what longer and shorter timeouts would cost.
 
-    The exit code is 2 for impossible options, 1 when the cluster cannot be measured.
+    Without -latency, raftsim queries the leader of a running cluster for its recent follower and disk latencies. The
+    one-way latency is taken to be half the round trip to the slowest follower.
+
+    Each row is computed analytically and checked against simulated elections. It shows how often the vote splits, how
+    long the cluster has no leader after the leader goes silent, and how long a leader can pause without losing
+    leadership. If the leader's process crashes instead, the other servers replace it sooner (see
+    raftsim.fast_failover).
+
+    The exit code is 1 if the cluster can't be measured and 2 if the options are invalid.
     """
     with failing(NoAdvice, "No advice", code=BAD_INPUT):
         source = None

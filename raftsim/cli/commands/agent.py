@@ -1,4 +1,4 @@
-"""`raftsim agent`: runs one server."""
+"""`raftsim agent`: runs a single server."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ KEYS = {
 
 
 def sources(config: tuple[str, ...], values: dict[str, Any]) -> tuple[list[Path], dict[str, Any]]:
-    """The paths of the configuration files, and the values of the options by their keys in such files."""
+    """Return the configuration file paths, and the flag values keyed by their names in a configuration file."""
     keys = KEYS | NOMAD_KEYS
     flags = {keys[name]: value for name, value in values.items() if value not in {None, ()}}
     return [Path(path) for path in config], flags
@@ -82,10 +82,10 @@ def sources(config: tuple[str, ...], values: dict[str, Any]) -> tuple[list[Path]
 def agent(
     *, config: tuple[str, ...], dev: bool, nomad: bool, ready_fd: int | None, die_with_parent: bool, **values: Any
 ) -> int:
-    """Run one server in the foreground.
+    """Run a single server in the foreground.
 
-    Its configuration is HCL, JSON, TOML or YAML with the keys of a Nomad agent; options win over files. Everything is
-    bound to 127.0.0.1 unless asked otherwise. Ctrl-C stops the server.
+    Configuration files can be HCL, JSON, TOML, or YAML, and use the same keys as a Nomad agent. Command-line options
+    override the files. By default, the server only listens on 127.0.0.1. Press Ctrl-C to stop it.
     """
     from raftsim.agent.config import load
     from raftsim.agent.main import run

@@ -1,4 +1,4 @@
-"""`raftsim agent-info`: shows the statistics of one server."""
+"""`raftsim agent-info`: shows a server's statistics."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from raftsim.cli.printing.output_format import Form, show_answer
 @document_options("Output configuration, member and statistics as JSON.")
 @with_client("Error querying agent info")
 def agent_info(client: Client, *, form: Form | None) -> None:
-    """Display the statistics of one server: its raft state, the members it knows, its runtime."""
+    """Show a server's Raft state, known members, and runtime statistics."""
     reply = record(client.read("/v1/agent/self"))
     stats = {name: record(group) for name, group in record(reply.get("stats")).items()}
     lines = []

@@ -1,4 +1,4 @@
-"""`raftsim check`: finds mistakes in scenario files."""
+"""`raftsim check`: checks scenario files for errors."""
 
 from __future__ import annotations
 
@@ -13,9 +13,11 @@ from raftsim.scenario.load_by_name import bad_input, load_one
 @command("check", ("See whether a file is a scenario", "raftsim check my.yaml"), usage_code=BAD_INPUT)
 @click.argument("file", nargs=-1, required=True, shell_complete=shell_completion.scenarios)
 def check(*, file: tuple[str, ...]) -> None:
-    """Check scenario files without running them, and print every mistake with its line and column.
+    """Check scenario files for errors without running them.
 
-    The exit code is 0 when all files are scenarios, 2 when one is not.
+    Each error is reported with its line and column.
+
+    The exit code is 0 if every file is valid and 2 otherwise.
     """
     from raftsim.scenario.language.problems import BadScenario
     from raftsim.scenario.language.simulated_only import only_simulated

@@ -1,4 +1,4 @@
-"""`raftsim cluster`: starts, stops and breaks local clusters, which keep running after the command."""
+"""`raftsim cluster`: starts, stops, and injects faults into local clusters, which run in the background."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ _node_argument = click.argument("node", metavar="NODE", shell_complete=shell_com
 
 
 class ClusterGroup(GoGroup):
-    """A ClusterError of any command below it is the failure of that command."""
+    """A command group that reports a ClusterError from any of its subcommands as a Failure."""
 
     def invoke(self, ctx: click.Context) -> Any:
         with failing(ClusterError):
@@ -45,7 +45,7 @@ class ClusterGroup(GoGroup):
 
 @click.group("cluster", cls=ClusterGroup)
 def cluster() -> None:
-    """Create, start and break local clusters."""
+    """Create, start, and inject faults into local clusters."""
 
 
 @cluster.command(
@@ -66,10 +66,10 @@ def cluster() -> None:
 @option("machine", value="NAME", help="Your own state machine, such as tickets.py:Tickets, on all servers.")
 @option("autopilot", default=None, help="Let the leader promote stable servers and remove dead ones.")
 def start(*, name: str | None, **wishes: Any) -> None:
-    """Start a cluster, or the servers of it that are down.
+    """Start a cluster, or any of its servers that are down.
 
-    The first start creates the cluster. Later starts cannot change its options. Server i listens on the given ports +
-    10 * (i - 1) of 127.0.0.1.
+    The cluster is created the first time you start it, and you can't change its options afterward. The servers listen
+    on 127.0.0.1. The first server uses the ports you specify, and each additional server adds 10 to them.
     """
     if wishes["data_dir"]:
         wishes["data_dir"] = str(Path(wishes["data_dir"]).absolute())
@@ -81,7 +81,7 @@ def start(*, name: str | None, **wishes: Any) -> None:
     name = name or DEFAULT_NAME
     local, is_new = _open_or_create(cluster_dir(name), wishes)
     try:
-        if local.owner():  # which restarts its servers itself
+        if local.owner():  # The process that owns the cluster is responsible for restarting its servers.
             started = [local.restart(name) for name, node in local.nodes.items() if node.state() == DEAD]
         else:
             started = local.start()
@@ -105,7 +105,10 @@ def start(*, name: str | None, **wishes: Any) -> None:
 @_name_option
 @option("json", dest="as_json", help="Output a JSON list, one object for each node.")
 def status(*, name: str | None, as_json: bool) -> None:
-    """Show every server: its process, its addresses, its role, and the indexes of its log."""
+    """Show the status of every server.
+
+    The table lists each server's process, addresses, role, and log indexes.
+    """
     statuses = _open(name).status()
     if as_json:
         show_json([status.plain() for status in statuses])
@@ -121,7 +124,7 @@ def status(*, name: str | None, as_json: bool) -> None:
 @cluster.command("stop")
 @_name_option
 def stop(*, name: str | None) -> None:
-    """Stop all servers of a cluster. Their data stays."""
+    """Stop a cluster but keep its data."""
     local = _open(name)
     local.stop()
     print(f"Stopped cluster {local.directory.name}")
@@ -130,7 +133,10 @@ def stop(*, name: str | None) -> None:
 @cluster.command("destroy")
 @option("name", value="NAME", default="default", shell_complete=shell_completion.clusters, help="The cluster.")
 def destroy(*, name: str) -> None:
-    """Stop a cluster and remove it, data included. Data in a directory given with -data-dir stays."""
+    """Stop a cluster and delete it, along with its data.
+
+    If the cluster was started with -data-dir, the data in that directory is kept.
+    """
     local = _open(name)
     local.destroy()
     kept = f" (the data in {local.plan.spec.data_dir} is kept)" if local.plan.spec.data_dir else ""
@@ -140,7 +146,10 @@ def destroy(*, name: str) -> None:
 @cluster.command("env", ("Point this shell at the cluster", "eval $(raftsim cluster env)"))
 @_name_option
 def env(*, name: str | None) -> None:
-    """Print the environment variables for clients of a cluster: the address of a running server, and TLS files."""
+    """Print the environment variables that clients need.
+
+    They contain the address of a running server and the paths of any TLS files.
+    """
     local = _open(name)
     print(export_line(local.environment(entry_point(local.status()).http_address)))
 
@@ -149,7 +158,10 @@ def env(*, name: str | None) -> None:
 @_name_option
 @_node_argument
 def logs(*, name: str | None, node: str) -> None:
-    """Print the log of a server. NODE is a name, leader or follower."""
+    """Print a server's log.
+
+    NODE is a server name, 'leader', or 'follower'.
+    """
     path = _open(name).select(node).log_path
     try:
         with path.open(errors="replace") as log:
@@ -160,31 +172,37 @@ def logs(*, name: str | None, node: str) -> None:
 
 @cluster.group("node", cls=GoGroup)
 def node_group() -> None:
-    """Break and repair one server of a cluster. NODE is a name, leader or follower."""
+    """Break or repair a single server. NODE is a server name, 'leader', or 'follower'."""
 
 
 def _node_command(verb: str, example: str, node: str) -> Callable[[Callable[..., None]], click.Command]:
-    """Declare a command that takes -name and NODE. Its example acts on `node`."""
+    """Declare a command that takes -name and NODE, with an example that targets `node`."""
     declare = node_group.command(verb, (example, f"raftsim cluster node {verb} {node}"))
     return lambda function: declare(_name_option(_node_argument(function)))
 
 
 @_node_command("kill", "Kill the leader", "leader")
 def kill(*, name: str | None, node: str) -> None:
-    """End a server's process at once (SIGKILL)."""
+    """Kill a server's process (SIGKILL)."""
     print(f"Killed {_open(name).kill(node)}")
 
 
 @_node_command("restart", "Bring a server back", "n2")
 def restart(*, name: str | None, node: str) -> None:
-    """Start a server again with its data. A running server is stopped first."""
+    """Restart a server with its existing data.
+
+    If the server is running, it's stopped first.
+    """
     print(f"Restarted {_open(name).restart(node)}")
 
 
 @node_group.command("add", ("Start a fourth server", "raftsim cluster node add"))
 @_name_option
 def add(*, name: str | None) -> None:
-    """Start one more server, with an empty disk. It waits until it is added to the configuration."""
+    """Start an additional server with an empty disk.
+
+    The new server waits until you add it to the Raft configuration.
+    """
     node = _open(name).add()
     print(f"Started {node.name}  http {node.http_address}  rpc {node.rpc_address}")
     id = f" -peer-id={node.id}" if node.id != node.rpc_address else ""
@@ -193,44 +211,56 @@ def add(*, name: str | None) -> None:
 
 @_node_command("wipe", "Lose the disk of a server", "n2")
 def wipe(*, name: str | None, node: str) -> None:
-    """Kill a server and remove its log and snapshots, as if its disk was lost. It stays down until you restart it."""
+    """Kill a server and delete its log and snapshots.
+
+    This simulates a lost disk. The server stays down until you restart it.
+    """
     print(f"Wiped {_open(name).wipe(node)}")
 
 
 @_node_command("readdress", "Move a server", "n2")
 def readdress(*, name: str | None, node: str) -> None:
-    """Stop a server and start it with its data at another address for peers. Raft protocol 3 only."""
+    """Restart a server at a different peer address.
+
+    The server keeps its data. This requires Raft protocol 3.
+    """
     moved = _open(name).readdress(node)
     print(f"Moved {moved.name}  rpc {moved.rpc_address}")
 
 
 @_node_command("pause", "Freeze the leader", "leader")
 def pause(*, name: str | None, node: str) -> None:
-    """Freeze a server's process (SIGSTOP). Its connections stay open, but it does not answer."""
+    """Pause a server's process (SIGSTOP).
+
+    The server's connections stay open, but it stops responding.
+    """
     print(f"Paused {_open(name).pause(node)}")
 
 
 @_node_command("resume", "Let it go on", "n1")
 def resume(*, name: str | None, node: str) -> None:
-    """Continue a paused server."""
+    """Resume a paused server."""
     print(f"Resumed {_open(name).resume(node)}")
 
 
 @_node_command("isolate", "Cut the leader off", "leader")
 def isolate(*, name: str | None, node: str) -> None:
-    """Cut a server off from all others, until 'raftsim cluster heal' or a restart. Clients still reach it."""
+    """Isolate a server from all of its peers.
+
+    Clients can still reach the server. It stays isolated until you restart it or run 'raftsim cluster heal'.
+    """
     print(f"Isolated {_open(name).isolate(node)}")
 
 
 @cluster.command("heal", ("Repair all links", "raftsim cluster heal"))
 @_name_option
 def heal(*, name: str | None) -> None:
-    """Repair all links between the running servers."""
+    """Restore all network links between running servers."""
     print(f"Healed the links of {', '.join(_open(name).heal())}")
 
 
 def _drill() -> str | None:
-    """The name of the cluster of the only drill that runs."""
+    """Return the name of the running drill's cluster, or None unless exactly one drill is running."""
     drills = [name for name in cluster_names() if name.startswith("drill-") and owner_of(cluster_dir(name))]
     return drills[0] if len(drills) == 1 else None
 
@@ -240,7 +270,10 @@ def _open(name: str | None) -> LocalCluster:
 
 
 def _open_or_create(directory: Path, wishes: dict[str, Any]) -> tuple[LocalCluster, bool]:
-    """The cluster, and whether it is new. Raises Failure if it exists with other options."""
+    """Return the cluster and whether it was just created.
+
+    Raises Failure if the cluster already exists with different options.
+    """
     if not directory.exists():
         return LocalCluster.create(directory, ClusterSpec(**wishes, faults=True)), True
     local = LocalCluster.open(directory, adapter_of=adapter_of)

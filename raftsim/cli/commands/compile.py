@@ -1,4 +1,4 @@
-"""`raftsim compile`: builds the compiled form of simulations."""
+"""`raftsim compile`: creates the compiled build of the simulator."""
 
 from __future__ import annotations
 
@@ -22,15 +22,15 @@ from raftsim.local_cluster.state_folder import unwritable
 )
 @option("remove", help="Delete the compiled form.")
 def compile_(*, remove: bool) -> int:
-    """Compile the simulator, which makes it several times as fast.
+    """Compile the simulator to make it several times faster.
 
-    'run', 'sweep', 'shrink', 'explore' and 'mutants -search' use the compiled form from then on, with the same results.
-    It belongs to the installed version: after an update, compile again. Servers never use it, nor do runs with a
-    planted bug, nor scenarios that are Python programs.
+    After you compile, 'run', 'sweep', 'shrink', 'explore', and 'mutants -search' use the compiled build and produce the
+    same results as before. The build is tied to the installed version of raftsim, so recompile after you upgrade. It's
+    never used for live servers, runs with a mutant, or scenarios written in Python.
 
-    This needs mypyc and a C compiler, and takes a few minutes.
+    Compiling requires mypyc and a C compiler, and takes a few minutes.
 
-    The exit code is 0 when the compiled form is there, 1 when it cannot be built.
+    The exit code is 0 if the compiled build is ready and 1 if the build fails.
     """
     from raftsim.compiled.build import CannotBuild, build
     from raftsim.compiled.import_hook import use_compiled
@@ -40,7 +40,7 @@ def compile_(*, remove: bool) -> int:
         shutil.rmtree(builds, ignore_errors=True)
         print("Simulations run from the sources.")
         return 0
-    with suppress(ImportError):  # it is damaged, so build it again
+    with suppress(ImportError):  # A build that fails to import is corrupt, so rebuild it.
         if use_compiled(builds):
             print("The compiled form is there already.")
             return 0

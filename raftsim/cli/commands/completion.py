@@ -1,4 +1,4 @@
-"""`raftsim completion`: prints the script that turns on completion in a shell."""
+"""`raftsim completion`: prints a shell completion script."""
 
 from __future__ import annotations
 
@@ -27,5 +27,8 @@ complete -c raftsim -a '(__raftsim_complete)'""",
 )
 @click.argument("shell", metavar="bash|zsh|fish", type=click.Choice(tuple(_SCRIPTS)))
 def completion(*, shell: str) -> None:
-    """Print a script with which a shell completes commands, options, scenarios, planted bugs and names of servers."""
+    """Print a shell completion script.
+
+    The script completes commands, options, scenarios, mutants, and server names.
+    """
     print(_SCRIPTS[shell])

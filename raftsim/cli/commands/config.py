@@ -1,4 +1,4 @@
-"""`raftsim config`: checks and shows the configuration of an agent without starting one."""
+"""`raftsim config`: validates and shows an agent's configuration without starting the agent."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.commands.agent import KEYS as OPTIONS
 from raftsim.cli.commands.agent import agent, sources
 
-_WIDEST = 60  # longer settings do not widen the column
+_WIDEST = 60  # longer settings are ignored when aligning the column
 _OF_AN_AGENT = [entry for entry in agent.params if entry.name in {"config", "dev", *OPTIONS}]
 
 config = GoGroup(
@@ -33,10 +33,12 @@ config = GoGroup(
 @config.command("validate", ("Check a file written for Nomad", "raftsim config validate server.hcl"))
 @click.argument("paths", metavar="PATH", nargs=-1)
 def validate(*, paths: tuple[str, ...]) -> int:
-    """Check configuration files, or directories of them, as an agent with all of them would.
+    """Validate configuration files or directories.
 
-    The command prints every mistake with its file and line. Keys of a Nomad agent that raftsim does not use are
-    warnings. The exit code is 0 if an agent would start with these files, else 1.
+    The files are merged and checked just as an agent would load them. Each error is reported with its file and line.
+    Nomad keys that raftsim doesn't use only cause warnings.
+
+    The exit code is 0 if an agent would start with these files and 1 otherwise.
     """
     if not paths:
         raise Failure("Must specify at least one config file or directory")
@@ -85,7 +87,10 @@ def _marked(warnings: Iterable[str]) -> list[str]:
 @option("origin", help="Also where each is from: a file and its line, the command line, or the default.")
 @option("json", help="Output in JSON.", dest="as_json")
 def show(*, config: tuple[str, ...], dev: bool, origin: bool, as_json: bool, **values: Any) -> int:
-    """Show every setting of an agent with these files and options, including the defaults."""
+    """Show an agent's effective configuration.
+
+    This lists every setting that results from the given files and options, including defaults.
+    """
     paths, flags = sources(config, values)
     with failing(ConfigError, "Error loading configuration"):
         resolved = resolve(read_all(paths, flags))

@@ -1,4 +1,4 @@
-"""`raftsim demo -time=virtual`: serves simulated servers on real HTTP ports."""
+"""`raftsim demo -time=virtual`: exposes simulated servers on real HTTP ports."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ if TYPE_CHECKING:
 
 
 def demonstrate(file: str | None, spec: ClusterSpec, seed: int | None) -> None:
-    """Simulate the scenario `file`, or the servers of `spec`, until Ctrl-C. Raises Failure, ClusterError."""
+    """Simulate the scenario in `file`, or else the cluster in `spec`, until Ctrl-C.
+
+    Raises Failure or ClusterError if the simulation can't start.
+    """
     from raftsim.cli.printing import run_output
     from raftsim.local_cluster.cluster_spec import make_plan
     from raftsim.scenario.interactive.http_ports import HttpPorts

@@ -14,19 +14,20 @@ from raftsim.trace.sentences import event_line
 from raftsim.trace.server_names import Names
 
 SAME, DIFFERENT = 0, 1
-BEFORE = 3  # events shown before the first that differs
-CAUSES = 12  # causes shown, the nearest to the event
+BEFORE = 3  # number of events to show before the first difference
+CAUSES = 12  # number of causes to show, starting with the most direct
 
 
 @command("diff", ("Compare two runs", "raftsim diff monday.jsonl.gz tuesday.jsonl.gz"), usage_code=BAD_INPUT)
 @click.argument("a")
 @click.argument("b")
 def diff(*, a: str, b: str) -> int:
-    """Find the first event in which two traces differ.
+    """Find the first difference between two traces.
 
-    The command prints the common events just before it, then the event and its causes in each trace.
+    The output shows the last few events that the traces share. Then, for each trace, it shows the first differing event
+    and what caused it.
 
-    The exit code is 0 when all events are the same, 1 when some differ, 2 for an incomplete or damaged trace.
+    The exit code is 0 if the traces match, 1 if they differ, and 2 if a trace is incomplete or corrupt.
     """
     with bad_traces():
         with TraceReader(a) as left, TraceReader(b) as right:
@@ -59,7 +60,10 @@ def diff(*, a: str, b: str) -> int:
 
 
 def _with_causes(path: str, record: Record, common: Chain) -> list[Record]:
-    """The event and its causes. They come before the first difference, so both files have them."""
+    """Return the event followed by its causes.
+
+    The causes precede the first difference, so they can be read from either file.
+    """
     causes = common.back_from(record.cause)[:CAUSES] if record.cause is not None else []
     records = pick(path, set(causes))
     return [record, *(records[seq] for seq in causes)]

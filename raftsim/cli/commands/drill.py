@@ -1,4 +1,4 @@
-"""`raftsim drill`: breaks a cluster of real servers, and grades how a trainee mends it."""
+"""`raftsim drill`: injects a fault into a live cluster and grades the trainee's recovery."""
 
 from __future__ import annotations
 
@@ -48,18 +48,19 @@ MAX_LIMIT_S: Final = 24 * 3600.0
 def drill(
     *, scenario: str | None, on: str, limit: str, seed: int | None, http_port: int, rpc_port: int, as_json: bool
 ) -> int:
-    """Break a running cluster without a warning, and grade its repair.
+    """Practice recovering a cluster from an outage, and get a grade.
 
-    The command starts a cluster, and some seconds later injects the fault of the scenario. Find and repair it from
-    another terminal, with operator commands and 'raftsim cluster'. The drill ends when there is a leader, clients are
-    served and every member follows. Without SCENARIO the command chooses one of lost-quorum, remove-dead-peer and
-    leader-isolated.
+    The drill starts a cluster and, a few seconds later, injects the scenario's fault without warning. Diagnose and fix
+    the problem from another terminal, using the operator commands and 'raftsim cluster'. The drill ends once the
+    cluster has a leader, is serving clients, and every member is following the leader. If you omit SCENARIO, raftsim
+    picks lost-quorum, remove-dead-peer, or leader-isolated.
 
-    The grade starts at A and drops by one for each of these: more than a minute until the first look, more than five
-    minutes until the repair, a command that was refused or did harm. F is an outage that was not repaired.
+    You start with an A and lose one grade for each of the following: taking more than a minute to start investigating,
+    taking more than five minutes to recover, and running a command that's rejected or causes harm. If the cluster
+    doesn't recover, you get an F.
 
-    The exit code is 0 when the cluster was repaired, 1 when it was not, 2 for bad input, 4 when the cluster cannot be
-    started, 130 after Ctrl-C, which removes the cluster.
+    The exit code is 0 if the cluster recovered, 1 if it didn't, 2 for invalid input, 4 if the cluster can't be started,
+    and 130 after Ctrl-C, which also deletes the cluster.
     """
     from raftsim.local_cluster.errors import ClusterError
     from raftsim.local_cluster.state_folder import cluster_dir
@@ -89,7 +90,10 @@ def drill(
 
 
 def _chosen(scenario: str, on: str) -> Scenario:
-    """The scenario of this name or file. Raises Failure, with all names of drills if there is no such scenario."""
+    """Load the scenario with this name or path.
+
+    Raises Failure, listing the available drills, if the scenario doesn't exist.
+    """
     from raftsim.scenario.language.problems import BadScenario
     from raftsim.scenario.library import find
 

@@ -1,4 +1,4 @@
-"""`raftsim experiment`: repeats published measurements of Raft."""
+"""`raftsim experiment`: reproduces published Raft measurements."""
 
 from __future__ import annotations
 
@@ -36,15 +36,15 @@ NAMES = ("figure16", "availsim", "split-votes", "catch-up", "throughput")
 @option("svg", value="FILE", default="", help="Write the curves to this file.")
 @option("json", dest="as_json", help="Output the figures as JSON.")
 def experiment(*, name: str, trials: int | None, seed: int, j: int, draw: bool, svg: str, as_json: bool) -> int:
-    """Repeat published measurements of Raft with the simulated servers.
+    """Reproduce published Raft measurements in the simulator.
 
-    "figure16" measures the time without a leader on a fast network, as the Raft paper does; "availsim" simulates
-    elections over a wide area network, from the dissertation; "split-votes" compares the simulator with the exact
-    probability of a split election; "catch-up" adds new servers, which copy the log in ever shorter rounds;
-    "throughput" computes LogCabin's latency and throughput from a few costs.
+    "figure16" measures how long a cluster on a fast network has no leader, as in the Raft paper. "availsim" simulates
+    elections over a wide area network, as in the Raft dissertation. "split-votes" compares the simulator with the exact
+    probability of a split vote. "catch-up" adds new servers, which copy the log in progressively shorter rounds.
+    "throughput" derives LogCabin's latency and throughput from a few basic costs.
 
-    The exit code is 0 when every figure is within its bounds, 1 when one is outside, 2 for bad options. The same seed
-    gives the same figures with any number of processes.
+    The exit code is 0 if every result is within tolerance, 1 if any isn't, and 2 for invalid options. The same seed
+    gives the same results regardless of the number of processes.
     """
     report = _run(name, trials, seed, j)
     if svg:

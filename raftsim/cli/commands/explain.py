@@ -1,4 +1,4 @@
-"""`raftsim explain`: tells the incidents in the logs of real servers, or a trace, in sentences."""
+"""`raftsim explain`: describes the incidents in real server logs, or the events in a trace."""
 
 from __future__ import annotations
 
@@ -35,18 +35,19 @@ from raftsim.trace.server_names import Names
 def explain(
     *, files: tuple[str, ...], anonymize: bool, scenario: str | None, report: str | None, form: Form | None
 ) -> None:
-    """Explain the logs of real servers, or describe a trace in sentences.
+    """Analyze server logs or a trace.
 
-    A LOG is that of a server of Nomad, Consul, Vault or etcd, as text or JSON, also from journald, docker or
-    Kubernetes; "-" is standard input. For each incident the command prints the cause, the outcome, the next step and
-    the lines that prove it. If the lines prove no cause, it says so. It sends nothing to other machines.
+    Each LOG is a Nomad, Consul, Vault, or etcd server log in text or JSON format. Logs from journald, Docker, and
+    Kubernetes also work. Use "-" to read standard input. For each incident, raftsim prints the cause, the outcome, what
+    to do next, and the log lines that support the diagnosis. If the logs don't establish a cause, it says so. Nothing
+    is sent over the network.
 
-    Of a TRACE it prints the important events: leaders, commits, configurations, faults, requests without an ok, and the
-    verdict. Each line begins with the time and the number of the event. With the number of an EVENT, it prints that
-    event and its chain of causes, back to a timer, a client or a step of the scenario.
+    For a TRACE, raftsim lists the key events: leader changes, commits, configuration changes, faults, unsuccessful
+    requests, and the verdict. Each line starts with the event's time and number. If you pass an EVENT number, raftsim
+    prints that event and its chain of causes, back to a timer, a client, or a scenario step.
 
-    The exit code is 2 for a file that is no log, an incomplete or damaged trace, and an unknown event. It is 1 if the
-    cause has no scenario.
+    The exit code is 2 if a file isn't a log, a trace is incomplete or corrupt, or the event doesn't exist. It's 1 if
+    you pass -scenario and there's no scenario for the cause.
     """
     if are_logs(files):
         _of_logs(files, anonymize=anonymize, scenario=scenario, report=report, form=form)
@@ -56,7 +57,7 @@ def explain(
     file, *rest = files
     with bad_traces():
         if rest[1:] or anonymize or scenario or report or form or not all(word.isdecimal() for word in rest):
-            with TraceReader(file):  # a missing log is no trace
+            with TraceReader(file):  # Open the file first, so that a missing log isn't described as a trace.
                 context.fail(f"{file} is a trace: it takes the number of one event, and no options")
         event = click.IntRange(min=1).convert(click.INT(rest[0]), None, context) if rest else None
         for line in _story(file) if event is None else _causes(file, event):
@@ -88,7 +89,9 @@ def _of_logs(
 def _story(file: str) -> Iterator[str]:
     with TraceReader(file) as trace:
         names = Names(trace.header.servers)
-        records = list(highlights(names.learning(trace)))  # a configuration names a new server before its first message
+        # Read the whole trace first: a configuration can mention a new server before that server sends its first
+        # message.
+        records = list(highlights(names.learning(trace)))
         yield f"{printable(trace.header.file)} (seed {trace.header.seed})"
         for record in records:
             yield event_line(record, names)

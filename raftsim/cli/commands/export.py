@@ -1,4 +1,4 @@
-"""`raftsim export`: converts a trace for other tools."""
+"""`raftsim export`: converts a trace to another tool's format."""
 
 from __future__ import annotations
 
@@ -43,21 +43,21 @@ _OF_CLIENTS: Final = ("edn", "elle", "porcupine")
 @option("key", value="KEY", default="", help="With edn: only this variable, as namespace/path, with plain values.")
 @option("out", value="FILE", help="Write to FILE instead of standard output.")
 def export(*, form: str, file: str, key: str, out: str | None) -> None:
-    """Write a trace in the form of another tool.
+    """Convert a trace to another tool's format.
 
-    The formats are:
+    The supported formats are:
 
       shiviz      events with vector clocks, for ShiViz
-      perfetto    roles, messages, writes and requests on a time line, for
+      perfetto    a timeline of roles, messages, writes, and requests, for
                   ui.perfetto.dev and chrome://tracing
-      edn         the client history, for Jepsen's checkers: independent
-                  registers, or with -key a single one, as Knossos reads it
-      elle        the same as transactions, for Elle
-      porcupine   the client history, for Porcupine: one JSON object a line
-      etcd-tla    for the trace validation of etcd's TLA+ specification
+      edn         the client history as independent registers, for Jepsen's
+                  checkers, or as a single register (with -key), for Knossos
+      elle        the client history as transactions, for Elle
+      porcupine   the client history as one JSON object per line, for Porcupine
+      etcd-tla    events for trace validation against etcd's TLA+ specification
 
-    The exit code is 1 for a run that the format cannot express, 2 for an incomplete or damaged trace. Then nothing is
-    written.
+    The exit code is 1 if the format can't represent the run and 2 if the trace is incomplete or corrupt. In either
+    case, nothing is written.
     """
     if form not in _FORMATS:
         click.get_current_context().fail(f'There is no format "{form}". There are: {", ".join(_FORMATS)}')
@@ -74,9 +74,10 @@ def export(*, form: str, file: str, key: str, out: str | None) -> None:
 
 
 def _convert(form: str, file: str, key: str, text: IO[str], names: Names | None) -> bool:
-    """Replace `text` by the trace in this format.
+    """Overwrite `text` with the converted trace, and return whether the conversion finished.
 
-    Without `names` it knows only the first servers. It returns False as soon as it needs the name of another one.
+    Without `names`, only the initial servers are known, so the conversion stops as soon as it needs another server's
+    name.
     """
     text.seek(0)
     text.truncate()
@@ -89,7 +90,10 @@ def _convert(form: str, file: str, key: str, text: IO[str], names: Names | None)
 
 
 def _lines(form: str, trace: Iterator[Record], names: Names, key: str) -> Iterator[str]:
-    """The trace in this format. Formats of the client history take the decoder of commands in place of the names."""
+    """Return the lines of the converted trace.
+
+    Exporters for the client history take a command decoder instead of the server names.
+    """
     lines = resolve_name(_FORMATS[form])
     if form not in _OF_CLIENTS:
         return lines(trace, names)  # type: ignore[no-any-return]

@@ -1,4 +1,4 @@
-"""`raftsim fidelity`: compares scenarios in virtual time with the same results on real processes."""
+"""`raftsim fidelity`: compares a scenario's simulated results with its results on live servers."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from raftsim.measure.fidelity import Comparison
     from raftsim.measure.product_fidelity import Course
 
-ALIKE: Final = 1.5  # ratio of medians
+ALIKE: Final = 1.5  # the largest ratio of medians that still counts as a match
 INCONCLUSIVE: Final = 3
 FIGURES: Final = {"outage_s": "Outage", "elections": "Elections", "messages": "Messages per answer"}
 
@@ -46,17 +46,17 @@ FIGURES: Final = {"outage_s": "Outage", "elections": "Elections", "messages": "M
 def fidelity(
     *, file: tuple[str, ...], runs: int | None, on: tuple[str, ...], seed: int, slack: float, as_json: bool
 ) -> int:
-    """Run scenarios in virtual time and on real processes, and compare the outages for clients.
+    """Compare the outages that clients see in simulated and live runs.
 
-    Both get the same network, disks and clients. The command compares the medians of the longest time without a
-    response, of the number of elections, and of the Raft messages for each response. Real processes add the delays of
-    the machine, so use an idle one.
+    Both modes use the same network, disk, and client settings. raftsim compares the medians of three measurements: the
+    longest time without a response, the number of elections, and the number of Raft messages per response. Live runs
+    also include any delays on your machine, so run this command when it's idle.
 
-    With -on the simulation gets the timeouts of each product. The table has the verdicts, the leaders of one run, the
-    median of the longest pause of writes, and the loss of acknowledged writes.
+    With -on, the simulation uses each product's timeouts. The table shows how many runs passed, the sequence of leaders
+    in one run, the median of the longest write downtime, and whether any acknowledged writes were lost.
 
-    The exit code is 0 when no outage differs by more than a factor of 1.5, 1 when one does, 2 for a bad file or option,
-    3 when no run passed.
+    The exit code is 0 if all outages match within a factor of 1.5, 1 if any doesn't, 2 for an invalid file or option,
+    and 3 if no run passed.
     """
     from raftsim.measure.fidelity import NotCompared, compare
 
@@ -92,7 +92,10 @@ def _plain(comparison: Comparison) -> dict[str, Any]:
 
 
 def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: float, *, as_json: bool) -> int:
-    """A scenario that a product cannot play has a row that says so."""
+    """Compare each scenario on each product, and return the exit code.
+
+    If a product can't run a scenario, a note below the table explains why.
+    """
     from raftsim.measure.product_fidelity import compare_with_product
     from raftsim.scenario.live.on_product import impossible, on_product, refusal
 
@@ -132,7 +135,7 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
 
 
 def _pause_s(courses: Sequence[Course]) -> float:
-    """The median of the runs that passed, 0 without one."""
+    """Return the median write downtime of the passing runs, or 0 if none passed."""
     return median([course.pause_s for course in courses if not course.reason] or [0.0])
 
 
@@ -143,7 +146,7 @@ def _cells(courses: Sequence[Course]) -> tuple[str, ...]:
         lost = "writes"
     elif len(passed) == len(courses):
         lost = "nothing"
-    elif passed:  # a failed run never read its writes back
+    elif passed:  # Failed runs never read their writes back, so they may have lost some.
         lost = f"nothing in {len(passed)}"
     else:
         lost = "unknown"

@@ -27,8 +27,8 @@ _WIDTH: Final = (40, 100)
 def guide(*, topic: tuple[str, ...]) -> None:
     """Read a page of the manual, or list all pages.
 
-    TOPIC is the name of a page, a heading, or any words to search for. If several pages have them, the command lists
-    these pages. PAGE#HEADING is one section of a page.
+    TOPIC can be a page name, a heading, or search terms. If more than one page matches, the matching pages are listed.
+    To read a single section, use PAGE#HEADING.
     """
 
     if not topic:
@@ -39,7 +39,7 @@ def guide(*, topic: tuple[str, ...]) -> None:
     page, _, title = words.partition("#")
     pages = search(page)
     if title and not any(section(topics()[name].read_text(encoding="utf-8"), title) for name in pages):
-        pages = search(title) or pages  # the section has moved to another page
+        pages = search(title) or pages  # The section may have moved to another page.
     if not pages:
         guess = closest(words, list(topics()))
         raise Failure(f"no page has {words!r}" + (f" (did you mean {guess}?)" if guess else "; see: raftsim guide"))

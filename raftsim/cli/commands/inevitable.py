@@ -1,4 +1,4 @@
-"""`raftsim inevitable`: finds the last moment at which a failing run could still have passed."""
+"""`raftsim inevitable`: finds the last point at which a failing run could still have passed."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 FOUND, NOTHING = 0, 3
 _INDENT: Final = " " * 18
 _NEVER: Final = f"{_INDENT}Every run failed, even from the start."
-_EVENTS: Final = 8  # of one moment, at most
+_EVENTS: Final = 8  # maximum number of simultaneous events to show
 
 
 @command(
@@ -39,15 +39,18 @@ _EVENTS: Final = 8  # of one moment, at most
 @mutant_option
 @option("json", dest="as_json", help="Output the result as JSON.")
 def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
-    """Find the moment at which the failure of a run became inevitable.
+    """Find the point of no return in a failing run.
 
-    The command replays the run up to a moment, then continues with other random delays, losses and election timeouts,
-    16 times, half of them without the remaining steps. If one of these runs passes, the failure was still avoidable at
-    that moment. A binary search finds the last such moment, and the command prints the events before and after it. This
-    is no proof: it may miss an improbable way to pass. The same input gives the same result.
+    raftsim replays the run up to a given point and then continues it 16 times with different random delays, message
+    losses, and election timeouts. Half of these continuations skip the remaining steps. If any of them passes, the
+    failure was still avoidable at that point. A binary search finds the last such point, and the events on either side
+    of it are printed.
 
-    The exit code is 0 when there is a result, also if the run could not pass from the start, 2 for bad input, 3 when
-    the run passes with this seed, 130 after Ctrl-C.
+    The result isn't a proof, because the search can miss an unlikely way to pass. The same input always gives the same
+    result.
+
+    The exit code is 0 if there's a result (even if the run could never have passed), 2 for invalid input, 3 if the run
+    passes with this seed, and 130 after Ctrl-C.
     """
     from raftsim.bughunt.mutants.run_with_mutant import package
     from raftsim.bughunt.shrink.inevitable import Search
@@ -87,7 +90,7 @@ def _plain(search: Search, moments: tuple[Moment, Moment] | None) -> dict[str, o
 
 
 def _told(scenario: Scenario, seed: int, mutant: str, last: Moment, without: Moment) -> Iterator[str]:
-    """The events between the two moments, and the way out at the first one."""
+    """Yield the events between the two points, and how the run could still have passed from the first."""
     from raftsim.bughunt.mutants.run_with_mutant import player
     from raftsim.bughunt.shrink.inevitable import NOTHING_MORE
     from raftsim.scenario.record_replay import play_traced

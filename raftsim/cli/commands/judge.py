@@ -1,4 +1,4 @@
-"""`raftsim judge`: checks the rules of Raft in a trace, and whether client requests are linearizable."""
+"""`raftsim judge`: checks a trace for Raft invariant violations and for linearizability."""
 
 from __future__ import annotations
 
@@ -27,22 +27,24 @@ EXIT_CODES = {"ok": PASS, "nobody": PASS, "violated": VIOLATED, "unknown": UNCHE
 @click.argument("file")
 @option("json", dest="as_json", help="Output the result as JSON.")
 def judge(*, file: str, as_json: bool) -> int:
-    """Check the rules of Raft in a trace, and whether its client history is linearizable.
+    """Check Raft invariants and the client history in a trace.
 
-    The trace may be of any Raft, if it has raftsim's format: 'raftsim guide trace-events' describes it.
+    The trace can come from any Raft implementation, as long as it's in raftsim's format. See 'raftsim guide
+    trace-events' for details.
 
-    A history is linearizable if the responses are correct for some order in which every request took effect between its
-    call and its response, as on a single server. If there is no such order, the command prints a few requests that show
-    it; the last one is impossible. It checks reads and writes of single variables, with check-and-set and sessions, but
-    not stale reads and lists.
+    The client history must be linearizable. That is, the responses must be correct for some ordering in which each
+    request takes effect between its call and its response, as if there were a single server. If there's no such
+    ordering, raftsim prints a few requests that demonstrate the problem, ending with the impossible one. The check
+    covers reads and writes of individual variables, including check-and-set and sessions. It doesn't cover stale reads
+    or list requests.
 
-    A trace of real servers may begin in the middle of their life. The check of the history then allows for any earlier
-    write. Of the rules, it checks those that need no past.
+    A trace from live servers may start after they've been running for a while. In that case, the history check allows
+    for any earlier write, and only invariants that don't depend on earlier events are checked.
 
-    FILE may also be a history of registers as Jepsen writes it, in EDN, or as 'raftsim export porcupine' does.
+    FILE can also be a register history in Jepsen's EDN format, or the output of 'raftsim export porcupine'.
 
-    The exit code is 0 when the history is linearizable and no rule is broken, 1 when it is not or one is, 2 for an
-    incomplete or damaged file, 3 when the history is too complex to decide or a rule was not checked to the end.
+    The exit code is 0 if the history is linearizable and all invariants hold, 1 if either check fails, 2 if the file is
+    incomplete or corrupt, and 3 if the history is too complex to decide or an invariant couldn't be fully checked.
     """
     clients, rules = judge_file(file)
     judgement = plain_verdict(clients)

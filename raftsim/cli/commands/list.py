@@ -1,4 +1,4 @@
-"""`raftsim list`: lists the scenarios."""
+"""`raftsim list`: lists the available scenarios."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ from raftsim.scenario.titles import TITLES, checksum, described
 )
 @option("json", dest="as_json", help="Output a JSON list, one object for each scenario.")
 def list_(*, as_json: bool) -> None:
-    """List the scenarios that you can run by name, with their descriptions.
+    """List the scenarios that you can run by name.
 
-    First those in ./scenarios, then those that come with raftsim, and their groups. Any other file can be run by its
-    path.
+    Scenarios in ./scenarios come first, followed by the bundled scenarios and their groups. To run any other file, pass
+    its path to 'raftsim run'.
     """
     from raftsim.scenario.library import FOLDER, groups, is_own, names
 

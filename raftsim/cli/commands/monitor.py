@@ -1,4 +1,4 @@
-"""`raftsim monitor`: follows the log of a server."""
+"""`raftsim monitor`: streams a server's log."""
 
 from __future__ import annotations
 
@@ -28,10 +28,11 @@ _SERVER: Final = (
 @option("server-id", value="<id>", default="", help=_SERVER)
 @with_client("Error monitoring the log")
 def monitor(client: Client, *, log_level: str, log_include_location: bool, as_json: bool, server_id: str) -> None:
-    """Stream the log of a server, at any level, until the server stops, your token changes or you press Ctrl-C.
+    """Stream a server's log at any log level.
 
-    The levels are trace, debug, info, warn and error. If the server logs faster than the command can print, it drops
-    lines and prints their number.
+    The stream continues until the server stops, your token changes, or you press Ctrl-C. The levels are trace, debug,
+    info, warn, and error. If the server logs faster than the output can be printed, some lines are dropped and their
+    count is reported.
     """
     query = {
         "log_level": log_level,
