@@ -13,67 +13,67 @@ from raftsim.cli.printing.tables import escaped, show_hint
 
 FIRST, LATER = True, False  # whether a command appears in the short help that a bare `raftsim` prints
 COMMANDS = {
-    "Start a cluster": {
-        "demo": (FIRST, "Start a local cluster and print its events"),
-        "cluster": (FIRST, "Create, start and break local clusters"),
-        "agent": (LATER, "Run one server"),
-        "config": (LATER, "Validate and show the configuration of an agent"),
-        "tls": (LATER, "Make certificates for a cluster and look at them"),
-        "advise": (LATER, "Propose election timeouts from latencies"),
+    "Run a cluster:": {
+        "demo": (FIRST, "Start a local cluster and stream its events"),
+        "cluster": (FIRST, "Create, start, and inject faults into local clusters"),
+        "agent": (LATER, "Run a single server"),
+        "config": (LATER, "Validate and show an agent's configuration"),
+        "tls": (LATER, "Generate and inspect TLS certificates"),
+        "advise": (LATER, "Recommend election timeouts for your latencies"),
     },
-    "Rehearse an outage": {
-        "run": (FIRST, "Run failover scenarios, in virtual time or -live"),
-        "new": (FIRST, "Write a scenario to begin with"),
-        "drill": (FIRST, "Repair a cluster that raftsim breaks"),
-        "list": (LATER, "List the scenarios with their descriptions"),
-        "show": (LATER, "Draw a scenario: servers and steps over time"),
-        "record": (LATER, "Make a scenario from your actions on a local cluster"),
-        "check": (LATER, "Check scenario files for mistakes"),
-        "schema": (LATER, "Print the JSON Schema of scenario files, for editors"),
+    "Rehearse outages:": {
+        "run": (FIRST, "Run failover scenarios in the simulator, or with -live"),
+        "new": (FIRST, "Create a scenario from a template"),
+        "drill": (FIRST, "Practice recovering a cluster from an outage"),
+        "list": (LATER, "List the available scenarios"),
+        "show": (LATER, "Show a scenario as a timeline of servers and steps"),
+        "record": (LATER, "Turn your actions on a local cluster into a scenario"),
+        "check": (LATER, "Check scenario files for errors"),
+        "schema": (LATER, "Print the JSON Schema for scenario files"),
     },
-    "Check a maintenance": {
-        "plan": (FIRST, "Tell whether a planned maintenance is safe"),
-        "twin": (FIRST, "Make a scenario of a cluster that exists"),
+    "Plan maintenance:": {
+        "plan": (FIRST, "Check whether a maintenance plan is safe"),
+        "twin": (FIRST, "Model an existing cluster as a scenario"),
     },
-    "See a run": {
-        "ui": (FIRST, "Look at a run in the browser"),
-        "site": (LATER, "Write the page as static files, for any web host"),
-        "explain": (FIRST, "Explain the logs of real servers, or a trace"),
-        "replay": (LATER, "Run a trace again and tell whether it is the same"),
-        "diff": (LATER, "Find the first event in which two traces differ"),
-        "export": (LATER, "Write a trace in the form of another tool"),
+    "Inspect runs:": {
+        "ui": (FIRST, "View a run in the web UI"),
+        "site": (LATER, "Export the web UI as a static site"),
+        "explain": (FIRST, "Analyze server logs or a trace"),
+        "replay": (LATER, "Rerun a trace and check that the events match"),
+        "diff": (LATER, "Find the first difference between two traces"),
+        "export": (LATER, "Convert a trace to another tool's format"),
     },
-    "Test a program": {
-        "test": (FIRST, "Judge a Raft that you wrote"),
-        "judge": (FIRST, "Check the rules of Raft and a client history"),
-        "shim": (LATER, "Be found by test suites that look for nomad"),
+    "Test your code:": {
+        "test": (FIRST, "Test your Raft implementation"),
+        "judge": (FIRST, "Check Raft invariants and client history in a trace"),
+        "shim": (LATER, "Install a stand-in nomad binary"),
     },
-    "Search for bugs in Raft": {
-        "sweep": (LATER, "Run many seeds of a scenario, or of everything at random"),
-        "shrink": (LATER, "Reduce a run that fails to the smallest scenario found"),
-        "inevitable": (LATER, "Tell when the failure of a run became inevitable"),
-        "mutants": (LATER, "Plant known bugs and see them found"),
-        "explore": (LATER, "Explore every run of a small cluster"),
-        "compile": (LATER, "Make simulations faster"),
-        "fidelity": (LATER, "Compare simulated clusters with real ones"),
-        "experiment": (LATER, "Reproduce published measurements of Raft"),
+    "Find Raft bugs:": {
+        "sweep": (LATER, "Run a scenario or random faults with many seeds"),
+        "shrink": (LATER, "Reduce a failing run to a minimal scenario"),
+        "inevitable": (LATER, "Find the point of no return in a failing run"),
+        "mutants": (LATER, "Inject known bugs and check that they're caught"),
+        "explore": (LATER, "Explore every possible run of a small cluster"),
+        "compile": (LATER, "Compile the simulator for faster runs"),
+        "fidelity": (LATER, "Compare simulated clusters with live ones"),
+        "experiment": (LATER, "Reproduce published Raft measurements"),
     },
-    "Operate a cluster (same words as nomad)": {
-        "operator": (LATER, "Look at the Raft peers and remove one"),
-        "server": (LATER, "See which servers are alive"),
-        "var": (LATER, "Put, get, list, lock and purge variables"),
-        "acl": (LATER, "Manage ACL tokens and policies"),
-        "namespace": (LATER, "Describe the namespaces of variables"),
-        "monitor": (LATER, "Follow the log of one server"),
-        "agent-info": (LATER, "Show the state of one server in numbers"),
-        "why": (LATER, "Find the fault of a cluster, and the command that repairs it"),
-        "status": (LATER, "Say that there are no jobs, as nomad does"),
-        "system": (LATER, "Collect the garbage of jobs: there is none"),
+    "Operate a cluster (Nomad-compatible commands):": {
+        "operator": (LATER, "Manage Raft peers, autopilot, and snapshots"),
+        "server": (LATER, "List, join, and remove servers"),
+        "var": (LATER, "Read, write, list, lock, and delete variables"),
+        "acl": (LATER, "Manage ACL tokens, policies, and roles"),
+        "namespace": (LATER, "Manage variable namespaces"),
+        "monitor": (LATER, "Stream a server's log"),
+        "agent-info": (LATER, "Show a server's statistics"),
+        "why": (LATER, "Diagnose a cluster and suggest a fix"),
+        "status": (LATER, "Show job status (raftsim has no jobs)"),
+        "system": (LATER, "Run Nomad's job maintenance (a no-op in raftsim)"),
     },
-    "Learn more": {
-        "guide": (FIRST, "Read the manual (try: raftsim guide something-is-wrong)"),
-        "completion": (LATER, "Print a script for completion in your shell"),
-        "version": (LATER, "Print the version"),
+    "Get help:": {
+        "guide": (FIRST, "Read the manual (try 'raftsim guide something-is-wrong')"),
+        "completion": (LATER, "Print a shell completion script"),
+        "version": (LATER, "Print the raftsim version"),
     },
 }
 
@@ -91,11 +91,11 @@ def _lazy(name: str, first: bool, summary: str) -> Lazy:
 raftsim = GoGroup(
     "raftsim",
     sections={heading: {name: _lazy(name, *row) for name, row in rows.items()} for heading, rows in COMMANDS.items()},
-    help="A Raft cluster you can break: real consensus, Nomad's operator API, virtual or real time.",
+    help="Run a real Raft cluster with Nomad's operator API, in real or virtual time, and break it on purpose.",
     examples=[
-        ("See the options and examples of a command", "raftsim operator raft list-peers -help"),
+        ("Show a command's options and examples", "raftsim operator raft list-peers -help"),
         ("Start a cluster", "raftsim demo"),
-        ("Talk to the server that NOMAD_ADDR names", "raftsim operator raft list-peers"),
+        ("Query the server at NOMAD_ADDR", "raftsim operator raft list-peers"),
     ],
 )
 

@@ -16,11 +16,11 @@ from raftsim.cli.printing.output_format import Form
 
 acl = GoGroup(
     "acl",
-    help="Manage ACL tokens, and the policies and roles that give them rights.",
+    help="Manage ACL tokens and the policies and roles that grant them permissions.",
     examples=[
-        ("Make the first token, once for a cluster", "raftsim acl bootstrap"),
-        ("Make a policy", "raftsim acl policy apply readers readers.hcl"),
-        ("Make a token with it", "raftsim acl token create -name=dashboard -policy=readers"),
+        ("Create the initial token (once per cluster)", "raftsim acl bootstrap"),
+        ("Create a policy", "raftsim acl policy apply readers readers.hcl"),
+        ("Create a token with that policy", "raftsim acl token create -name=dashboard -policy=readers"),
     ],
 )
 
@@ -31,12 +31,12 @@ acl.add_command(token)
 
 @acl.command(
     "bootstrap",
-    ("Make the first token", "raftsim acl bootstrap"),
+    ("Create the initial token", "raftsim acl bootstrap"),
     (
-        "Keep its secret in a variable of the shell",
+        "Store the token's secret in an environment variable",
         "export NOMAD_TOKEN=$(raftsim acl bootstrap -t '{{.SecretID}}')",
     ),
-    ("Choose the secret, a UUID", "uuidgen | raftsim acl bootstrap -"),
+    ("Supply your own secret, which must be a UUID", "uuidgen | raftsim acl bootstrap -"),
 )
 @click.argument("path", metavar="<path>", default="")
 @document_options("Output the token as JSON.")

@@ -23,26 +23,26 @@ _POLICY = "/v1/acl/policy/"
 
 policy = GoGroup(
     "policy",
-    help="Make, list, look at and remove policies.",
+    help="Create, list, inspect, and delete ACL policies.",
     examples=[
-        ("Make a policy", "raftsim acl policy apply -description='May look' readers readers.hcl"),
-        ("Set the rights of requests without a token", "raftsim acl policy apply anonymous anonymous.hcl"),
+        ("Create a policy", "raftsim acl policy apply -description='Read-only' readers readers.hcl"),
+        ("Set the permissions for requests that have no token", "raftsim acl policy apply anonymous anonymous.hcl"),
     ],
 )
 
 
 @policy.command(
     "apply",
-    ("From a file", "raftsim acl policy apply readers readers.hcl"),
-    ("From standard input", "raftsim acl policy apply readers - < readers.hcl"),
+    ("Read the rules from a file", "raftsim acl policy apply readers readers.hcl"),
+    ("Read the rules from standard input", "raftsim acl policy apply readers - < readers.hcl"),
 )
 @click.argument("name", metavar="<name>")
 @click.argument("path", metavar="<path>")
-@option("description", value="<text>", default="", help="A description for people.")
-@option("job", value="<id>", default="", help="Attach the policy to a job of Nomad. There are none here.")
-@option("namespace", value="<namespace>", dest="of_job", default="", help="The namespace of the job.")
-@option("group", value="<name>", default="", help="Attach the policy to this group of the job.")
-@option("task", value="<name>", default="", help="Attach the policy to this task of the group.")
+@option("description", value="<text>", default="", help="A human-readable description.")
+@option("job", value="<id>", default="", help="Attach the policy to a Nomad job. raftsim has no jobs.")
+@option("namespace", value="<namespace>", dest="of_job", default="", help="The job's namespace.")
+@option("group", value="<name>", default="", help="Attach the policy to this group in the job.")
+@option("task", value="<name>", default="", help="Attach the policy to this task in the group.")
 @with_client("Error writing policy", writes=True, namespace=None)
 def apply(
     client: Client, *, name: str, path: str, description: str, of_job: str, job: str, group: str, task: str
@@ -70,7 +70,7 @@ def apply(
     print(f"Successfully wrote {quote(name)} ACL policy!")
 
 
-@policy.command("list", ("See which policies there are", "raftsim acl policy list"))
+@policy.command("list", ("List the policies", "raftsim acl policy list"))
 @document_options("Output the policies as JSON.")
 @with_client("Error listing ACL policies")
 def list_policies(client: Client, *, form: Form | None) -> None:
@@ -81,7 +81,7 @@ def list_policies(client: Client, *, form: Form | None) -> None:
     show_list(records(client.read("/v1/acl/policies")), form, "No policies found", ("Name", "Description"))
 
 
-@policy.command("self", ("See the rights of the token in NOMAD_TOKEN", "raftsim acl policy self"))
+@policy.command("self", ("Show the policies of the token in NOMAD_TOKEN", "raftsim acl policy self"))
 @document_options("Output the policies as JSON.")
 @with_client("Error fetching policies")
 def own(client: Client, *, form: Form | None) -> None:
@@ -98,7 +98,7 @@ def own(client: Client, *, form: Form | None) -> None:
     show_list(policies, form, "No policies found", titles, lambda entry: [entry.get("Name"), *["<unavailable>"] * 3])
 
 
-@policy.command("info", ("Look at a policy", "raftsim acl policy info readers"))
+@policy.command("info", ("Show a policy", "raftsim acl policy info readers"))
 @click.argument("name", metavar="<name>")
 @document_options("Output the policy as JSON.")
 @with_client("Error fetching policy")
@@ -109,7 +109,7 @@ def info(client: Client, *, name: str, form: Form | None) -> None:
     show_answer(policy, form, f"{head}\n\nRules\n\n" + escaped(str(policy.get("Rules", "")), keep="\n\t"))
 
 
-@policy.command("delete", ("Remove a policy", "raftsim acl policy delete readers"))
+@policy.command("delete", ("Delete a policy", "raftsim acl policy delete readers"))
 @click.argument("name", metavar="<name>")
 @with_client("Error deleting policy", writes=True)
 def delete(client: Client, *, name: str) -> None:

@@ -19,18 +19,20 @@ _ID = "<role id>"
 
 role = GoGroup(
     "role",
-    help="Make, list, look at, change and remove roles.",
+    help="Create, list, inspect, update, and delete ACL roles.",
     examples=[
-        ("Make a role with two policies", "raftsim acl role create -name=viewer -policy=readers -policy=metrics"),
-        ("Make a token with it", "raftsim acl token create -role-name=viewer"),
+        ("Create a role with two policies", "raftsim acl role create -name=viewer -policy=readers -policy=metrics"),
+        ("Create a token with that role", "raftsim acl token create -role-name=viewer"),
     ],
 )
 
 
-@role.command("create", ("Make a role", "raftsim acl role create -name=viewer -policy=readers"))
+@role.command("create", ("Create a role", "raftsim acl role create -name=viewer -policy=readers"))
 @option("name", value="<name>", default="", help="The name of the role.")
-@option("description", value="<text>", default="", help="A description for people.")
-@option("policy", dest="policies", value="<name>", multiple=True, help="A policy of the role. May be repeated.")
+@option("description", value="<text>", default="", help="A human-readable description.")
+@option(
+    "policy", dest="policies", value="<name>", multiple=True, help="A policy to attach to the role. Can be repeated."
+)
 @document_options("Output the role as JSON.")
 @with_client("Error creating ACL role", writes=True)
 def create(client: Client, *, name: str, description: str, policies: tuple[str, ...], form: Form | None) -> None:
@@ -42,7 +44,7 @@ def create(client: Client, *, name: str, description: str, policies: tuple[str, 
     _show(record(client.write("PUT", _ROLE, _document(name, description, policies))), form)
 
 
-@role.command("list", ("See which roles there are", "raftsim acl role list"))
+@role.command("list", ("List the roles", "raftsim acl role list"))
 @document_options("Output the roles as JSON.")
 @with_client("Error listing ACL roles")
 def list_roles(client: Client, *, form: Form | None) -> None:
@@ -55,9 +57,9 @@ def list_roles(client: Client, *, form: Form | None) -> None:
     show_list(roles, form, "No ACL roles found", titles, lambda role: [*map(role.get, titles[:3]), _policies(role)])
 
 
-@role.command("info", ("Look at a role", "raftsim acl role info -by-name viewer"))
+@role.command("info", ("Show a role", "raftsim acl role info -by-name viewer"))
 @click.argument("id", metavar=_ID)
-@option("by-name", help="The argument is the name of the role.")
+@option("by-name", help="Look up the role by name instead of by ID.")
 @document_options("Output the role as JSON.")
 @with_client("Error reading ACL role")
 def role_info(client: Client, *, id: str, by_name: bool, form: Form | None) -> None:
@@ -67,10 +69,10 @@ def role_info(client: Client, *, id: str, by_name: bool, form: Form | None) -> N
 
 @role.command("update", ("Rename a role", "raftsim acl role update -name=ops 5c1f2f0e-35d8-4ef5-8a0b-6a2c3a1d7e11"))
 @click.argument("id", metavar=_ID)
-@option("name", value="<name>", default="", help="The name of the role.")
-@option("description", value="<text>", default="", help="A description for people.")
-@option("policy", dest="policies", value="<name>", multiple=True, help="A further policy. May be repeated.")
-@option("no-merge", help="Replace the whole role, its policies too.")
+@option("name", value="<name>", default="", help="The new name for the role.")
+@option("description", value="<text>", default="", help="A human-readable description.")
+@option("policy", dest="policies", value="<name>", multiple=True, help="A policy to add to the role. Can be repeated.")
+@option("no-merge", help="Replace the entire role, including its policies.")
 @document_options("Output the role as JSON.")
 @with_client("Error updating ACL role", writes=True)
 def update(
@@ -101,7 +103,7 @@ def update(
     _show(record(client.write("PUT", f"{_ROLE}/{id}", {"ID": id, **changed})), form)
 
 
-@role.command("delete", ("Remove a role", "raftsim acl role delete 5c1f2f0e-35d8-4ef5-8a0b-6a2c3a1d7e11"))
+@role.command("delete", ("Delete a role", "raftsim acl role delete 5c1f2f0e-35d8-4ef5-8a0b-6a2c3a1d7e11"))
 @click.argument("id", metavar=_ID)
 @with_client("Error deleting ACL role", writes=True)
 def delete_role(client: Client, *, id: str) -> None:

@@ -24,10 +24,10 @@ MAX_SECRET_BYTES = 1024
 
 token = GoGroup(
     "token",
-    help="Make, list, look at, change and remove tokens.",
+    help="Create, list, inspect, update, and delete ACL tokens.",
     examples=[
-        ("Make a token with all rights", "raftsim acl token create -type=management -name=ops"),
-        ("See which tokens there are", "raftsim acl token list"),
+        ("Create a token with full permissions", "raftsim acl token create -type=management -name=ops"),
+        ("List the tokens", "raftsim acl token list"),
     ],
 )
 
@@ -36,13 +36,24 @@ _policy_option = option(
     dest="policies",
     value="<name>",
     multiple=True,
-    help="A policy the token has. May be repeated. A client token needs a policy or role, a management token has none.",
+    help=(
+        "A policy to attach to the token. Can be repeated. Client tokens need at least one policy or role. "
+        "Management tokens have neither."
+    ),
 )
 _role_id_option = option(
-    "role-id", dest="role_ids", value="<id>", multiple=True, help="A role the token has. May be repeated."
+    "role-id",
+    dest="role_ids",
+    value="<id>",
+    multiple=True,
+    help="A role to attach to the token, by ID. Can be repeated.",
 )
 _role_name_option = option(
-    "role-name", dest="role_names", value="<name>", multiple=True, help="The same, by the role's name."
+    "role-name",
+    dest="role_names",
+    value="<name>",
+    multiple=True,
+    help="A role to attach to the token, by name. Can be repeated.",
 )
 
 
@@ -52,22 +63,33 @@ def _links(role_ids: tuple[str, ...], role_names: tuple[str, ...]) -> list[dict[
 
 @token.command(
     "create",
-    ("A token with the rights of two policies", "raftsim acl token create -policy=readers -policy=writers"),
-    ("A token for one hour", "raftsim acl token create -policy=readers -ttl=1h"),
+    ("Create a token with two policies", "raftsim acl token create -policy=readers -policy=writers"),
+    ("Create a token that expires in an hour", "raftsim acl token create -policy=readers -ttl=1h"),
     (
-        "A token with ids that its users know",
+        "Create a token with a specific accessor ID and secret",
         "raftsim acl token create -policy=readers -accessor=$id secret.txt",
     ),
 )
 @click.argument("path", metavar="<path>", default="")
-@option("name", value="<name>", default="", help="A name for people.")
-@option("type", value="<type>", default="client", type=click.Choice(_TYPES), help="client, the default, or management.")
-@option("global", dest="is_global", help="Mark the token as one of all regions.")
+@option("name", value="<name>", default="", help="A human-readable name.")
+@option(
+    "type",
+    value="<type>",
+    default="client",
+    type=click.Choice(_TYPES),
+    help="The token type: client or management. Default: client.",
+)
+@option("global", dest="is_global", help="Mark the token as global to all regions.")
 @_policy_option
 @_role_id_option
 @_role_name_option
-@option("ttl", value="<duration>", default="", help="How long the token lives, such as 8h. Default: for ever.")
-@option("accessor", value="<id>", default="", help="The accessor ID of the token. It needs a path.")
+@option(
+    "ttl",
+    value="<duration>",
+    default="",
+    help="How long until the token expires, such as 8h. By default, it never expires.",
+)
+@option("accessor", value="<id>", default="", help="The token's accessor ID. Requires the <path> argument.")
 @document_options("Output the token as JSON.")
 @with_client("Error creating token", writes=True)
 def create(
@@ -90,7 +112,7 @@ def create(
     that contains the secret. Use - to read the secret from standard input. This only works for client tokens.
     """
     if bool(path) != bool(accessor):
-        raise Failure("Error creating token: -accessor and a path with the secret belong together")
+        raise Failure("Error creating token: -accessor and the path to the secret must be used together")
     wanted = {"Name": name, "Type": type, "Global": is_global, "Policies": list(policies), "ExpirationTTL": ttl}
     if roles := _links(role_ids, role_names):
         wanted["Roles"] = roles
@@ -104,7 +126,7 @@ def create(
     show_token(record(client.write("PUT", _TOKEN, wanted)), form)
 
 
-@token.command("list", ("See which tokens there are", "raftsim acl token list"))
+@token.command("list", ("List the tokens", "raftsim acl token list"))
 @document_options("Output the tokens as JSON.")
 @with_client("Error listing ACL tokens")
 def list_tokens(client: Client, *, form: Form | None) -> None:
@@ -112,7 +134,7 @@ def list_tokens(client: Client, *, form: Form | None) -> None:
     show_list(records(client.read("/v1/acl/tokens")), form, "No tokens found", (*_COLUMNS, "Expired"), _row)
 
 
-@token.command("info", ("Look at a token", "raftsim acl token info 76c0a2f5-6a87-4a9e-8f41-5d04dd9c8b7b"))
+@token.command("info", ("Show a token", "raftsim acl token info 76c0a2f5-6a87-4a9e-8f41-5d04dd9c8b7b"))
 @click.argument("accessor", metavar="<accessor id>")
 @document_options("Output the token as JSON.")
 @with_client("Error fetching token")
@@ -121,7 +143,7 @@ def info(client: Client, *, accessor: str, form: Form | None) -> None:
     show_token(record(client.read(f"{_TOKEN}/{accessor}")), form)
 
 
-@token.command("self", ("See which token you use", "raftsim acl token self"))
+@token.command("self", ("Show the token you're using", "raftsim acl token self"))
 @document_options("Output the token as JSON.")
 @with_client("Error fetching self token")
 def own(client: Client, *, form: Form | None) -> None:
@@ -134,8 +156,8 @@ def own(client: Client, *, form: Form | None) -> None:
     ("Rename a token", "raftsim acl token update -name=ops 76c0a2f5-6a87-4a9e-8f41-5d04dd9c8b7b"),
 )
 @click.argument("accessor", metavar="<accessor id>")
-@option("name", value="<name>", help="A name for people.")
-@option("type", value="<type>", type=click.Choice(_TYPES), help="client or management.")
+@option("name", value="<name>", help="A human-readable name.")
+@option("type", value="<type>", type=click.Choice(_TYPES), help="The token type: client or management.")
 @_policy_option
 @_role_id_option
 @_role_name_option
@@ -173,7 +195,7 @@ def update(
     show_token(record(client.write("PUT", path, changed)), form)
 
 
-@token.command("delete", ("Remove a token", "raftsim acl token delete 76c0a2f5-6a87-4a9e-8f41-5d04dd9c8b7b"))
+@token.command("delete", ("Delete a token", "raftsim acl token delete 76c0a2f5-6a87-4a9e-8f41-5d04dd9c8b7b"))
 @click.argument("accessor", metavar="<accessor id>")
 @with_client("Error deleting token", writes=True)
 def delete(client: Client, *, accessor: str) -> None:

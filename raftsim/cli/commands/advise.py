@@ -29,24 +29,34 @@ PAUSE: Final = "100ms"
 
 @command(
     "advise",
-    ("Measure the cluster that NOMAD_ADDR names", "raftsim advise"),
-    ("Plan a cluster that does not exist yet", "raftsim advise -latency=1ms..4ms -write=2ms -servers=5"),
-    ("Give the latency by its quantiles", "raftsim advise -latency=p50=30ms,p99=80ms"),
-    ("Let leaders survive pauses of half a second", "raftsim advise -latency=1ms -pause=500ms"),
+    ("Measure the cluster at NOMAD_ADDR", "raftsim advise"),
+    ("Plan a cluster that doesn't exist yet", "raftsim advise -latency=1ms..4ms -write=2ms -servers=5"),
+    ("Specify the latency as percentiles", "raftsim advise -latency=p50=30ms,p99=80ms"),
+    ("Make sure a leader can survive a half-second pause", "raftsim advise -latency=1ms -pause=500ms"),
     usage_code=BAD_INPUT,
 )
-@option("latency", value="TIME", default="", help="Of a message, one way: 2ms, 1ms..4ms or p50=2ms,p99=9ms.")
-@option("write", value="TIME", default="", help="Of a durable write: 2ms or 1ms..4ms. Default: measured, else 0ms.")
-@option("servers", value="N", type=int, help="Servers with a vote. Default: as found, or 3 with -latency.")
-@option("failed", value="N", type=int, default=1, help="So many of them have failed, the leader among them.")
+@option("latency", value="TIME", default="", help="One-way message latency: 2ms, 1ms..4ms, or p50=2ms,p99=9ms.")
+@option(
+    "write",
+    value="TIME",
+    default="",
+    help="Durable write latency: 2ms or 1ms..4ms. Default: the measured latency, or 0ms with -latency.",
+)
+@option(
+    "servers", value="N", type=int, help="Number of voters. Default: the cluster's current number, or 3 with -latency."
+)
+@option("failed", value="N", type=int, default=1, help="Number of failed voters, including the leader.")
 @option(
     "pause",
     value="TIME",
     default="",
-    help=f"A leader that falls silent so long shall go on leading. Default: {PAUSE}, or the longest time measured.",
+    help=(
+        f"How long a leader must be able to pause without losing leadership. Default: {PAUSE} or the longest "
+        "measured latency, whichever is longer."
+    ),
 )
-@number_option("trials", 50, 100_000, default=300, help="Simulated elections of each row.")
-@number_option("seed", 0, 1 << 32, default=0, help="Of the first simulated election.")
+@number_option("trials", 50, 100_000, default=300, help="Number of elections to simulate for each row.")
+@number_option("seed", 0, 1 << 32, default=0, help="Seed for the first simulated election.")
 @jobs_option
 @option("json", dest="as_json", help="Output the advice as JSON.")
 @with_client()
@@ -65,7 +75,7 @@ def advise(client: Client, *, trials: int, seed: int, j: int, as_json: bool, lat
 
     The exit code is 1 if the cluster can't be measured and 2 if the options are invalid.
     """
-    with failing(NoAdvice, "No advice", code=BAD_INPUT):
+    with failing(NoAdvice, "Can't recommend timeouts", code=BAD_INPUT):
         source = None
         if not latency:
             with Progress() as progress:
@@ -74,7 +84,7 @@ def advise(client: Client, *, trials: int, seed: int, j: int, as_json: bool, lat
         with Progress() as progress, processes(j) as executor:
 
             def show(timeout_s: float) -> None:
-                progress.show(f"simulating elections after {_ms(timeout_s)} and more")
+                progress.show(f"simulating elections with a minimum timeout of {_ms(timeout_s)}")
 
             advice = simulate(wanted, trials, seed, executor, show)
     if as_json:
@@ -105,16 +115,19 @@ def _lines(advice: Advice, source: Measured | None) -> list[str]:
     wanted = advice.wanted
     best = advice.best
     way = wanted.latency
-    messages = f"one way {_range(way.fast_s, way.slow_s)}, on average {_ms(way.mean_s)}"
-    lines = [f"{wanted.servers} servers, {wanted.failed} failed; {messages}; a write {_range(*wanted.write_s)}"]
+    messages = f"one-way latency {_range(way.fast_s, way.slow_s)} (mean {_ms(way.mean_s)})"
+    lines = [f"{wanted.servers} servers, {wanted.failed} failed, {messages}, write latency {_range(*wanted.write_s)}"]
     if source is not None:
-        lines.append(f"Measured by {source.server}; nothing took longer than {_ms(source.longest_s)}.")
+        lines.append(f"Measured by {source.server}. The longest latency was {_ms(source.longest_s)}.")
     heading = ("", "Timeouts", "Heartbeat", "Split", "Simulated", "Failover", "Simulated", "99 %", "Pause")
     table = columnize([heading, *(_row(row, best) for row in advice.rows)])
-    close = "agree" if best.agrees else "do not agree, so believe the simulated ones"
-    checked = f"Computed failovers and {advice.trials:,} simulated ones of the recommended row {close}."
+    close = "agree" if best.agrees else "disagree, so trust the simulation"
+    checked = f"For the recommended row, the computed failover time and {advice.trials:,} simulated failovers {close}."
     keys = [f'  "{key}": "{value}"' for key, value in _keys(best).items()]
-    words = f"Recommended: {_span(best)}, heartbeats every {_ms(best.heartbeat_s)}: {advice.reason}."
+    words = (
+        f"Recommended: election timeout {_span(best)}, heartbeat every {_ms(best.heartbeat_s)}.\nReason: "
+        f"{advice.reason}."
+    )
     return [*lines, "", table, "", words, checked, "", '"raftsim": {', *",\n".join(keys).split("\n"), "}"]
 
 

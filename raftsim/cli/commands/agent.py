@@ -43,41 +43,58 @@ def sources(config: tuple[str, ...], values: dict[str, Any]) -> tuple[list[Path]
 
 @command(
     "agent",
-    ("Start a single server with temporary data", "raftsim agent -dev"),
-    ("Start the server that a file describes", "raftsim agent -config=n1.json"),
+    ("Start a single server with a temporary data directory", "raftsim agent -dev"),
+    ("Start a server from a configuration file", "raftsim agent -config=n1.json"),
     cls=AgentCommand,
 )
-@option("config", value="PATH", multiple=True, help="A file, or a directory of them. May be repeated: later wins.")
-@option("dev", help="A cluster of this one server; without a data directory, on a temporary one.")
-@option("server", help="Run a server.", default=None)
-@option("data-dir", value="DIR", help="Where the server keeps its data.")
+@option(
+    "config",
+    value="PATH",
+    multiple=True,
+    help="A configuration file or directory. Can be repeated, and later files take precedence.",
+)
+@option("dev", help="Run a single-server cluster. Uses a temporary data directory unless you set one.")
+@option("server", help="Run the agent in server mode.", default=None)
+@option("data-dir", value="DIR", help="The directory where the server stores its data.")
 @option("node", value="NAME", help="The name of this server.")
-@option("region", value="NAME", help="The region.")
-@option("dc", value="NAME", help="The datacenter.")
+@option("region", value="NAME", help="The region this server belongs to.")
+@option("dc", value="NAME", help="The datacenter this server belongs to.")
 @option("bind", value="ADDR", help="The address to listen on. Default: 127.0.0.1.")
-@option("http-port", value="PORT", type=int, help="The port of the operator API, 0: any free one. Default: 4646.")
-@option("rpc-port", value="PORT", type=int, help="The port for peers, 0: any free one. Default: 4647.")
-@option("bootstrap-expect", value="N", type=int, help="How many servers the cluster begins with.")
-@option("retry-join", value="ADDR", multiple=True, help="The RPC address of a server to meet. May be repeated.")
-@option("retry-interval", value="TIME", help="How long to wait until these are tried again. Default: 30s.")
-@option("retry-max", value="N", type=int, help="Give up after so many tries. Default: 0, for ever.")
-@option("join", help="Begin no cluster, but wait to be added to the one with -cluster-id.", default=None)
-@option("cluster-id", value="ID", help="The id of the cluster. Default: generated at bootstrap.")
-@option("encrypt", value="KEY", help="The key with which the servers of a cluster know each other.")
-@option("raft-protocol", value="2|3", type=int, help="The dialect of the operator API. Default: 2.")
+@option("http-port", value="PORT", type=int, help="The operator API port, or 0 for any free port. Default: 4646.")
+@option("rpc-port", value="PORT", type=int, help="The port for peer traffic, or 0 for any free port. Default: 4647.")
+@option("bootstrap-expect", value="N", type=int, help="Number of servers to bootstrap the cluster with.")
+@option("retry-join", value="ADDR", multiple=True, help="The RPC address of a server to join. Can be repeated.")
+@option("retry-interval", value="TIME", help="How long to wait between join attempts. Default: 30s.")
+@option("retry-max", value="N", type=int, help="Maximum number of join attempts. Default: 0 (unlimited).")
+@option("join", help="Don't bootstrap. Wait to be added to the cluster specified by -cluster-id.", default=None)
+@option("cluster-id", value="ID", help="The cluster ID. Default: generated at bootstrap.")
+@option("encrypt", value="KEY", help="The shared key that the cluster's servers use to authenticate each other.")
+@option(
+    "raft-protocol", value="2|3", type=int, help="The Raft protocol version that the operator API emulates. Default: 2."
+)
 @option(
     "acl-enabled",
-    help="Turn on ACLs, so that requests need a token. All servers of a cluster need this option.",
+    help="Enable ACLs, so that requests need a token. Set this on every server in the cluster.",
     default=None,
 )
-@option("log-level", value="LEVEL", help="TRACE, DEBUG, INFO, WARN, ERROR or OFF. Default: INFO.")
-@option("log-json", help="Log in JSON.", default=None)
-@option("nomad", help="Take options and files made for Nomad: dialect 3 by default, unknown keys are warnings.")
-@option("machine", value="NAME", help="Your own state machine, such as tickets.py:Tickets; the same on all servers.")
-@option("faults", help="Allow faults to be injected from this machine.", default=None)
-@option("same-origin", help="Refuse requests that browsers send for pages of other sites.", default=None)
-@option("ready-fd", value="FD", type=int, help="Write a line of JSON to this file descriptor once the agent serves.")
-@option("die-with-parent", help="End when the process that started this one ends.")
+@option("log-level", value="LEVEL", help="The log level: TRACE, DEBUG, INFO, WARN, ERROR, or OFF. Default: INFO.")
+@option("log-json", help="Write logs as JSON.", default=None)
+@option(
+    "nomad",
+    help=(
+        "Accept options and files written for Nomad. The Raft protocol defaults to 3, and unknown keys only cause "
+        "warnings."
+    ),
+)
+@option(
+    "machine",
+    value="NAME",
+    help="A custom state machine, such as tickets.py:Tickets. Must be the same on every server.",
+)
+@option("faults", help="Allow fault injection from this host.", default=None)
+@option("same-origin", help="Reject cross-origin requests from browsers.", default=None)
+@option("ready-fd", value="FD", type=int, help="Write a line of JSON to this file descriptor when the agent is ready.")
+@option("die-with-parent", help="Exit when the parent process exits.")
 @nomad_options
 def agent(
     *, config: tuple[str, ...], dev: bool, nomad: bool, ready_fd: int | None, die_with_parent: bool, **values: Any

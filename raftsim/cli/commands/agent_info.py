@@ -11,10 +11,10 @@ from raftsim.cli.printing.output_format import Form, show_answer
 
 @command(
     "agent-info",
-    ("See the state of a server", "raftsim agent-info"),
-    ("The commit index, for a script", "raftsim agent-info -json | jq -r .stats.raft.commit_index"),
+    ("Show a server's state", "raftsim agent-info"),
+    ("Get the commit index in a script", "raftsim agent-info -json | jq -r .stats.raft.commit_index"),
 )
-@document_options("Output configuration, member and statistics as JSON.")
+@document_options("Output the configuration, member details, and statistics as JSON.")
 @with_client("Error querying agent info")
 def agent_info(client: Client, *, form: Form | None) -> None:
     """Show a server's Raft state, known members, and runtime statistics."""

@@ -10,7 +10,7 @@ from raftsim.cli.arguments.go_style_options import command
 from raftsim.scenario.load_by_name import bad_input, load_one
 
 
-@command("check", ("See whether a file is a scenario", "raftsim check my.yaml"), usage_code=BAD_INPUT)
+@command("check", ("Check that a file is a valid scenario", "raftsim check my.yaml"), usage_code=BAD_INPUT)
 @click.argument("file", nargs=-1, required=True, shell_complete=shell_completion.scenarios)
 def check(*, file: tuple[str, ...]) -> None:
     """Check scenario files for errors without running them.
@@ -30,10 +30,10 @@ def check(*, file: tuple[str, ...]) -> None:
             problems += bad.lines()
             continue
         keys = only_simulated(scenario)
-        where = f"virtual time only, because of {', '.join(keys)}" if keys else "virtual time and -live"
+        where = f"runs only in virtual time (uses {', '.join(keys)})" if keys else "runs in virtual time or with -live"
         count = len(scenario.steps)
         noun = "step" if count == 1 else "steps"
-        what = f"{count} {noun}" if scenario.program is None else "a program"
+        what = f"{count} {noun}" if scenario.program is None else "Python program"
         print(f"{scenario.file}: ok, {what}, {where}", flush=True)
     if problems:
-        raise bad_input(problems, "'raftsim guide scenario-language' has every word")
+        raise bad_input(problems, "see 'raftsim guide scenario-language' for the syntax")

@@ -30,7 +30,7 @@ _name_option = option(
     "name",
     value="NAME",
     shell_complete=shell_completion.clusters,
-    help="The cluster. Default: the only one there is, or default.",
+    help="The cluster name. Default: the only cluster if there's just one, otherwise 'default'.",
 )
 _node_argument = click.argument("node", metavar="NODE", shell_complete=shell_completion.nodes)
 
@@ -50,21 +50,34 @@ def cluster() -> None:
 
 @cluster.command(
     "start",
-    ("Start a cluster of three", "raftsim cluster start"),
-    ("Let it run your own state machine", "raftsim cluster start -machine=tickets.py:Tickets"),
+    ("Start a three-server cluster", "raftsim cluster start"),
+    ("Start a cluster with a custom state machine", "raftsim cluster start -machine=tickets.py:Tickets"),
 )
 @option(
-    "name", value="NAME", help="The cluster. Default: that of a drill that runs, the only one there is, or default."
+    "name",
+    value="NAME",
+    help=(
+        "The cluster name. Default: the cluster of a running drill, then the only cluster if there's just one, "
+        "otherwise 'default'."
+    ),
 )
-@option("nodes", value="N", type=int, help="How many servers. Default: 3.")
-@option("http-port", value="PORT", type=int, help="The first HTTP port, 0: any free ones. Default: 4646.")
-@option("rpc-port", value="PORT", type=int, help="The first port for peers, 0: any free ones. Default: 4647.")
-@option("raft-protocol", value="2|3", type=int, help="The dialect of the operator API. Default: 2.")
-@option("data-dir", value="DIR", help="Where the servers keep their data. Default: in the cluster's own directory.")
-@option("tls", default=None, help="Make certificates, and use TLS for clients and between servers.")
-@option("acl", default=None, help="Turn on ACLs, so that requests need a token.")
-@option("machine", value="NAME", help="Your own state machine, such as tickets.py:Tickets, on all servers.")
-@option("autopilot", default=None, help="Let the leader promote stable servers and remove dead ones.")
+@option("nodes", value="N", type=int, help="Number of servers. Default: 3.")
+@option("http-port", value="PORT", type=int, help="The first HTTP port, or 0 for any free ports. Default: 4646.")
+@option(
+    "rpc-port", value="PORT", type=int, help="The first port for peer traffic, or 0 for any free ports. Default: 4647."
+)
+@option(
+    "raft-protocol", value="2|3", type=int, help="The Raft protocol version that the operator API emulates. Default: 2."
+)
+@option(
+    "data-dir",
+    value="DIR",
+    help="The directory where the servers store their data. Default: inside the cluster's directory.",
+)
+@option("tls", default=None, help="Generate certificates and use TLS for both client and peer traffic.")
+@option("acl", default=None, help="Enable ACLs, so that requests need a token.")
+@option("machine", value="NAME", help="Run a custom state machine, such as tickets.py:Tickets, on every server.")
+@option("autopilot", default=None, help="Have the leader promote stable servers and remove dead ones.")
 def start(*, name: str | None, **wishes: Any) -> None:
     """Start a cluster, or any of its servers that are down.
 
@@ -94,16 +107,19 @@ def start(*, name: str | None, **wishes: Any) -> None:
         print(f"    {node.name:<3} http {node.http_address}  rpc {node.rpc_address}")
     leader = local.await_leader(_LEADER_WAIT_S)
     if leader is None:
-        raise Failure(f"No leader within {_LEADER_WAIT_S:g} s", "see the logs: raftsim cluster logs NODE")
+        raise Failure(
+            f"No leader was elected within {_LEADER_WAIT_S:g} s",
+            "run 'raftsim cluster logs NODE' to check a server's log",
+        )
     print(f"==> Leader elected: {leader.name}, term {leader.term}")
     print(export_line(local.environment(leader.http_address)))
     if is_new and local.plan.spec.acl:
-        print("==> ACLs are on. The first token: raftsim acl bootstrap")
+        print("==> ACLs are enabled. To create the initial token, run: raftsim acl bootstrap")
 
 
-@cluster.command("status", ("For a script", "raftsim cluster status -json"))
+@cluster.command("status", ("Get the status in a script", "raftsim cluster status -json"))
 @_name_option
-@option("json", dest="as_json", help="Output a JSON list, one object for each node.")
+@option("json", dest="as_json", help="Output a JSON list with one object per server.")
 def status(*, name: str | None, as_json: bool) -> None:
     """Show the status of every server.
 
@@ -131,7 +147,7 @@ def stop(*, name: str | None) -> None:
 
 
 @cluster.command("destroy")
-@option("name", value="NAME", default="default", shell_complete=shell_completion.clusters, help="The cluster.")
+@option("name", value="NAME", default="default", shell_complete=shell_completion.clusters, help="The cluster name.")
 def destroy(*, name: str) -> None:
     """Stop a cluster and delete it, along with its data.
 
@@ -139,11 +155,11 @@ def destroy(*, name: str) -> None:
     """
     local = _open(name)
     local.destroy()
-    kept = f" (the data in {local.plan.spec.data_dir} is kept)" if local.plan.spec.data_dir else ""
+    kept = f" (kept the data in {local.plan.spec.data_dir})" if local.plan.spec.data_dir else ""
     print(f"Destroyed cluster {local.directory.name}{kept}")
 
 
-@cluster.command("env", ("Point this shell at the cluster", "eval $(raftsim cluster env)"))
+@cluster.command("env", ("Point your shell at the cluster", "eval $(raftsim cluster env)"))
 @_name_option
 def env(*, name: str | None) -> None:
     """Print the environment variables that clients need.
@@ -154,7 +170,7 @@ def env(*, name: str | None) -> None:
     print(export_line(local.environment(entry_point(local.status()).http_address)))
 
 
-@cluster.command("logs", ("Read the log of the leader", "raftsim cluster logs leader"))
+@cluster.command("logs", ("Show the leader's log", "raftsim cluster logs leader"))
 @_name_option
 @_node_argument
 def logs(*, name: str | None, node: str) -> None:
@@ -187,7 +203,7 @@ def kill(*, name: str | None, node: str) -> None:
     print(f"Killed {_open(name).kill(node)}")
 
 
-@_node_command("restart", "Bring a server back", "n2")
+@_node_command("restart", "Bring a server back up", "n2")
 def restart(*, name: str | None, node: str) -> None:
     """Restart a server with its existing data.
 
@@ -206,10 +222,10 @@ def add(*, name: str | None) -> None:
     node = _open(name).add()
     print(f"Started {node.name}  http {node.http_address}  rpc {node.rpc_address}")
     id = f" -peer-id={node.id}" if node.id != node.rpc_address else ""
-    print(f"It is no member yet: raftsim operator raft add-peer -peer-address={node.rpc_address}{id}")
+    print(f"To add it to the cluster, run: raftsim operator raft add-peer -peer-address={node.rpc_address}{id}")
 
 
-@_node_command("wipe", "Lose the disk of a server", "n2")
+@_node_command("wipe", "Simulate losing a server's disk", "n2")
 def wipe(*, name: str | None, node: str) -> None:
     """Kill a server and delete its log and snapshots.
 
@@ -218,7 +234,7 @@ def wipe(*, name: str | None, node: str) -> None:
     print(f"Wiped {_open(name).wipe(node)}")
 
 
-@_node_command("readdress", "Move a server", "n2")
+@_node_command("readdress", "Move a server to a new address", "n2")
 def readdress(*, name: str | None, node: str) -> None:
     """Restart a server at a different peer address.
 
@@ -228,7 +244,7 @@ def readdress(*, name: str | None, node: str) -> None:
     print(f"Moved {moved.name}  rpc {moved.rpc_address}")
 
 
-@_node_command("pause", "Freeze the leader", "leader")
+@_node_command("pause", "Pause the leader", "leader")
 def pause(*, name: str | None, node: str) -> None:
     """Pause a server's process (SIGSTOP).
 
@@ -237,13 +253,13 @@ def pause(*, name: str | None, node: str) -> None:
     print(f"Paused {_open(name).pause(node)}")
 
 
-@_node_command("resume", "Let it go on", "n1")
+@_node_command("resume", "Resume a server", "n1")
 def resume(*, name: str | None, node: str) -> None:
     """Resume a paused server."""
     print(f"Resumed {_open(name).resume(node)}")
 
 
-@_node_command("isolate", "Cut the leader off", "leader")
+@_node_command("isolate", "Isolate the leader", "leader")
 def isolate(*, name: str | None, node: str) -> None:
     """Isolate a server from all of its peers.
 
@@ -252,11 +268,11 @@ def isolate(*, name: str | None, node: str) -> None:
     print(f"Isolated {_open(name).isolate(node)}")
 
 
-@cluster.command("heal", ("Repair all links", "raftsim cluster heal"))
+@cluster.command("heal", ("Heal all partitions", "raftsim cluster heal"))
 @_name_option
 def heal(*, name: str | None) -> None:
     """Restore all network links between running servers."""
-    print(f"Healed the links of {', '.join(_open(name).heal())}")
+    print(f"Healed all links on {', '.join(_open(name).heal())}")
 
 
 def _drill() -> str | None:
@@ -280,7 +296,7 @@ def _open_or_create(directory: Path, wishes: dict[str, Any]) -> tuple[LocalClust
     if changed := [key for key, wish in wishes.items() if getattr(local.plan.spec, key) != wish]:
         different = ["-machine" if key == "config" else f"-{key.replace('_', '-')}" for key in changed]
         raise Failure(
-            f"Cluster {directory.name} exists and was made otherwise ({', '.join(different)})",
-            f"start it without these options, or remove it: raftsim cluster destroy -name={directory.name}",
+            f"Cluster {directory.name} already exists with different options ({', '.join(different)})",
+            f"start it without these options, or delete it with 'raftsim cluster destroy -name={directory.name}'",
         )
     return local, False

@@ -16,11 +16,11 @@ from raftsim.local_cluster.state_folder import unwritable
 
 @command(
     "compile",
-    ("Make simulations faster", "pip install 'raftsim[compiled]' && raftsim compile"),
-    ("See which form they have", "raftsim version"),
-    ("Return to the sources", "raftsim compile -remove"),
+    ("Speed up simulations", "pip install 'raftsim[compiled]' && raftsim compile"),
+    ("Check whether the compiled build is in use", "raftsim version"),
+    ("Switch back to pure Python", "raftsim compile -remove"),
 )
-@option("remove", help="Delete the compiled form.")
+@option("remove", help="Delete the compiled build.")
 def compile_(*, remove: bool) -> int:
     """Compile the simulator to make it several times faster.
 
@@ -38,11 +38,11 @@ def compile_(*, remove: bool) -> int:
     builds = builds_folder()
     if remove:
         shutil.rmtree(builds, ignore_errors=True)
-        print("Simulations run from the sources.")
+        print("Simulations will run in pure Python.")
         return 0
     with suppress(ImportError):  # A build that fails to import is corrupt, so rebuild it.
         if use_compiled(builds):
-            print("The compiled form is there already.")
+            print("The compiled build is already up to date.")
             return 0
     began = time.monotonic()
     try:

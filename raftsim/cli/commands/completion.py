@@ -22,8 +22,8 @@ complete -c raftsim -a '(__raftsim_complete)'""",
 
 @command(
     "completion",
-    ("In this bash", 'eval "$(raftsim completion bash)"'),
-    ("In every fish", "raftsim completion fish > ~/.config/fish/completions/raftsim.fish"),
+    ("Enable completion in the current bash session", 'eval "$(raftsim completion bash)"'),
+    ("Enable completion permanently in fish", "raftsim completion fish > ~/.config/fish/completions/raftsim.fish"),
 )
 @click.argument("shell", metavar="bash|zsh|fish", type=click.Choice(tuple(_SCRIPTS)))
 def completion(*, shell: str) -> None:

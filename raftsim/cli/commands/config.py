@@ -25,12 +25,12 @@ _OF_AN_AGENT = [entry for entry in agent.params if entry.name in {"config", "dev
 
 config = GoGroup(
     "config",
-    help="Validate and show the configuration of an agent. No agent is started or asked.",
-    examples=[("Check a directory of files", "raftsim config validate /etc/raftsim.d")],
+    help="Validate and show an agent's configuration. These commands don't start or contact an agent.",
+    examples=[("Validate a configuration directory", "raftsim config validate /etc/raftsim.d")],
 )
 
 
-@config.command("validate", ("Check a file written for Nomad", "raftsim config validate server.hcl"))
+@config.command("validate", ("Validate a file written for Nomad", "raftsim config validate server.hcl"))
 @click.argument("paths", metavar="PATH", nargs=-1)
 def validate(*, paths: tuple[str, ...]) -> int:
     """Validate configuration files or directories.
@@ -63,7 +63,7 @@ def validate(*, paths: tuple[str, ...]) -> int:
     warnings = resolved.warnings
     try:
         built = build(resolved, dev=False)
-        absent = [f"{said.not_here} (valid on another machine)" for said in resolved.said.values() if said.not_here]
+        absent = [f"{said.not_here} (may be valid on another host)" for said in resolved.said.values() if said.not_here]
         warnings = (*built.warnings, *absent)
         by_host = "name" not in resolved.said and any(server.name for server in built.servers)
         listed_self(built, anywhere=by_host or any("{{" in str(said.written) for said in resolved.said.values()))
@@ -81,11 +81,11 @@ def _marked(warnings: Iterable[str]) -> list[str]:
 
 @config.command(
     "show",
-    ("See which file or option sets each value", "raftsim config show -origin -config=/etc/raftsim.d"),
+    ("Show which file or option sets each value", "raftsim config show -origin -config=/etc/raftsim.d"),
     params=_OF_AN_AGENT,
 )
-@option("origin", help="Also where each is from: a file and its line, the command line, or the default.")
-@option("json", help="Output in JSON.", dest="as_json")
+@option("origin", help="Also show where each value comes from: a file and line, the command line, or the default.")
+@option("json", help="Output the settings as JSON.", dest="as_json")
 def show(*, config: tuple[str, ...], dev: bool, origin: bool, as_json: bool, **values: Any) -> int:
     """Show an agent's effective configuration.
 

@@ -42,7 +42,7 @@ def demonstrate(file: str | None, spec: ClusterSpec, seed: int | None) -> None:
         scenario = drawn(load_all([file], live=False, machine=spec.machine)[0], seed)
         plan = make_plan(replace(spec, nodes=scenario.cluster.nodes), Path())
     elif spec.nodes > MAX_NODES:
-        raise Failure(f"a simulated cluster has 1 to {MAX_NODES} nodes, not {spec.nodes}")
+        raise Failure(f"a simulated cluster must have 1 to {MAX_NODES} servers, got {spec.nodes}")
     else:
         plan = make_plan(spec, Path())
         own = {"machine": spec.machine} if spec.machine else {}

@@ -33,7 +33,7 @@ def diff(*, a: str, b: str) -> int:
         with TraceReader(a) as left, TraceReader(b) as right:
             difference = first_difference(left, right)
             if difference is None:
-                print(f"SAME    all {left.ending.events:,} events are the same")
+                print(f"SAME    all {left.ending.events:,} events match")
                 return SAME
             names = Names.of(a), Names.of(b)
             seeds = left.header.seed, right.header.seed
@@ -46,13 +46,13 @@ def diff(*, a: str, b: str) -> int:
                     break
                 chain.note(record)
                 before = [*before[1 - BEFORE :], record]
-        print(f"DIFFERS in event {first}. Before it, in both:")
+        print(f"DIFFERS at event {first}. Preceding events in both traces:")
         for record in before:
             print(event_line(record, names[0]))
         for path, seed, other, named in zip((a, b), seeds, (difference.left, difference.right), names, strict=True):
             print(f"In {path} (seed {seed}):")
             if other is None:
-                print("the trace has ended")
+                print("(end of trace)")
                 continue
             for event in _with_causes(a, other, chain):
                 print(event_line(event, named))

@@ -33,17 +33,19 @@ MAX_LIMIT_S: Final = 24 * 3600.0
 
 @command(
     "drill",
-    ("Get an outage chosen at random", "raftsim drill"),
-    ("Train for one outage, with ten minutes to repair it", "raftsim drill lost-quorum -limit=10m"),
-    ("Repair real servers of Consul with its own command", "raftsim drill remove-dead-peer -on=consul"),
+    ("Practice on a random outage", "raftsim drill"),
+    ("Practice on a specific outage, with ten minutes to recover", "raftsim drill lost-quorum -limit=10m"),
+    ("Practice on real Consul servers, using the Consul CLI", "raftsim drill remove-dead-peer -on=consul"),
     usage_code=BAD_INPUT,
 )
 @click.argument("scenario", required=False, shell_complete=shell_completion.scenarios)
 @on_option
-@option("limit", value="DURATION", default="15m", help="The time limit for the repair.")
-@number_option("seed", 0, MAX_SEED, help="Inject the same fault at the same time. Default: a new seed.")
-@option("http-port", value="PORT", type=int, default=4646, help="The first HTTP port, 0: any.")
-@option("rpc-port", value="PORT", type=int, default=4647, help="The first port for peers, 0: any.")
+@option("limit", value="DURATION", default="15m", help="The time limit for recovery.")
+@number_option("seed", 0, MAX_SEED, help="Reproduce an earlier drill's fault and timing. Default: random.")
+@option("http-port", value="PORT", type=int, default=4646, help="The first HTTP port, or 0 for any free ports.")
+@option(
+    "rpc-port", value="PORT", type=int, default=4647, help="The first port for peer traffic, or 0 for any free ports."
+)
 @option("json", dest="as_json", help="Output the result as JSON.")
 def drill(
     *, scenario: str | None, on: str, limit: str, seed: int | None, http_port: int, rpc_port: int, as_json: bool
@@ -74,7 +76,7 @@ def drill(
         again = f"raftsim drill {chosen.name} -seed={seed}"
         if on:
             again += f" -on={shlex.quote(on)}"
-        print(f"==> The drill is {chosen.name}. Again: {again}", file=sys.stderr)
+        print(f"==> Selected drill: {chosen.name}. To repeat it, run: {again}", file=sys.stderr)
     unwind_on_signals()
     try:
         directory = cluster_dir(f"drill-{http_port or os.getpid()}")
@@ -83,8 +85,8 @@ def drill(
             course = running.wreck()
             running.wait(course, limit_s)
             return _tell(running, chosen, course, seed, as_json=as_json)
-    except drills.NoDrill as no:
-        raise _unsuited(str(no), on) from None
+    except drills.NoDrill as error:
+        raise _unsuited(str(error), on) from None
     except ClusterError as error:
         raise Failure(str(error), code=UNREACHABLE) from None
 
@@ -108,7 +110,7 @@ def _chosen(scenario: str, on: str) -> Scenario:
 def _unsuited(reason: str, on: str) -> Failure:
     from raftsim.ops.drill.session import suited
 
-    return Failure(f"{reason}\nThese can be drilled: {', '.join(suited(on))}", code=BAD_INPUT)
+    return Failure(f"{reason}\nAvailable drills: {', '.join(suited(on))}", code=BAD_INPUT)
 
 
 def _introduce(running: Drill, limit: str) -> None:
@@ -119,15 +121,15 @@ def _introduce(running: Drill, limit: str) -> None:
 
     name = "" if len(cluster_names()) == 1 else f" -name={running.cluster.directory.name}"
     lines = [
-        f"==> {len(running.cluster.nodes)} servers are healthy, and a fault follows soon. Repair it within {limit}.",
+        f"==> {len(running.cluster.nodes)} servers are healthy. A fault is coming, and you'll have {limit} to fix it.",
         "==> In another terminal:",
         f"      {export_line(running.cluster.environment(first_address(running.cluster)))}",
-        "      raftsim why                 # the problems that one server sees",
+        "      raftsim why                 # diagnose the cluster from one server",
         *([f"      {product_of(program).members}"] if (program := running.cluster.plan.spec.program) else []),
-        f"      {f'raftsim cluster status{name}':27} # the processes",
-        f'      eval "$(raftsim cluster env{name})"  # use a running server',
+        f"      {f'raftsim cluster status{name}':27} # check the server processes",
+        f'      eval "$(raftsim cluster env{name})"  # switch to a running server',
         "      raftsim guide something-is-wrong",
-        "==> Ctrl-C to give up.",
+        "==> Press Ctrl-C to give up.",
     ]
     print("\n".join(lines), file=sys.stderr, flush=True)
 

@@ -23,18 +23,18 @@ NAMES = ("figure16", "availsim", "split-votes", "catch-up", "throughput")
 @command(
     "experiment",
     ("Reproduce Figure 16 of the Raft paper", "raftsim experiment figure16"),
-    ("See a rough picture quickly", "raftsim experiment figure16 -trials=100 -draw"),
-    ("Keep the curves as a picture", "raftsim experiment availsim -svg=availsim.svg"),
-    ("See how fast a new server catches up", "raftsim experiment catch-up -trials=1 -draw"),
+    ("Get a quick, rough plot", "raftsim experiment figure16 -trials=100 -draw"),
+    ("Save the plots as an image", "raftsim experiment availsim -svg=availsim.svg"),
+    ("See how quickly a new server catches up", "raftsim experiment catch-up -trials=1 -draw"),
     usage_code=BAD_INPUT,
 )
 @click.argument("name", metavar="EXPERIMENT", type=click.Choice(NAMES))
-@number_option("trials", 1, 1_000_000, help="Of each series. Default: as published.")
-@number_option("seed", 0, 1 << 32, default=0, help="Of the first trial.")
+@number_option("trials", 1, 1_000_000, help="Number of trials per series. Default: the published number.")
+@number_option("seed", 0, 1 << 32, default=0, help="Seed for the first trial.")
 @jobs_option
-@option("draw", help="Draw the curves into the terminal.")
-@option("svg", value="FILE", default="", help="Write the curves to this file.")
-@option("json", dest="as_json", help="Output the figures as JSON.")
+@option("draw", help="Plot the curves in the terminal.")
+@option("svg", value="FILE", default="", help="Write the plots to this SVG file.")
+@option("json", dest="as_json", help="Output the results as JSON.")
 def experiment(*, name: str, trials: int | None, seed: int, j: int, draw: bool, svg: str, as_json: bool) -> int:
     """Reproduce published Raft measurements in the simulator.
 
@@ -63,12 +63,12 @@ def _run(name: str, trials: int | None, seed: int, jobs: int) -> Report:
 
 def _write(path: Path, report: Report) -> None:
     if not report.simulated:
-        raise Failure(f"-svg: {report.experiment} has no curves", code=BAD_INPUT)
+        raise Failure(f"-svg: {report.experiment} has no curves to plot", code=BAD_INPUT)
     path.write_text(svg(report), encoding="utf-8")
 
 
 def _lines(report: Report, *, draw: bool) -> list[str]:
-    rows: list[tuple[str, ...]] = [("Series", "Figure", "Simulated", "Expected", "Off", "Within")]
+    rows: list[tuple[str, ...]] = [("Series", "Figure", "Simulated", "Expected", "Error", "Within")]
     rows += [_row(figure) for figure in report.figures]
     lines = [columnize(rows), ""]
     if draw:
@@ -77,7 +77,13 @@ def _lines(report: Report, *, draw: bool) -> list[str]:
     outside = sum(not figure.holds for figure in report.figures)
     judged = sum(figure.within is not None for figure in report.figures)
     word = "WITHIN" if report.holds else "OUTSIDE"
-    return [*lines, f"{word}  {judged - outside} of {judged} figures hold, {report.trials:,} trials of each series"]
+    return [
+        *lines,
+        (
+            f"{word}  {judged - outside} of {judged} results within tolerance, {counted(report.trials, 'trial')} per "
+            "series"
+        ),
+    ]
 
 
 def _row(figure: Figure) -> tuple[str, ...]:

@@ -21,17 +21,17 @@ from raftsim.trace.server_names import Names
 
 @command(
     "explain",
-    ("Find out why a cluster of Nomad lost its leader", "raftsim explain nomad-a.log nomad-b.log"),
-    ("Read the journal of this machine", "journalctl -u consul | raftsim explain -"),
-    ("List the events of a run", "raftsim explain crash.jsonl.gz"),
-    ("Find the causes of event 412", "raftsim explain crash.jsonl.gz 412"),
+    ("Find out why a Nomad cluster lost its leader", "raftsim explain nomad-a.log nomad-b.log"),
+    ("Analyze this host's journal", "journalctl -u consul | raftsim explain -"),
+    ("List the key events in a run", "raftsim explain crash.jsonl.gz"),
+    ("Find out what caused event 412", "raftsim explain crash.jsonl.gz 412"),
     usage_code=BAD_INPUT,
 )
 @click.argument("files", metavar="LOG... | TRACE [EVENT]", nargs=-1, required=True, type=click.Path(allow_dash=True))
-@option("anonymize", help="Replace the names and addresses of the logs, so that the answer can be shared.")
-@option("scenario", value="FILE", help="Write the first incident of the logs as a scenario for 'raftsim run'.")
-@option("report", value="FILE", help="Write the incidents of the logs as an HTML page, as 'raftsim ui' shows them.")
-@document_options("Output the incidents of the logs as JSON.")
+@option("anonymize", help="Replace the names and addresses in the logs so that you can share the output.")
+@option("scenario", value="FILE", help="Save the first incident in the logs as a scenario for 'raftsim run'.")
+@option("report", value="FILE", help="Save the incidents as an HTML report, with the same view as 'raftsim ui'.")
+@document_options("Output the incidents as JSON.")
 def explain(
     *, files: tuple[str, ...], anonymize: bool, scenario: str | None, report: str | None, form: Form | None
 ) -> None:

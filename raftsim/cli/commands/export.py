@@ -34,13 +34,16 @@ _OF_CLIENTS: Final = ("edn", "elle", "porcupine")
 
 @command(
     "export",
-    ("See a run on a time line", "raftsim export perfetto crash.jsonl.gz -out=crash.json"),
-    ("Have Knossos judge a variable", "raftsim export edn crash.jsonl.gz -key=default/app/db -out=history.edn"),
+    ("View a run on a timeline", "raftsim export perfetto crash.jsonl.gz -out=crash.json"),
+    (
+        "Export one variable's history for Knossos to check",
+        "raftsim export edn crash.jsonl.gz -key=default/app/db -out=history.edn",
+    ),
     usage_code=BAD_INPUT,
 )
 @click.argument("form", metavar="FORMAT")
 @click.argument("file")
-@option("key", value="KEY", default="", help="With edn: only this variable, as namespace/path, with plain values.")
+@option("key", value="KEY", default="", help="With edn, export only this variable (namespace/path), with plain values.")
 @option("out", value="FILE", help="Write to FILE instead of standard output.")
 def export(*, form: str, file: str, key: str, out: str | None) -> None:
     """Convert a trace to another tool's format.
@@ -60,9 +63,9 @@ def export(*, form: str, file: str, key: str, out: str | None) -> None:
     case, nothing is written.
     """
     if form not in _FORMATS:
-        click.get_current_context().fail(f'There is no format "{form}". There are: {", ".join(_FORMATS)}')
+        click.get_current_context().fail(f'Unknown format "{form}". Supported formats: {", ".join(_FORMATS)}')
     if key and form != "edn":
-        click.get_current_context().fail("-key needs the format edn")
+        click.get_current_context().fail("-key only works with the edn format")
     refuse_input_as_output([file], {"out": out})
     with bad_traces(), TemporaryFile("w+", encoding="utf-8", errors="backslashreplace", newline="") as text:
         with failing(NoRegister, file):

@@ -25,24 +25,30 @@ if TYPE_CHECKING:
 
 ALIKE: Final = 1.5  # the largest ratio of medians that still counts as a match
 INCONCLUSIVE: Final = 3
-FIGURES: Final = {"outage_s": "Outage", "elections": "Elections", "messages": "Messages per answer"}
+FIGURES: Final = {"outage_s": "Outage", "elections": "Elections", "messages": "Messages per response"}
 
 
 @command(
     "fidelity",
-    ("See how true to life a simulated failover is", "raftsim fidelity leader-crash"),
-    ("Compare several scenarios quickly", "raftsim fidelity leader-crash leader-isolated -runs=3"),
-    ("Two products side by side", "raftsim fidelity leader-crash -on=nomad -on=etcd"),
+    ("Check how realistic a simulated failover is", "raftsim fidelity leader-crash"),
+    ("Run a quick comparison of several scenarios", "raftsim fidelity leader-crash leader-isolated -runs=3"),
+    ("Compare two products side by side", "raftsim fidelity leader-crash -on=nomad -on=etcd"),
     usage_code=BAD_INPUT,
 )
 @click.argument("file", nargs=-1, required=True, shell_complete=shell_completion.scenarios)
-@number_option("runs", 1, 1000, help="In each world. Default: 30, with -on 3.")
+@number_option("runs", 1, 1000, help="Number of runs in each mode. Default: 30, or 3 with -on.")
 @option(
-    "on", value="PRODUCT", multiple=True, help=f"Compare with real servers of {', '.join(program_names())} or raftsim."
+    "on", value="PRODUCT", multiple=True, help=f"Compare with live {', '.join(program_names())}, or raftsim servers."
 )
-@number_option("seed", 0, 1 << 32, default=1, help="Of the first run.")
-@option("slack", value="X", type=click.FloatRange(1, 100), default=3.0, help="As for 'run -live'. Default: 3.")
-@option("json", dest="as_json", help="Output the figures of every run as JSON.")
+@number_option("seed", 0, 1 << 32, default=1, help="Seed for the first run.")
+@option(
+    "slack",
+    value="X",
+    type=click.FloatRange(1, 100),
+    default=3.0,
+    help="Multiply every 'within' by X in live runs, as in 'run -live'. Default: 3.",
+)
+@option("json", dest="as_json", help="Output the measurements from every run as JSON.")
 def fidelity(
     *, file: tuple[str, ...], runs: int | None, on: tuple[str, ...], seed: int, slack: float, as_json: bool
 ) -> int:
@@ -129,7 +135,7 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
         show_json(plain)
     else:
         print(
-            "\n".join([columnize([("Scenario", "On", "World", "Passed", "Leaders", "Pause", "Lost"), *rows]), *notes])
+            "\n".join([columnize([("Scenario", "On", "Mode", "Passed", "Leaders", "Downtime", "Lost"), *rows]), *notes])
         )
     return INCONCLUSIVE if not ratios else int(has_failed or max(ratios) > ALIKE)
 

@@ -20,8 +20,8 @@ _WIDTH: Final = (40, 100)
 @command(
     "guide",
     ("List all pages", "raftsim guide"),
-    ("Repair a cluster", "raftsim guide something-is-wrong"),
-    ("Find a page by any words", "raftsim guide disk full"),
+    ("Troubleshoot a cluster", "raftsim guide something-is-wrong"),
+    ("Search the manual", "raftsim guide disk full"),
 )
 @click.argument("topic", nargs=-1, shell_complete=lambda _, __, incomplete: starting_with(incomplete, topics()))
 def guide(*, topic: tuple[str, ...]) -> None:
@@ -42,9 +42,12 @@ def guide(*, topic: tuple[str, ...]) -> None:
         pages = search(title) or pages  # The section may have moved to another page.
     if not pages:
         guess = closest(words, list(topics()))
-        raise Failure(f"no page has {words!r}" + (f" (did you mean {guess}?)" if guess else "; see: raftsim guide"))
+        raise Failure(
+            f"no pages match {words!r}"
+            + (f" (did you mean {guess}?)" if guess else ". Run 'raftsim guide' to list all pages.")
+        )
     if len(pages) > 1:
-        print(f"Pages with {words!r}:\n{columnize([('', *row) for row in pages.items()])}")
+        print(f"Pages matching {words!r}:\n{columnize([('', *row) for row in pages.items()])}")
         return
     known = topics()
     path = known[next(iter(pages))]
@@ -53,4 +56,4 @@ def guide(*, topic: tuple[str, ...]) -> None:
     shown = section(text, title or MOVED_TOPICS.get(words, words)) or text
     print(rendered(shown, known, columns), end="")
     if scenarios := scenarios_of(path):
-        print("\n" + "\n".join(f"Rehearse it: raftsim run {scenario} -watch" for scenario in scenarios))
+        print("\n" + "\n".join(f"Try it: raftsim run {scenario} -watch" for scenario in scenarios))

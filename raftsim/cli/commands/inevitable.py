@@ -24,18 +24,18 @@ if TYPE_CHECKING:
 
 FOUND, NOTHING = 0, 3
 _INDENT: Final = " " * 18
-_NEVER: Final = f"{_INDENT}Every run failed, even from the start."
+_NEVER: Final = f"{_INDENT}Every continuation failed, even from the very start."
 _EVENTS: Final = 8  # maximum number of simultaneous events to show
 
 
 @command(
     "inevitable",
-    ("Find the last moment before a failure was certain", "raftsim inevitable too-much.yaml -seed=7"),
-    ("The same with a known bug", "raftsim inevitable figure-8 -seed=1 -mutant=commit-prior-term"),
+    ("Find the last point at which a failure was avoidable", "raftsim inevitable too-much.yaml -seed=7"),
+    ("Do the same with a mutant", "raftsim inevitable figure-8 -seed=1 -mutant=commit-prior-term"),
     usage_code=BAD_INPUT,
 )
 @click.argument("scenario", shell_complete=shell_completion.scenarios)
-@number_option("seed", 0, MAX_SEED, required=True, help="The seed that fails.")
+@number_option("seed", 0, MAX_SEED, required=True, help="The seed of the failing run.")
 @mutant_option
 @option("json", dest="as_json", help="Output the result as JSON.")
 def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
@@ -61,7 +61,9 @@ def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
     check_mutant(mutant)
     (loaded,) = load_all([scenario], live=False)
     if loaded.file.endswith(PROGRAM):
-        raise Failure(f"{scenario}: a program has no steps that could be left out", code=BAD_INPUT)
+        raise Failure(
+            f"{scenario}: Python scenarios aren't supported because they have no steps to skip", code=BAD_INPUT
+        )
     with failing(DoesNotFail, scenario, code=NOTHING), Progress() as progress:
         play = package(mutant).module("bughunt.shrink.other_future").play
         search = Search(text_from_here(loaded.text, loaded.file), seed, play, progress.show)
@@ -72,7 +74,7 @@ def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
         with_mutant = f", mutant {mutant}" if mutant else ""
         print(f"{loaded.name} (seed {seed}{with_mutant}): {search.failed.reason}")
         print("\n".join(_told(loaded, seed, mutant, *moments) if moments else [_NEVER]))
-        print(f"Found by {search.runs} runs, which is no proof: an improbable way to pass may have been missed.")
+        print(f"Based on {search.runs} runs. This isn't a proof: the search may have missed an unlikely way to pass.")
     return FOUND
 
 
@@ -104,10 +106,14 @@ def _told(scenario: Scenario, seed: int, mutant: str, last: Moment, without: Mom
         names = Names.of(trace)
         records = pick(trace, range(last.events, without.events + 1))
     before, *since = (event_line(record, names) for record in records.values())
-    way = "without further steps" if last.way == NOTHING_MORE else "with the same steps and other random numbers"
+    way = (
+        "if the remaining steps are skipped"
+        if last.way == NOTHING_MORE
+        else "with the same steps but different random numbers"
+    )
     yield before
-    yield f"{_INDENT}The run could still pass from here: {way}."
+    yield f"{_INDENT}The run can still pass from here {way}."
     yield from since[:_EVENTS]
     if len(since) > _EVENTS:
-        yield f"{_INDENT}… and {len(since) - _EVENTS} more at once"
-    yield f"{_INDENT}From here on every run failed."
+        yield f"{_INDENT}… and {len(since) - _EVENTS} more at the same time"
+    yield f"{_INDENT}From this point on, every continuation failed."

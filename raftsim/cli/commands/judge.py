@@ -20,8 +20,8 @@ EXIT_CODES = {"ok": PASS, "nobody": PASS, "violated": VIOLATED, "unknown": UNCHE
 
 @command(
     "judge",
-    ("See whether a read was stale, or a write lost", "raftsim judge crash.jsonl.gz"),
-    ("The same for a history of Jepsen", "raftsim judge history.edn"),
+    ("Check a trace for stale reads and lost writes", "raftsim judge crash.jsonl.gz"),
+    ("Check a Jepsen history", "raftsim judge history.edn"),
     usage_code=BAD_INPUT,
 )
 @click.argument("file")
@@ -65,9 +65,9 @@ def judge(*, file: str, as_json: bool) -> int:
 def _in_words(rules: Rules) -> str:
     broken = rules["broken"]
     if broken:
-        return f"Broken at {broken['time']:.3f} s: {broken['rule']}. {printable(broken['says'])}."
-    sentence = f"{len(rules['held'])} rules of Raft held, {len(rules['untested'])} had nothing to check."
+        return f"Invariant violated at {broken['time']:.3f} s: {broken['rule']}. {printable(broken['says'])}."
+    sentence = f"Raft invariants: {len(rules['held'])} held, {len(rules['untested'])} not exercised."
     if not rules["unchecked"]:
         return sentence
     others = ", ".join(rules["unchecked_rules"])
-    return f"{sentence} The others were not checked {printable(rules['unchecked'])}.\nThese are: {others}."
+    return f"{sentence} The rest weren't checked {printable(rules['unchecked'])}.\nUnchecked: {others}."

@@ -14,11 +14,11 @@ from raftsim.scenario.titles import TITLES, checksum, described
 
 @command(
     "list",
-    ("See what there is", "raftsim list"),
-    ("The same for a program", "raftsim list -json"),
+    ("List the available scenarios", "raftsim list"),
+    ("List them in a script", "raftsim list -json"),
     usage_code=BAD_INPUT,
 )
-@option("json", dest="as_json", help="Output a JSON list, one object for each scenario.")
+@option("json", dest="as_json", help="Output a JSON list with one object per scenario.")
 def list_(*, as_json: bool) -> None:
     """List the scenarios that you can run by name.
 
@@ -38,13 +38,16 @@ def list_(*, as_json: bool) -> None:
         return
     own = [row for row in listed if row["own"]]
     rest = [row for row in listed if not row["own"]]
-    sections = [("In ./scenarios", own), ("Come with raftsim", [row for row in rest if "/" not in str(row["name"])])]
+    sections = [("In ./scenarios", own), ("Bundled with raftsim", [row for row in rest if "/" not in str(row["name"])])]
     for group, members in grouped.items():
-        sections.append((f"The group '{group}'", [row for row in rest if row["name"] in members]))
+        sections.append((f"Group '{group}'", [row for row in rest if row["name"] in members]))
     for heading, rows in sections:
         if rows:
             print(f"{heading}:")
             lines = columnize([(str(row["name"]), "live" if row["live"] else "", str(row["title"])) for row in rows])
             print("\n".join(f"  {line}".rstrip() for line in lines.split("\n")))
             print()
-    print("'live': runs on real processes too, with 'raftsim run NAME -live'. 'raftsim show NAME' draws one.")
+    print(
+        "Scenarios marked 'live' also run on real processes, with 'raftsim run NAME -live'.\nRun 'raftsim show "
+        "NAME' to see a scenario's timeline."
+    )

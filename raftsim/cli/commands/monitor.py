@@ -10,21 +10,19 @@ from raftsim.api_client.log_stream import frames, log_bytes
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command, option
 
-_SERVER: Final = (
-    'Show the log of this server, by its name or id, or of the "leader". Default: of the one that is asked.'
-)
+_SERVER: Final = 'The server to monitor: a name, an ID, or "leader". Default: the server that receives the request.'
 
 
 @command(
     "monitor",
-    ("Follow the log of the server that NOMAD_ADDR names", "raftsim monitor"),
-    ("See every request that it answers", "raftsim monitor -log-level=debug"),
-    ("Follow the log of another server through it", "raftsim monitor -server-id=n2.global"),
-    ("Only the messages, for a script", "raftsim monitor -json | jq -r '.[\"@message\"]'"),
+    ("Stream the log of the server at NOMAD_ADDR", "raftsim monitor"),
+    ("Include every request that the server handles", "raftsim monitor -log-level=debug"),
+    ("Stream another server's log through that server", "raftsim monitor -server-id=n2.global"),
+    ("Extract just the messages in a script", "raftsim monitor -json | jq -r '.[\"@message\"]'"),
 )
-@option("log-level", value="<level>", default="INFO", help="Show lines of this level and above.")
-@option("log-include-location", help="Show the place in the code that wrote a line.")
-@option("json", dest="as_json", help="Show every line as a JSON object.")
+@option("log-level", value="<level>", default="INFO", help="Show messages at this level and above.")
+@option("log-include-location", help="Include the source location of each message.")
+@option("json", dest="as_json", help="Output each message as a JSON object.")
 @option("server-id", value="<id>", default="", help=_SERVER)
 @with_client("Error monitoring the log")
 def monitor(client: Client, *, log_level: str, log_include_location: bool, as_json: bool, server_id: str) -> None:
