@@ -53,17 +53,17 @@ def apply(
     every token that has the policy.
     """
     document: dict[str, Any] = {"Name": name, "Description": description, "Rules": read_text(path, MAX_RULES_BYTES)}
-    place = {"namespace": of_job, "job": job, "group": group, "task": task}
-    for (outer, named), (inner, given) in pairwise(place.items()):
-        if given and not named:
+    scopes = {"namespace": of_job, "job": job, "group": group, "task": task}
+    for (outer, outer_value), (inner, inner_value) in pairwise(scopes.items()):
+        if inner_value and not outer_value:
             raise Failure(f"-{outer} is required if -{inner} is set")
     if of_job:
         document["JobACL"] = {"Namespace": of_job, "JobID": job, "Group": group, "Task": task}
     try:
         client.write("PUT", _POLICY + name, document)
     except ApiError as error:
-        _, wrong_rules, reason = error.body.partition(INVALID_POLICY_RULES)
-        if not wrong_rules:
+        _, marker, reason = error.body.partition(INVALID_POLICY_RULES)
+        if not marker:
             raise
         source = "standard input" if path == "-" else path
         raise Failure(f"Error writing policy: {source}: {reason}") from None
@@ -105,8 +105,8 @@ def own(client: Client, *, form: Form | None) -> None:
 def info(client: Client, *, name: str, form: Form | None) -> None:
     """Show a policy and its rules."""
     policy = record(client.read(_POLICY + name))
-    head = format_kv(fields(policy, "Name", "Description", "CreateIndex", "ModifyIndex"))
-    show_answer(policy, form, f"{head}\n\nRules\n\n" + escaped(str(policy.get("Rules", "")), keep="\n\t"))
+    summary = format_kv(fields(policy, "Name", "Description", "CreateIndex", "ModifyIndex"))
+    show_answer(policy, form, f"{summary}\n\nRules\n\n" + escaped(str(policy.get("Rules", "")), keep="\n\t"))
 
 
 @policy.command("delete", ("Delete a policy", "raftsim acl policy delete readers"))

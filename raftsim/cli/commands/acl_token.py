@@ -113,17 +113,17 @@ def create(
     """
     if bool(path) != bool(accessor):
         raise Failure("Error creating token: -accessor and the path to the secret must be used together")
-    wanted = {"Name": name, "Type": type, "Global": is_global, "Policies": list(policies), "ExpirationTTL": ttl}
+    document = {"Name": name, "Type": type, "Global": is_global, "Policies": list(policies), "ExpirationTTL": ttl}
     if roles := _links(role_ids, role_names):
-        wanted["Roles"] = roles
+        document["Roles"] = roles
     if path:
-        wanted |= {"AccessorID": accessor, "SecretID": read_text(path, MAX_SECRET_BYTES).strip()}
+        document |= {"AccessorID": accessor, "SecretID": read_text(path, MAX_SECRET_BYTES).strip()}
     for policy_name in policies:  # Only warn about a missing policy, because it may be created later.
-        answer = client.ask(f"/v1/acl/policy/{policy_name}")
-        if answer.status == 404:
-            reason = f"Unexpected response code: 404 ({answer.text})"
+        response = client.ask(f"/v1/acl/policy/{policy_name}")
+        if response.status == 404:
+            reason = f"Unexpected response code: 404 ({response.text})"
             print(f"Error fetching info on {policy_name} policy: {reason}", file=sys.stderr)
-    show_token(record(client.write("PUT", _TOKEN, wanted)), form)
+    show_token(record(client.write("PUT", _TOKEN, document)), form)
 
 
 @token.command("list", ("List the tokens", "raftsim acl token list"))
@@ -182,14 +182,14 @@ def update(
     path = f"{_TOKEN}/{accessor}"
     with reported("Error fetching token"):
         old = record(client.read(path))
-    none: list[str] | None = [] if type == "management" else None
-    given = {
+    cleared: list[str] | None = [] if type == "management" else None
+    updates = {
         "Name": name,
         "Type": type,
-        "Policies": list(policies) or none,
-        "Roles": _links(role_ids, role_names) or none,
+        "Policies": list(policies) or cleared,
+        "Roles": _links(role_ids, role_names) or cleared,
     }
-    changed = {**old, **{key: value for key, value in given.items() if value is not None}}
+    changed = {**old, **{key: value for key, value in updates.items() if value is not None}}
     # If the token has just been deleted, a request that included the secret would recreate it.
     changed.pop("SecretID", None)
     show_token(record(client.write("PUT", path, changed)), form)
@@ -224,8 +224,8 @@ def show_token(token: dict[str, Any], form: Form | None) -> None:
     policies = " ".join(map(str, token.get("Policies") or []))
     with reported("Error reading token"):
         roles = [(str(role.get("ID", "")), str(role.get("Name", ""))) for role in records(token.get("Roles"))]
-    listed = format_list([("ID", "Name"), *roles]) if roles else "<none>"
-    print(format_kv([*rows, ("Policies", f"[{policies}]")]) + f"\n\nRoles\n{listed}")
+    roles_table = format_list([("ID", "Name"), *roles]) if roles else "<none>"
+    print(format_kv([*rows, ("Policies", f"[{policies}]")]) + f"\n\nRoles\n{roles_table}")
 
 
 def _row(entry: dict[str, Any]) -> tuple[Any, ...]:

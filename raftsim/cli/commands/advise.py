@@ -80,13 +80,13 @@ def advise(client: Client, *, trials: int, seed: int, j: int, as_json: bool, lat
         if not latency:
             with Progress() as progress:
                 source = measure_cluster(client, progress.show)
-        wanted = _wanted(source, latency, **options)
+        requirements = _wanted(source, latency, **options)
         with Progress() as progress, processes(j) as executor:
 
             def show(timeout_s: float) -> None:
                 progress.show(f"simulating elections with a minimum timeout of {_ms(timeout_s)}")
 
-            advice = simulate(wanted, trials, seed, executor, show)
+            advice = simulate(requirements, trials, seed, executor, show)
     if as_json:
         show_json(_plain(advice, source))
     else:
@@ -97,38 +97,45 @@ def advise(client: Client, *, trials: int, seed: int, j: int, as_json: bool, lat
 def _wanted(
     source: Measured | None, latency: str, *, write: str, servers: int | None, failed: int, pause: str
 ) -> Wanted:
-    way = source.latency if source is not None and source.latency is not None else parse_latency(latency)
-    least = (0.0, 0.0) if source is None else source.write_s
+    one_way = source.latency if source is not None and source.latency is not None else parse_latency(latency)
+    default_write_s = (0.0, 0.0) if source is None else source.write_s
     pause_s = parse_pause(pause or PAUSE)
     if servers is None:
         servers = 3 if source is None else source.voters
     return Wanted(
         servers=servers,
         failed=failed,
-        latency=way,
-        write_s=parse_span("write", write) if write else least,
+        latency=one_way,
+        write_s=parse_span("write", write) if write else default_write_s,
         pause_s=pause_s if pause or source is None else max(pause_s, source.longest_s),
     )
 
 
 def _lines(advice: Advice, source: Measured | None) -> list[str]:
-    wanted = advice.wanted
+    requirements = advice.wanted
     best = advice.best
-    way = wanted.latency
-    messages = f"one-way latency {_range(way.fast_s, way.slow_s)} (mean {_ms(way.mean_s)})"
-    lines = [f"{wanted.servers} servers, {wanted.failed} failed, {messages}, write latency {_range(*wanted.write_s)}"]
+    one_way = requirements.latency
+    latency = f"one-way latency {_range(one_way.fast_s, one_way.slow_s)} (mean {_ms(one_way.mean_s)})"
+    lines = [
+        (
+            f"{requirements.servers} servers, {requirements.failed} failed, {latency}, write latency "
+            f"{_range(*requirements.write_s)}"
+        )
+    ]
     if source is not None:
         lines.append(f"Measured by {source.server}. The longest latency was {_ms(source.longest_s)}.")
     heading = ("", "Timeouts", "Heartbeat", "Split", "Simulated", "Failover", "Simulated", "99 %", "Pause")
     table = columnize([heading, *(_row(row, best) for row in advice.rows)])
-    close = "agree" if best.agrees else "disagree, so trust the simulation"
-    checked = f"For the recommended row, the computed failover time and {advice.trials:,} simulated failovers {close}."
+    agreement = "agree" if best.agrees else "disagree, so trust the simulation"
+    accuracy = (
+        f"For the recommended row, the computed failover time and {advice.trials:,} simulated failovers {agreement}."
+    )
     keys = [f'  "{key}": "{value}"' for key, value in _keys(best).items()]
-    words = (
+    recommendation = (
         f"Recommended: election timeout {_span(best)}, heartbeat every {_ms(best.heartbeat_s)}.\nReason: "
         f"{advice.reason}."
     )
-    return [*lines, "", table, "", words, checked, "", '"raftsim": {', *",\n".join(keys).split("\n"), "}"]
+    return [*lines, "", table, "", recommendation, accuracy, "", '"raftsim": {', *",\n".join(keys).split("\n"), "}"]
 
 
 def _row(row: Row, best: Row) -> tuple[str, ...]:
@@ -146,8 +153,8 @@ def _span(row: Row) -> str:
     return _range(row.timeout_s, 2 * row.timeout_s)
 
 
-def _range(least_s: float, most_s: float) -> str:
-    return _ms(least_s) if least_s == most_s else f"{_ms(least_s)} to {_ms(most_s)}"
+def _range(min_s: float, max_s: float) -> str:
+    return _ms(min_s) if min_s == max_s else f"{_ms(min_s)} to {_ms(max_s)}"
 
 
 def _ms(seconds: float) -> str:
@@ -164,14 +171,18 @@ def _keys(row: Row) -> dict[str, str]:
 
 
 def _plain(advice: Advice, source: Measured | None) -> dict[str, Any]:
-    wanted = advice.wanted
+    requirements = advice.wanted
     return {
-        "Servers": wanted.servers,
-        "Failed": wanted.failed,
+        "Servers": requirements.servers,
+        "Failed": requirements.failed,
         "MeasuredBy": None if source is None else source.server,
-        "Latency": {"Mean": wanted.latency.mean_s, "Fast": wanted.latency.fast_s, "Slow": wanted.latency.slow_s},
-        "Write": {"Min": wanted.write_s[0], "Max": wanted.write_s[1]},
-        "Pause": wanted.pause_s,
+        "Latency": {
+            "Mean": requirements.latency.mean_s,
+            "Fast": requirements.latency.fast_s,
+            "Slow": requirements.latency.slow_s,
+        },
+        "Write": {"Min": requirements.write_s[0], "Max": requirements.write_s[1]},
+        "Pause": requirements.pause_s,
         "Trials": advice.trials,
         "Rows": [
             {

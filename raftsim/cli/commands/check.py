@@ -26,14 +26,14 @@ def check(*, file: tuple[str, ...]) -> None:
     for name in file:
         try:
             scenario = load_one(name)
-        except BadScenario as bad:
-            problems += bad.lines()
+        except BadScenario as error:
+            problems += error.lines()
             continue
         keys = only_simulated(scenario)
-        where = f"runs only in virtual time (uses {', '.join(keys)})" if keys else "runs in virtual time or with -live"
+        modes = f"runs only in virtual time (uses {', '.join(keys)})" if keys else "runs in virtual time or with -live"
         count = len(scenario.steps)
         noun = "step" if count == 1 else "steps"
-        what = f"{count} {noun}" if scenario.program is None else "Python program"
-        print(f"{scenario.file}: ok, {what}, {where}", flush=True)
+        contents = f"{count} {noun}" if scenario.program is None else "Python program"
+        print(f"{scenario.file}: ok, {contents}, {modes}", flush=True)
     if problems:
         raise bad_input(problems, "see 'raftsim guide scenario-language' for the syntax")

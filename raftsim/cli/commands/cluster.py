@@ -86,7 +86,7 @@ def start(*, name: str | None, **wishes: Any) -> None:
     """
     if wishes["data_dir"]:
         wishes["data_dir"] = str(Path(wishes["data_dir"]).absolute())
-    wishes = {key: wish for key, wish in wishes.items() if wish is not None}
+    wishes = {key: value for key, value in wishes.items() if value is not None}
     if "machine" in wishes:
         wishes["config"] = own_machine(wishes.pop("machine"))
     if not name and not wishes:
@@ -155,8 +155,8 @@ def destroy(*, name: str) -> None:
     """
     local = _open(name)
     local.destroy()
-    kept = f" (kept the data in {local.plan.spec.data_dir})" if local.plan.spec.data_dir else ""
-    print(f"Destroyed cluster {local.directory.name}{kept}")
+    data_note = f" (kept the data in {local.plan.spec.data_dir})" if local.plan.spec.data_dir else ""
+    print(f"Destroyed cluster {local.directory.name}{data_note}")
 
 
 @cluster.command("env", ("Point your shell at the cluster", "eval $(raftsim cluster env)"))
@@ -221,8 +221,8 @@ def add(*, name: str | None) -> None:
     """
     node = _open(name).add()
     print(f"Started {node.name}  http {node.http_address}  rpc {node.rpc_address}")
-    id = f" -peer-id={node.id}" if node.id != node.rpc_address else ""
-    print(f"To add it to the cluster, run: raftsim operator raft add-peer -peer-address={node.rpc_address}{id}")
+    id_flag = f" -peer-id={node.id}" if node.id != node.rpc_address else ""
+    print(f"To add it to the cluster, run: raftsim operator raft add-peer -peer-address={node.rpc_address}{id_flag}")
 
 
 @_node_command("wipe", "Simulate losing a server's disk", "n2")
@@ -285,18 +285,18 @@ def _open(name: str | None) -> LocalCluster:
     return LocalCluster.open(existing_cluster(name), adapter_of=adapter_of)
 
 
-def _open_or_create(directory: Path, wishes: dict[str, Any]) -> tuple[LocalCluster, bool]:
+def _open_or_create(directory: Path, settings: dict[str, Any]) -> tuple[LocalCluster, bool]:
     """Return the cluster and whether it was just created.
 
     Raises Failure if the cluster already exists with different options.
     """
     if not directory.exists():
-        return LocalCluster.create(directory, ClusterSpec(**wishes, faults=True)), True
+        return LocalCluster.create(directory, ClusterSpec(**settings, faults=True)), True
     local = LocalCluster.open(directory, adapter_of=adapter_of)
-    if changed := [key for key, wish in wishes.items() if getattr(local.plan.spec, key) != wish]:
-        different = ["-machine" if key == "config" else f"-{key.replace('_', '-')}" for key in changed]
+    if changed := [key for key, value in settings.items() if getattr(local.plan.spec, key) != value]:
+        flags = ["-machine" if key == "config" else f"-{key.replace('_', '-')}" for key in changed]
         raise Failure(
-            f"Cluster {directory.name} already exists with different options ({', '.join(different)})",
+            f"Cluster {directory.name} already exists with different options ({', '.join(flags)})",
             f"start it without these options, or delete it with 'raftsim cluster destroy -name={directory.name}'",
         )
     return local, False

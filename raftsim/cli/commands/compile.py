@@ -44,15 +44,15 @@ def compile_(*, remove: bool) -> int:
         if use_compiled(builds):
             print("The compiled build is already up to date.")
             return 0
-    began = time.monotonic()
+    start = time.monotonic()
     try:
         with Progress() as progress:
-            folder = build(builds, progress.show)
+            directory = build(builds, progress.show)
             progress.show("comparing results")
-            check_same_digests(folder)
+            check_same_digests(directory)
     except CannotBuild as problem:
         raise Failure(str(problem)) from None
     except OSError as error:
         raise Failure(unwritable(builds, error)) from None
-    print(f"Compiled in {time.monotonic() - began:.0f} s: {folder}")
+    print(f"Compiled in {time.monotonic() - start:.0f} s: {directory}")
     return 0

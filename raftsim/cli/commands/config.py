@@ -46,16 +46,16 @@ def validate(*, paths: tuple[str, ...]) -> int:
     problems = []
     for path in paths:
         try:
-            read = read_layers(Path(path))
+            path_layers = read_layers(Path(path))
         except ConfigError as error:
             problems.append(f"Error loading configuration from {path}: {error}")
             continue
         problems += [
-            f"Error loading configuration from {path}: {problem}" for layer in read for problem in layer.problems
+            f"Error loading configuration from {path}: {problem}" for layer in path_layers for problem in layer.problems
         ]
-        if not any(layer.said or layer.problems for layer in read):
+        if not any(layer.said or layer.problems for layer in path_layers):
             print(f"No configuration loaded from {path}", file=sys.stderr)
-        layers += read
+        layers += path_layers
     if problems:
         ignored = [warning for layer in layers for warning in layer.warnings]
         raise Failure("\n".join([*_marked(ignored), *problems, "Configuration is invalid"]))
@@ -63,10 +63,14 @@ def validate(*, paths: tuple[str, ...]) -> int:
     warnings = resolved.warnings
     try:
         built = build(resolved, dev=False)
-        absent = [f"{said.not_here} (may be valid on another host)" for said in resolved.said.values() if said.not_here]
-        warnings = (*built.warnings, *absent)
+        host_warnings = [
+            f"{setting.not_here} (may be valid on another host)"
+            for setting in resolved.said.values()
+            if setting.not_here
+        ]
+        warnings = (*built.warnings, *host_warnings)
         by_host = "name" not in resolved.said and any(server.name for server in built.servers)
-        listed_self(built, anywhere=by_host or any("{{" in str(said.written) for said in resolved.said.values()))
+        listed_self(built, anywhere=by_host or any("{{" in str(setting.written) for setting in resolved.said.values()))
     except ConfigError as error:
         raise Failure("\n".join([*_marked(warnings), str(error), "Configuration is invalid"])) from None
     for warning in _marked(warnings):
@@ -95,21 +99,21 @@ def show(*, config: tuple[str, ...], dev: bool, origin: bool, as_json: bool, **v
     with failing(ConfigError, "Error loading configuration"):
         resolved = resolve(read_all(paths, flags))
         build(resolved, dev=dev)
-    said = {key: resolved.said[key] for key in KEYS if key in resolved.said}
-    print(_as_json(said, origin=origin) if as_json else _as_text(said, origin=origin))
+    values_by_key = {key: resolved.said[key] for key in KEYS if key in resolved.said}
+    print(_as_json(values_by_key, origin=origin) if as_json else _as_text(values_by_key, origin=origin))
     return 0
 
 
-def _as_json(said: dict[str, SourcedValue], *, origin: bool) -> str:
-    shown: dict[str, Any] = {}
-    for key, value in said.items():
-        shown[key] = {"value": value.written, "origin": value.place} if origin else value.written
-    return json.dumps(shown, indent=2, default=str)
+def _as_json(values: dict[str, SourcedValue], *, origin: bool) -> str:
+    document: dict[str, Any] = {}
+    for key, value in values.items():
+        document[key] = {"value": value.written, "origin": value.place} if origin else value.written
+    return json.dumps(document, indent=2, default=str)
 
 
-def _as_text(said: dict[str, SourcedValue], *, origin: bool) -> str:
-    settings = {key: f"{key} = {json.dumps(value.written, default=str)}" for key, value in said.items()}
+def _as_text(values: dict[str, SourcedValue], *, origin: bool) -> str:
+    settings = {key: f"{key} = {json.dumps(value.written, default=str)}" for key, value in values.items()}
     if not origin:
         return "\n".join(settings.values())
     width = max(len(line) for line in settings.values() if len(line) <= _WIDEST)
-    return "\n".join(f"{line:<{width}}  # {said[key].place}" for key, line in settings.items())
+    return "\n".join(f"{line:<{width}}  # {values[key].place}" for key, line in settings.items())

@@ -45,26 +45,26 @@ def demonstrate(file: str | None, spec: ClusterSpec, seed: int | None) -> None:
         raise Failure(f"a simulated cluster must have 1 to {MAX_NODES} servers, got {spec.nodes}")
     else:
         plan = make_plan(spec, Path())
-        own = {"machine": spec.machine} if spec.machine else {}
+        machine_setting = {"machine": spec.machine} if spec.machine else {}
         cluster = Cluster(tuple(node.name for node in plan.nodes), raft_protocol=spec.raft_protocol, acl=spec.acl)
-        scenario = replace(headed({"name": "demo", "disks": {"form": "bytes"}, **own}, ""), cluster=cluster)
-    numbers = {name: node.http_port for name, node in zip(scenario.cluster.names, plan.nodes, strict=False)}
+        scenario = replace(headed({"name": "demo", "disks": {"form": "bytes"}, **machine_setting}, ""), cluster=cluster)
+    http_ports = {name: node.http_port for name, node in zip(scenario.cluster.names, plan.nodes, strict=False)}
 
-    def tell(line: Line) -> None:
+    def print_line(line: Line) -> None:
         print(run_output.line_text(line), flush=True)
 
-    def tell_verdict(report: Report) -> None:
+    def print_verdict(report: Report) -> None:
         if file or report.reason:
-            again = f"raftsim run {shell_word(report.file)} -seed={seed}"
-            print("\n".join(run_output.verdict_lines(report, again)), flush=True)
+            replay_command = f"raftsim run {shell_word(report.file)} -seed={seed}"
+            print("\n".join(run_output.verdict_lines(report, replay_command)), flush=True)
 
     try:
         with (
-            HttpPorts(numbers, acl=scenario.cluster.acl) as ports,
-            closing(RewindableCluster(scenario, seed, ports, tell, tell_verdict)) as history,
-            serve_page(history.follow, history, history.pace, history) as page,
+            HttpPorts(http_ports, acl=scenario.cluster.acl) as ports,
+            closing(RewindableCluster(scenario, seed, ports, print_line, print_verdict)) as history,
+            serve_page(history.follow, history, history.pace, history) as ui_url,
         ):
-            _show(history.present.target, ports, scenario, seed, page)
+            _show(history.present.target, ports, scenario, seed, ui_url)
             while True:
                 ports.serve(history.turn())
     except OSError as error:
@@ -73,7 +73,7 @@ def demonstrate(file: str | None, spec: ClusterSpec, seed: int | None) -> None:
         print_stopping()
 
 
-def _show(servers: PacedTarget, ports: HttpPorts, scenario: Scenario, seed: int, page: str) -> None:
+def _show(servers: PacedTarget, ports: HttpPorts, scenario: Scenario, seed: int, ui_url: str) -> None:
     from raftsim.agent.client_environment import client_environment
 
     names = servers.names
@@ -82,4 +82,4 @@ def _show(servers: PacedTarget, ports: HttpPorts, scenario: Scenario, seed: int,
         print(f"    {name:<3} http {ports.address(name)}  rpc {servers.address(name)} (simulated)")
     environment = client_environment(f"http://{ports.address(names[0])}")
     print(protocol_line(scenario.cluster.raft_protocol))
-    show_next_steps(page, environment, LIST_PEERS, acl=scenario.cluster.acl)
+    show_next_steps(ui_url, environment, LIST_PEERS, acl=scenario.cluster.acl)

@@ -49,13 +49,15 @@ def diff(*, a: str, b: str) -> int:
         print(f"DIFFERS at event {first}. Preceding events in both traces:")
         for record in before:
             print(event_line(record, names[0]))
-        for path, seed, other, named in zip((a, b), seeds, (difference.left, difference.right), names, strict=True):
+        for path, seed, differing, server_names in zip(
+            (a, b), seeds, (difference.left, difference.right), names, strict=True
+        ):
             print(f"In {path} (seed {seed}):")
-            if other is None:
+            if differing is None:
                 print("(end of trace)")
                 continue
-            for event in _with_causes(a, other, chain):
-                print(event_line(event, named))
+            for event in _with_causes(a, differing, chain):
+                print(event_line(event, server_names))
     return DIFFERENT
 
 

@@ -71,20 +71,20 @@ def drill(
 
     limit_s = seconds_of("limit", limit, MAX_LIMIT_S)
     seed = randbelow(1 << 32) if seed is None else seed
-    chosen = on_product(_chosen(scenario or drills.DRILLS[seed % len(drills.DRILLS)], on), on)
+    loaded = on_product(_chosen(scenario or drills.DRILLS[seed % len(drills.DRILLS)], on), on)
     if scenario is None:
-        again = f"raftsim drill {chosen.name} -seed={seed}"
+        repeat_command = f"raftsim drill {loaded.name} -seed={seed}"
         if on:
-            again += f" -on={shlex.quote(on)}"
-        print(f"==> Selected drill: {chosen.name}. To repeat it, run: {again}", file=sys.stderr)
+            repeat_command += f" -on={shlex.quote(on)}"
+        print(f"==> Selected drill: {loaded.name}. To repeat it, run: {repeat_command}", file=sys.stderr)
     unwind_on_signals()
     try:
         directory = cluster_dir(f"drill-{http_port or os.getpid()}")
-        with drills.drill(chosen, seed, directory, http_port, rpc_port) as running:
+        with drills.drill(loaded, seed, directory, http_port, rpc_port) as running:
             _introduce(running, limit)
             course = running.wreck()
             running.wait(course, limit_s)
-            return _tell(running, chosen, course, seed, as_json=as_json)
+            return _tell(running, loaded, course, seed, as_json=as_json)
     except drills.NoDrill as error:
         raise _unsuited(str(error), on) from None
     except ClusterError as error:
@@ -101,10 +101,10 @@ def _chosen(scenario: str, on: str) -> Scenario:
 
     try:
         find(scenario)
-    except BadScenario as bad:
-        raise _unsuited(f"{scenario}: {bad.told()}", on) from None
-    (chosen,) = load_all([scenario], live=False)
-    return chosen
+    except BadScenario as error:
+        raise _unsuited(f"{scenario}: {error.told()}", on) from None
+    (loaded,) = load_all([scenario], live=False)
+    return loaded
 
 
 def _unsuited(reason: str, on: str) -> Failure:
@@ -119,15 +119,15 @@ def _introduce(running: Drill, limit: str) -> None:
     from raftsim.ops.drill.session import first_address
     from raftsim.scenario.live.on_product import product_of
 
-    name = "" if len(cluster_names()) == 1 else f" -name={running.cluster.directory.name}"
+    name_flag = "" if len(cluster_names()) == 1 else f" -name={running.cluster.directory.name}"
     lines = [
         f"==> {len(running.cluster.nodes)} servers are healthy. A fault is coming, and you'll have {limit} to fix it.",
         "==> In another terminal:",
         f"      {export_line(running.cluster.environment(first_address(running.cluster)))}",
         "      raftsim why                 # diagnose the cluster from one server",
         *([f"      {product_of(program).members}"] if (program := running.cluster.plan.spec.program) else []),
-        f"      {f'raftsim cluster status{name}':27} # check the server processes",
-        f'      eval "$(raftsim cluster env{name})"  # switch to a running server',
+        f"      {f'raftsim cluster status{name_flag}':27} # check the server processes",
+        f'      eval "$(raftsim cluster env{name_flag})"  # switch to a running server',
         "      raftsim guide something-is-wrong",
         "==> Press Ctrl-C to give up.",
     ]

@@ -75,12 +75,12 @@ def _lines(report: Report, *, draw: bool) -> list[str]:
         for series in report.simulated:
             lines += [*text(report, series), ""]
     outside = sum(not figure.holds for figure in report.figures)
-    judged = sum(figure.within is not None for figure in report.figures)
-    word = "WITHIN" if report.holds else "OUTSIDE"
+    checked = sum(figure.within is not None for figure in report.figures)
+    status = "WITHIN" if report.holds else "OUTSIDE"
     return [
         *lines,
         (
-            f"{word}  {judged - outside} of {judged} results within tolerance, {counted(report.trials, 'trial')} per "
+            f"{status}  {checked - outside} of {checked} results within tolerance, {counted(report.trials, 'trial')} per "
             "series"
         ),
     ]
@@ -89,16 +89,16 @@ def _lines(report: Report, *, draw: bool) -> list[str]:
 def _row(figure: Figure) -> tuple[str, ...]:
     numbers = [_number(value, figure.unit) for value in (figure.simulated, figure.expected)]
     if figure.unit and figure.expected:
-        off = f"{figure.simulated / figure.expected - 1:+.1%}"
+        error = f"{figure.simulated / figure.expected - 1:+.1%}"
     else:
-        off = f"{figure.simulated - figure.expected:+.3f}"
+        error = f"{figure.simulated - figure.expected:+.3f}"
     if figure.within is None:
         within = "-"
     elif figure.holds:
         within = "yes"
     else:
         within = "NO"
-    return (figure.series, figure.name, *numbers, off, within)
+    return (figure.series, figure.name, *numbers, error, within)
 
 
 def _number(value: float, unit: str) -> str:

@@ -56,7 +56,7 @@ def explain(
     context = click.get_current_context()
     file, *rest = files
     with bad_traces():
-        if rest[1:] or anonymize or scenario or report or form or not all(word.isdecimal() for word in rest):
+        if rest[1:] or anonymize or scenario or report or form or not all(argument.isdecimal() for argument in rest):
             with TraceReader(file):  # Open the file first, so that a missing log isn't described as a trace.
                 context.fail(f"{file} is a trace: it takes the number of one event, and no options")
         event = click.IntRange(min=1).convert(click.INT(rest[0]), None, context) if rest else None
@@ -72,18 +72,20 @@ def _of_logs(
     for name, file in (("scenario", scenario), ("report", report)):
         if file:
             check_writable(name, file)
-    logs, found = explain_logs(files, anonymous=anonymize)
+    logs, incidents = explain_logs(files, anonymous=anonymize)
     if report:
-        write_new(report, timeline_page.page(logs, found))
-    steps = answers.scenario(found[0]) if found else ""
+        write_new(report, timeline_page.page(logs, incidents))
+    steps = answers.scenario(incidents[0]) if incidents else ""
     if scenario and steps:
         write_new(scenario, steps)
     if form:
-        form.show({"Lines": logs.lines, "Notes": logs.notes, "Incidents": [answer.plain() for answer in found]})
+        form.show({"Lines": logs.lines, "Notes": logs.notes, "Incidents": [incident.plain() for incident in incidents]})
     else:
-        print(answers.text(logs, found))
+        print(answers.text(logs, incidents))
     if scenario and not steps:
-        raise Failure(f"-scenario: {f'the cause {found[0].cause.name} has none' if found else 'there is no incident'}")
+        raise Failure(
+            f"-scenario: {f'the cause {incidents[0].cause.name} has none' if incidents else 'there is no incident'}"
+        )
 
 
 def _story(file: str) -> Iterator[str]:
@@ -108,8 +110,8 @@ def _causes(file: str, event: int) -> Iterator[str]:
             chain.note(record)
     if event > len(chain):
         raise Failure(f"{file} has {len(chain)} events; there is no event {event}", code=BAD_INPUT)
-    back = chain.back_from(event)
-    records = pick(file, set(back))
-    for number in back:
+    event_numbers = chain.back_from(event)
+    records = pick(file, set(event_numbers))
+    for number in event_numbers:
         yield event_line(records[number], names)
-    yield f"{'':17} {root(records[back[-1]])}"
+    yield f"{'':17} {root(records[event_numbers[-1]])}"

@@ -97,8 +97,8 @@ def _lines(form: str, trace: Iterator[Record], names: Names, key: str) -> Iterat
 
     Exporters for the client history take a command decoder instead of the server names.
     """
-    lines = resolve_name(_FORMATS[form])
+    exporter = resolve_name(_FORMATS[form])
     if form not in _OF_CLIENTS:
-        return lines(trace, names)  # type: ignore[no-any-return]
+        return exporter(trace, names)  # type: ignore[no-any-return]
 
-    return lines(trace, decode_command, *([key] if key else []))  # type: ignore[no-any-return]
+    return exporter(trace, decode_command, *([key] if key else []))  # type: ignore[no-any-return]

@@ -86,15 +86,15 @@ def _row(comparison: Comparison) -> tuple[str, ...]:
     cells = [comparison.name, f"{len(comparison.simulated)}+{len(comparison.live)}"]
     for figure in FIGURES:
         simulated, live = comparison.medians(figure)
-        shown = (f"{value * 1000:.0f} ms" if figure == "outage_s" else f"{value:.3g}" for value in (simulated, live))
-        cells += [*shown, f"{comparison.ratio(figure):.2f}"]
+        medians = (f"{value * 1000:.0f} ms" if figure == "outage_s" else f"{value:.3g}" for value in (simulated, live))
+        cells += [*medians, f"{comparison.ratio(figure):.2f}"]
     return tuple(cells)
 
 
 def _plain(comparison: Comparison) -> dict[str, Any]:
-    plain = asdict(comparison)
-    failures = plain.pop("failures")
-    return plain | {"ratios": {figure: comparison.ratio(figure) for figure in FIGURES}, "failures": failures}
+    document = asdict(comparison)
+    failures = document.pop("failures")
+    return document | {"ratios": {figure: comparison.ratio(figure) for figure in FIGURES}, "failures": failures}
 
 
 def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: float, *, as_json: bool) -> int:
@@ -106,33 +106,33 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
     from raftsim.scenario.live.on_product import impossible, on_product, refusal
 
     programs = [program_of(product) for product in on]
-    played = [on_product(scenario, program) for scenario in load_all(files, live=True) for program in programs]
+    scenarios = [on_product(scenario, program) for scenario in load_all(files, live=True) for program in programs]
     rows = []
-    plain = []
+    documents = []
     notes = []
     ratios = []
     has_failed = False
     unwind_on_signals()
     with Progress() as progress:
-        for scenario in played:
+        for scenario in scenarios:
             name = scenario.name
             product = scenario.cluster.product.name
-            keys = impossible(scenario)
-            compared = compare_with_product(scenario, () if keys else seeds, slack, progress.show)
-            worlds = compared.courses
-            for world, seed, course in compared.failures:
+            unsupported = impossible(scenario)
+            comparison = compare_with_product(scenario, () if unsupported else seeds, slack, progress.show)
+            runs_by_mode = comparison.courses
+            for mode, seed, outcome in comparison.failures:
                 has_failed = True
-                notes.append(f"{name}, {world} {product}, seed {seed}: {course.reason}")
-            if keys:
+                notes.append(f"{name}, {mode} {product}, seed {seed}: {outcome.reason}")
+            if unsupported:
                 notes.append(f"{name}: {refusal(scenario)}")
-            runs = {world: [*map(asdict, results)] for world, results in worlds.items()}
-            plain.append({"name": name, "on": product, "impossible": keys, **runs})
-            rows += [(name, product, world, *_cells(results)) for world, results in worlds.items() if results]
-            pauses = [_pause_s(results) for results in worlds.values()]
+            runs = {mode: [*map(asdict, results)] for mode, results in runs_by_mode.items()}
+            documents.append({"name": name, "on": product, "impossible": unsupported, **runs})
+            rows += [(name, product, mode, *_cells(results)) for mode, results in runs_by_mode.items() if results]
+            pauses = [_pause_s(results) for results in runs_by_mode.values()]
             if all(pauses):
                 ratios.append(max(pauses) / min(pauses))
     if as_json:
-        show_json(plain)
+        show_json(documents)
     else:
         print(
             "\n".join([columnize([("Scenario", "On", "Mode", "Passed", "Leaders", "Downtime", "Lost"), *rows]), *notes])
@@ -140,21 +140,21 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
     return INCONCLUSIVE if not ratios else int(has_failed or max(ratios) > ALIKE)
 
 
-def _pause_s(courses: Sequence[Course]) -> float:
+def _pause_s(runs: Sequence[Course]) -> float:
     """Return the median write downtime of the passing runs, or 0 if none passed."""
-    return median([course.pause_s for course in courses if not course.reason] or [0.0])
+    return median([run.pause_s for run in runs if not run.reason] or [0.0])
 
 
-def _cells(courses: Sequence[Course]) -> tuple[str, ...]:
-    passed = [course for course in courses if not course.reason]
-    pause_s = _pause_s(courses)
-    if any(course.lost for course in courses):
+def _cells(runs: Sequence[Course]) -> tuple[str, ...]:
+    passed = [run for run in runs if not run.reason]
+    pause_s = _pause_s(runs)
+    if any(run.lost for run in runs):
         lost = "writes"
-    elif len(passed) == len(courses):
+    elif len(passed) == len(runs):
         lost = "nothing"
     elif passed:  # Failed runs never read their writes back, so they may have lost some.
         lost = f"nothing in {len(passed)}"
     else:
         lost = "unknown"
-    leaders = " ".join((passed or courses)[0].leaders)
-    return f"{len(passed)} of {len(courses)}", leaders, f"{pause_s:.1f} s" if passed else "unknown", lost
+    leaders = " ".join((passed or runs)[0].leaders)
+    return f"{len(passed)} of {len(runs)}", leaders, f"{pause_s:.1f} s" if passed else "unknown", lost

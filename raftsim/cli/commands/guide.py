@@ -35,25 +35,25 @@ def guide(*, topic: tuple[str, ...]) -> None:
         for heading, rows in sections().items():
             print(f"{heading}\n{columnize([('', *row) for row in rows.items()])}\n")
         return
-    words = " ".join(topic)
-    page, _, title = words.partition("#")
+    query = " ".join(topic)
+    page, _, title = query.partition("#")
     pages = search(page)
     if title and not any(section(topics()[name].read_text(encoding="utf-8"), title) for name in pages):
         pages = search(title) or pages  # The section may have moved to another page.
     if not pages:
-        guess = closest(words, list(topics()))
+        guess = closest(query, list(topics()))
         raise Failure(
-            f"no pages match {words!r}"
+            f"no pages match {query!r}"
             + (f" (did you mean {guess}?)" if guess else ". Run 'raftsim guide' to list all pages.")
         )
     if len(pages) > 1:
-        print(f"Pages matching {words!r}:\n{columnize([('', *row) for row in pages.items()])}")
+        print(f"Pages matching {query!r}:\n{columnize([('', *row) for row in pages.items()])}")
         return
-    known = topics()
-    path = known[next(iter(pages))]
+    all_topics = topics()
+    path = all_topics[next(iter(pages))]
     text = path.read_text(encoding="utf-8")
     columns = max(_WIDTH[0], min(shutil.get_terminal_size().columns, _WIDTH[1]))
-    shown = section(text, title or MOVED_TOPICS.get(words, words)) or text
-    print(rendered(shown, known, columns), end="")
+    excerpt = section(text, title or MOVED_TOPICS.get(query, query)) or text
+    print(rendered(excerpt, all_topics, columns), end="")
     if scenarios := scenarios_of(path):
         print("\n" + "\n".join(f"Try it: raftsim run {scenario} -watch" for scenario in scenarios))

@@ -79,19 +79,19 @@ def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
 
 
 def _plain(search: Search, moments: tuple[Moment, Moment] | None) -> dict[str, object]:
-    last, without = moments or (None, None)
+    last, doomed = moments or (None, None)
     return {
         "schema": "raftsim.inevitable/1",
         "judge": search.failed.judge,
         "reason": search.failed.reason,
         "last": last and last.events,
         "way": last and last.way,
-        "without": without and without.events,
+        "without": doomed and doomed.events,
         "runs": search.runs,
     }
 
 
-def _told(scenario: Scenario, seed: int, mutant: str, last: Moment, without: Moment) -> Iterator[str]:
+def _told(scenario: Scenario, seed: int, mutant: str, last: Moment, doomed: Moment) -> Iterator[str]:
     """Yield the events between the two points, and how the run could still have passed from the first."""
     from raftsim.bughunt.mutants.run_with_mutant import player
     from raftsim.bughunt.shrink.inevitable import NOTHING_MORE
@@ -104,16 +104,16 @@ def _told(scenario: Scenario, seed: int, mutant: str, last: Moment, without: Mom
         trace = str(Path(directory) / "run.jsonl")
         play_traced(scenario, seed, lambda _: None, trace, player(mutant), mutant)
         names = Names.of(trace)
-        records = pick(trace, range(last.events, without.events + 1))
-    before, *since = (event_line(record, names) for record in records.values())
-    way = (
+        records = pick(trace, range(last.events, doomed.events + 1))
+    before, *after = (event_line(record, names) for record in records.values())
+    condition = (
         "if the remaining steps are skipped"
         if last.way == NOTHING_MORE
         else "with the same steps but different random numbers"
     )
     yield before
-    yield f"{_INDENT}The run can still pass from here {way}."
-    yield from since[:_EVENTS]
-    if len(since) > _EVENTS:
-        yield f"{_INDENT}… and {len(since) - _EVENTS} more at the same time"
+    yield f"{_INDENT}The run can still pass from here {condition}."
+    yield from after[:_EVENTS]
+    if len(after) > _EVENTS:
+        yield f"{_INDENT}… and {len(after) - _EVENTS} more at the same time"
     yield f"{_INDENT}From this point on, every continuation failed."

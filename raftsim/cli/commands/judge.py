@@ -46,28 +46,28 @@ def judge(*, file: str, as_json: bool) -> int:
     The exit code is 0 if the history is linearizable and all invariants hold, 1 if either check fails, 2 if the file is
     incomplete or corrupt, and 3 if the history is too complex to decide or an invariant couldn't be fully checked.
     """
-    clients, rules = judge_file(file)
-    judgement = plain_verdict(clients)
+    clients, invariants = judge_file(file)
+    result = plain_verdict(clients)
     if as_json:
-        print(json.dumps(judgement | ({} if rules is None else {"rules": rules})))
+        print(json.dumps(result | ({} if invariants is None else {"rules": invariants})))
     else:
-        print(judgement["says"])
-        for operation in judgement["operations"]:
+        print(result["says"])
+        for operation in result["operations"]:
             print(f"{operation['called_s']:9.3f}s  {printable(operation['says'])}")
-        if rules is not None:
-            print(_in_words(rules))
-    code = EXIT_CODES[judgement["verdict"]]
-    if rules and rules["broken"]:
+        if invariants is not None:
+            print(_in_words(invariants))
+    code = EXIT_CODES[result["verdict"]]
+    if invariants and invariants["broken"]:
         return VIOLATED
-    return code or (UNCHECKED if rules and rules["unchecked"] else PASS)
+    return code or (UNCHECKED if invariants and invariants["unchecked"] else PASS)
 
 
-def _in_words(rules: Rules) -> str:
-    broken = rules["broken"]
-    if broken:
-        return f"Invariant violated at {broken['time']:.3f} s: {broken['rule']}. {printable(broken['says'])}."
-    sentence = f"Raft invariants: {len(rules['held'])} held, {len(rules['untested'])} not exercised."
-    if not rules["unchecked"]:
-        return sentence
-    others = ", ".join(rules["unchecked_rules"])
-    return f"{sentence} The rest weren't checked {printable(rules['unchecked'])}.\nUnchecked: {others}."
+def _in_words(invariants: Rules) -> str:
+    violation = invariants["broken"]
+    if violation:
+        return f"Invariant violated at {violation['time']:.3f} s: {violation['rule']}. {printable(violation['says'])}."
+    summary = f"Raft invariants: {len(invariants['held'])} held, {len(invariants['untested'])} not exercised."
+    if not invariants["unchecked"]:
+        return summary
+    unchecked = ", ".join(invariants["unchecked_rules"])
+    return f"{summary} The rest weren't checked {printable(invariants['unchecked'])}.\nUnchecked: {unchecked}."

@@ -29,18 +29,21 @@ def list_(*, as_json: bool) -> None:
 
     stored = json.loads((shipped(FOLDER) / TITLES).read_bytes())
     grouped = groups()
-    listed = [
+    scenarios = [
         {"name": name, "file": str(path), "own": is_own(path), **(stored.get(checksum(path)) or described(name))}
         for name, path in chain(names().items(), *(group.items() for group in grouped.values()))
     ]
     if as_json:
-        show_json(listed)
+        show_json(scenarios)
         return
-    own = [row for row in listed if row["own"]]
-    rest = [row for row in listed if not row["own"]]
-    sections = [("In ./scenarios", own), ("Bundled with raftsim", [row for row in rest if "/" not in str(row["name"])])]
+    local = [row for row in scenarios if row["own"]]
+    bundled = [row for row in scenarios if not row["own"]]
+    sections = [
+        ("In ./scenarios", local),
+        ("Bundled with raftsim", [row for row in bundled if "/" not in str(row["name"])]),
+    ]
     for group, members in grouped.items():
-        sections.append((f"Group '{group}'", [row for row in rest if row["name"] in members]))
+        sections.append((f"Group '{group}'", [row for row in bundled if row["name"] in members]))
     for heading, rows in sections:
         if rows:
             print(f"{heading}:")
