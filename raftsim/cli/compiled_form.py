@@ -19,12 +19,12 @@ def builds_folder() -> Path:
 
 
 def use_compiled_form(scenarios: Sequence[str] = (), mutant: str = "") -> bool:
-    """Simulate with the compiled form in this process, if `raftsim compile` has built it from the present sources.
+    """Use the compiled build in this process, if `raftsim compile` has built one from the current sources.
 
-    Returns whether that command would make this one faster.
+    Returns whether running `raftsim compile` would speed up the current command.
 
-    Call this before anything imports the simulator. A scenario that is a program may extend or replace any class, and
-    a planted bug replaces functions. Compiled modules allow neither.
+    Call this before anything imports the simulator. The compiled build isn't used for Python scenarios, which can
+    extend or replace any class, or for mutants, which replace functions. Compiled modules don't allow either.
     """
     if mutant or any(name.endswith(_PROGRAM) for name in scenarios):
         return False
@@ -38,7 +38,7 @@ def use_compiled_form(scenarios: Sequence[str] = (), mutant: str = "") -> bool:
 
 
 def simulation_form() -> str:
-    """The form in which commands simulate: compiled, or pure Python."""
+    """Return which build simulations use: "compiled" or "pure Python"."""
     builds = builds_folder()
     if not builds.is_dir():
         return "pure Python"
@@ -49,12 +49,14 @@ def simulation_form() -> str:
 
 def print_version() -> None:
     print(f"raftsim v{__version__}", flush=True)
-    print(f"Simulations: {simulation_form()}", file=sys.stderr)  # scripts compare the output with a version
+    # Use stderr, because scripts compare stdout with a version string.
+    print(f"Simulations: {simulation_form()}", file=sys.stderr)
 
 
 def dask_setup(_worker: object) -> None:
-    """Let a worker of a Dask cluster use the compiled form: `dask worker --preload raftsim.cli.compiled_form`.
+    """Enable the compiled build on a Dask worker.
 
-    Dask calls this at the start of the worker, before a job imports the simulator.
+    Start the worker with `dask worker --preload raftsim.cli.compiled_form`. Dask calls this function when the worker
+    starts, before any job imports the simulator.
     """
     use_compiled_form()

@@ -1,10 +1,11 @@
-"""Forks servers for `local_cluster/server_starters.py`, so that they share one import of their modules.
+"""Forks servers for `local_cluster/server_starters.py`, so that their modules are only imported once.
 
-stdin is a socket. Each request has the arguments of `raftsim agent` as JSON, with two files: the log and the -ready-fd.
-The reply is the pid. At the end of the requests this process ends, and the servers begin if the process that asked for
-them has become their parent. If it has ended or given up, they end.
+stdin is a socket. Each request contains the arguments for `raftsim agent` as JSON, plus two file descriptors: the log
+and the -ready-fd. The reply is the new server's PID. This process exits after the last request. Each server then starts
+if it has been reparented to the requesting process, and exits if that process has exited or given up.
 
-The forks share Python's hash seed. Each has a random generator of its own: Python seeds it again after a fork.
+The forked servers share Python's hash seed. Each has an independent random number generator, because Python reseeds it
+after a fork.
 """
 
 from __future__ import annotations
@@ -33,19 +34,23 @@ _IMPORTED_LATE: Final = (
     "raftsim.agent.main",
     "raftsim.machine.standard",
 )
-_CERTIFICATES: Final = ("SSL_CERT_FILE", "SSL_CERT_DIR")  # OpenSSL's names for their places
+# The environment variables that tell OpenSSL where to find CA certificates.
+_CERTIFICATES: Final = ("SSL_CERT_FILE", "SSL_CERT_DIR")
 _MAX_REQUEST_BYTES: Final = 1 << 16
 _POLL_S: Final = 0.001
-_ARG_START, _ARG_END = 45, 46  # in /proc/self/stat, counted from the state of the process
+_ARG_START, _ARG_END = 45, 46  # field indexes in /proc/self/stat, counting from the process state field
 
 
 def serve(requests: socket.socket) -> int:
-    """Fork a server for each request. Returns in the servers, with their exit code, and not in this process."""
+    """Fork a server for each request.
+
+    This function only returns in the forked servers, with their exit code. It never returns in the parent.
+    """
     with _no_system_certificates():
         for name in _IMPORTED_LATE:
             importlib.import_module(name)
     loop_factory()  # imports uvloop
-    gc.freeze()  # a collection in a server would copy the memory that it shares with the others
+    gc.freeze()  # Garbage collection in a server would trigger copy-on-write of the memory it shares with the others.
     launcher, this_process = os.getppid(), os.getpid()
     while True:
         request, files, _, _ = system.recv_fds(requests, _MAX_REQUEST_BYTES, 2)
@@ -54,7 +59,7 @@ def serve(requests: socket.socket) -> int:
         log, ready = files
         pid = system.fork()
         if pid == 0:
-            requests.detach()  # it is stdin, which is another file from now on
+            requests.detach()  # The socket wraps stdin, which is about to be redirected.
             _redirect(log)
             while os.getppid() == this_process:
                 time.sleep(_POLL_S)
@@ -66,9 +71,9 @@ def serve(requests: socket.socket) -> int:
 
 @contextmanager
 def _no_system_certificates() -> Iterator[None]:
-    """Hide the system's CA certificates, which aiohttp reads during its import. That takes a tenth of a second.
+    """Hide the system's CA certificates, which aiohttp takes a tenth of a second to load on import.
 
-    Servers trust only the certificates in their configuration.
+    Servers only trust the certificates in their configuration.
     """
     before = {name: os.environ.get(name) for name in _CERTIFICATES}
     os.environ.update(dict.fromkeys(_CERTIFICATES, os.devnull))
@@ -91,17 +96,17 @@ def _redirect(log: int) -> None:
 
 
 def _run(arguments: Sequence[str]) -> int:
-    system.setsid()  # Ctrl-C in the terminal must not stop it
+    system.setsid()  # Start a new session so that Ctrl-C in the terminal doesn't stop the server.
     sys.argv[1:] = arguments
     _show([*RUN_MODULE, "raftsim", *arguments])
     return main()
 
 
 def _show(command: Sequence[str]) -> None:
-    """Have `ps` show this command line.
+    """Set the command line that `ps` shows for this process.
 
-    The kernel reads it from the memory of the process. If the last byte there is not zero, it reads one text up to the
-    first zero, as it does for setproctitle.
+    The kernel reads the command line from the process's memory. If the last byte of that area isn't zero, the kernel
+    reads a single string up to the first zero byte. setproctitle relies on the same behavior.
     """
     fields = Path("/proc/self/stat").read_text().rpartition(")")[2].split()
     start, room = int(fields[_ARG_START]), int(fields[_ARG_END]) - int(fields[_ARG_START])

@@ -1,7 +1,13 @@
-"""The command `raftsim`: runs one subcommand and returns the exit code.
+"""The `raftsim` entry point, which runs one subcommand and returns its exit code.
 
-0 success; 1 any error; 70 a bug, its traceback in a file; 127 unknown command; 130 Ctrl-C; 141 the reader of stdout
-has closed it. A command may return other codes of its own.
+The standard exit codes are listed below. Individual commands may define others.
+
+- 0 on success
+- 1 on any error
+- 70 for a bug in raftsim, with the traceback saved to a file
+- 127 for an unknown command
+- 130 after Ctrl-C
+- 141 if the reader closed stdout
 """
 
 from __future__ import annotations
@@ -16,10 +22,14 @@ _VERSION_FLAGS = ("-v", "-version", "--version")
 
 
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run one command line, by default that of the process, and return its exit code."""
+    """Run a command line and return its exit code.
+
+    `argv` defaults to the process's own arguments.
+    """
     args = list(sys.argv[1:] if argv is None else argv)
     if isinstance(sys.stdout, io.TextIOWrapper):
-        sys.stdout.reconfigure(errors="backslashreplace")  # for characters that the terminal's encoding lacks
+        # Escape characters that the terminal's encoding can't represent.
+        sys.stdout.reconfigure(errors="backslashreplace")
     try:
         try:
             if argv is None and "COMP_LINE" in os.environ:
@@ -28,10 +38,10 @@ def main(argv: Sequence[str] | None = None) -> int:
         finally:
             _finish_output()
             if argv is None:
-                gc.freeze()  # saves the search for garbage at the exit of Python, a tenth of a command's time
+                gc.freeze()  # Skip garbage collection at interpreter exit, which takes a tenth of a command's run time.
     except BrokenPipeError:
         return 141
-    except OSError as error:  # such as a full disk or a read-only folder: no bug
+    except OSError as error:  # Errors such as a full disk or a read-only directory aren't bugs.
         print(f"raftsim: {error}", file=sys.stderr)
         return 1
     except KeyboardInterrupt:
@@ -42,7 +52,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _complete() -> int:
-    """Print the completions of the line in COMP_LINE, for a shell."""
+    """Print shell completions for the line in COMP_LINE."""
     from raftsim.cli.arguments.shell_completion import candidates, typed
     from raftsim.cli.command_tree import raftsim
 
@@ -54,7 +64,7 @@ def _complete() -> int:
 def _run(args: list[str]) -> int:
     if args[:1] and args[0] in _VERSION_FLAGS:
         args = ["version", *args[1:]]
-    if args == ["version"]:  # without click, which takes longer to load than Python
+    if args == ["version"]:  # Avoid importing click, which takes longer to load than Python itself.
         from raftsim.cli.compiled_form import print_version
 
         print_version()
@@ -65,7 +75,10 @@ def _run(args: list[str]) -> int:
 
 
 def _finish_output() -> None:
-    """Flush stdout. Output that cannot be written is dropped, or the interpreter would try again at its exit."""
+    """Flush stdout.
+
+    If the flush fails, the remaining output is discarded so that the interpreter doesn't retry it at exit.
+    """
     try:
         if sys.stdout is not None:
             sys.stdout.flush()
@@ -75,7 +88,7 @@ def _finish_output() -> None:
 
 
 def _report_bug(error: Exception) -> None:
-    """Write the traceback to a file, which keeps only the last one, and print its path."""
+    """Save the traceback to a file, replacing any previous one, and print the file's path."""
     import traceback
 
     from raftsim.local_cluster.state_folder import state_folder

@@ -13,7 +13,10 @@ from raftsim.base import system
 
 @contextmanager
 def interruptible() -> Iterator[None]:
-    """Let SIGTERM, and SIGHUP unless it is ignored (nohup), end the command as Ctrl-C does."""
+    """Treat SIGTERM and SIGHUP like Ctrl-C.
+
+    SIGHUP is left alone if it's already being ignored, as it is under nohup.
+    """
     others = [number for number in system.ENDING_SIGNALS if signal.getsignal(number) != signal.SIG_IGN]
     numbers = {signal.SIGINT, signal.SIGTERM, *others}
     before = {number: signal.signal(number, signal.default_int_handler) for number in numbers}
@@ -25,7 +28,7 @@ def interruptible() -> Iterator[None]:
 
 
 def unwind_on_signals() -> None:
-    """Let SIGTERM and SIGHUP raise SystemExit, so that the command removes its processes and directories."""
+    """Raise SystemExit on SIGTERM and SIGHUP, so that the command cleans up its processes and directories."""
 
     def leave(number: int, _frame: object) -> NoReturn:
         sys.exit(128 + number)

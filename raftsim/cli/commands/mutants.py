@@ -1,4 +1,4 @@
-"""`raftsim mutants`: planted bugs, their traps, and how soon the swarm finds them."""
+"""`raftsim mutants`: lists mutants, runs their reproducers, and measures how quickly the swarm finds them."""
 
 from __future__ import annotations
 
@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 FOUND: Final = 0
 MISSED: Final = 1
 INTERRUPTED: Final = 130
-CORRECT: Final = ""  # stands for the program without a mutant
-GOOD: Final = "Good"  # the column that tells whether the result is as expected
+CORRECT: Final = ""  # the mutant ID used for runs of the unmodified code
+GOOD: Final = "Good"  # the column that records whether the result was the expected one
 Row = dict[str, Any]
 
 
@@ -61,24 +61,24 @@ def mutants(
     as_json: bool,
     markdown: bool,
 ) -> int:
-    """Run raftsim with known bugs, one at a time, and check that they are found.
+    """Inject known bugs, one at a time, and check that they're caught.
 
-    Every bug comes from an implementation of Raft, or is close to one. The command plants it into a copy of the
-    package; the servers of other commands never have it. Its trap is a small scenario that violates one given invariant
-    with the bug, and passes without it.
+    Each mutant is a bug from a real Raft implementation, or a close variant. It's injected into a copy of the package,
+    so the servers that other commands run are never affected. Each mutant has a reproducer: a small scenario that
+    violates a specific invariant with the bug and passes without it.
 
-    -search measures how many random runs find the bug instead: the mean number of runs, with its 95 % interval, and the
-    CPU time. Runs without a bug must find nothing.
+    With -search, raftsim instead measures how many random runs it takes to find the bug. It reports the mean number of
+    runs, a 95% confidence interval, and the CPU time. Control runs without a bug must not find anything.
 
-    The exit code is 0 when all traps and searches find their bug, 1 when one does not, 2 for bad options, 130 after
-    Ctrl-C, which prints the results so far.
+    The exit code is 0 if every reproducer or search finds its bug, 1 if any doesn't, 2 for invalid options, and 130
+    after Ctrl-C, which prints the results so far.
     """
     if only_list and search:
         click.get_current_context().fail("-list runs nothing: leave out -search")
     if as_json and markdown:
         click.get_current_context().fail("-json or -markdown: one form at a time")
     if search:
-        use_compiled_form()  # for the runs without a bug
+        use_compiled_form()  # speeds up the control runs
     chosen = _chosen(id)
     if only_list:
         rows = [_entry(mutant) for mutant in chosen]
@@ -119,7 +119,7 @@ def _entry(mutant: Mutant) -> Row:
 
 
 def _spring(chosen: Sequence[Mutant], seeds: range, jobs: int) -> list[Row]:
-    """Run the trap of each mutant with these seeds."""
+    """Run each mutant's reproducer with these seeds."""
     from raftsim.bughunt.mutants.run_with_mutant import trap_fault
 
     faults = _spread(jobs, {mutant.id: (trap_fault, mutant.id, seeds) for mutant in chosen})
@@ -138,7 +138,10 @@ def _spring(chosen: Sequence[Mutant], seeds: range, jobs: int) -> list[Row]:
 
 
 def _hunt(chosen: Sequence[Mutant], seeds: range, wanted: int, storm_s: float, correct: int, jobs: int) -> list[Row]:
-    """Measure how soon each mutant is found. The last row is for runs without one, which must find nothing."""
+    """Measure how quickly each mutant is found.
+
+    The last row is for the control runs without a mutant, which must not find anything.
+    """
     from raftsim.bughunt.sweep.mutant_hunt import hunt
 
     tasks = {mutant.id: (hunt, mutant.id, seeds, wanted, storm_s) for mutant in chosen}
@@ -192,7 +195,7 @@ def _markdown(rows: Sequence[Row]) -> list[str]:
 
 
 def _cells(rows: Sequence[Row]) -> list[list[str]]:
-    """A row with the names of the columns, then the rows of values."""
+    """Return the table's cells, starting with a header row."""
     header = [key for key in rows[0] if key != GOOD] if rows else []
     return [header, *([_cell(row[key]) for key in header] for row in rows)]
 

@@ -1,4 +1,4 @@
-"""`raftsim namespace`: the descriptions of namespaces. Variables need none."""
+"""`raftsim namespace`: manages namespace descriptions, which variables don't require."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from raftsim.cli.printing.tables import fields, format_kv, show_json
 
 _PATH = "/v1/namespace"
 _NAME = "<namespace>"
-_CAPABILITIES = {  # of Nomad's jobs: title, key, and the text if nothing is set
+_CAPABILITIES = {  # Nomad's job capabilities, as label: (key, text to show if unset).
     "Enabled Drivers": ("EnabledTaskDrivers", "*"),
     "Disabled Drivers": ("DisabledTaskDrivers", ""),
     "Enabled Network Modes": ("EnabledNetworkModes", "*"),
@@ -34,7 +34,7 @@ namespace = GoGroup(
 @document_options("Output the namespaces as JSON.")
 @with_client("Error retrieving namespaces")
 def list_namespaces(client: Client, *, form: Form | None) -> None:
-    """List the namespaces that have a description or variables."""
+    """List namespaces that have a description or variables."""
     show_list(records(client.read("/v1/namespaces")), form, "No namespaces found", ("Name", "Description"))
 
 
@@ -42,7 +42,7 @@ def list_namespaces(client: Client, *, form: Form | None) -> None:
 @click.argument("name", metavar=_NAME)
 @with_client()
 def status(client: Client, *, name: str) -> None:
-    """Display one namespace."""
+    """Show a namespace."""
     found = _read(client, name)
     limits = found.get("Capabilities") or {}
     rows = fields(found, "Name", "Description", "Quota")
@@ -54,7 +54,7 @@ def status(client: Client, *, name: str) -> None:
 @click.argument("name", metavar=_NAME)
 @with_client()
 def inspect(client: Client, *, name: str) -> None:
-    """Display one namespace as JSON."""
+    """Show a namespace as JSON."""
     show_json(_read(client, name))
 
 
@@ -63,7 +63,10 @@ def inspect(client: Client, *, name: str) -> None:
 @option("description", value="<text>", help="A description for people.")
 @with_client("Error applying namespace", writes=True)
 def apply(client: Client, *, name: str, description: str | None) -> None:
-    """Describe a namespace. Its other fields stay as they are."""
+    """Set a namespace's description.
+
+    Other fields are left unchanged.
+    """
     [known] = [entry for entry in records(client.read("/v1/namespaces")) if entry.get("Name") == name] or [{}]
     text = known.get("Description", "") if description is None else description
     client.write("PUT", _PATH, {**known, "Name": name, "Description": text})
@@ -74,7 +77,10 @@ def apply(client: Client, *, name: str, description: str | None) -> None:
 @click.argument("name", metavar=_NAME)
 @with_client("Error deleting namespace", writes=True)
 def delete(client: Client, *, name: str) -> None:
-    """Remove the description of a namespace that has no variables."""
+    """Delete a namespace's description.
+
+    The namespace must not contain any variables.
+    """
     client.write("DELETE", f"{_PATH}/{name}")
     print(f'Successfully deleted namespace "{name}"!')
 

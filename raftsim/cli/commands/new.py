@@ -1,4 +1,4 @@
-"""`raftsim new`: writes a commented scenario as a starting point."""
+"""`raftsim new`: creates a scenario from a commented template."""
 
 from __future__ import annotations
 
@@ -54,9 +54,10 @@ expect:
 @command("new", ("Begin a scenario of your own", "raftsim new my-outage"), usage_code=BAD_INPUT)
 @click.argument("name")
 def new(*, name: str) -> None:
-    """Write a first scenario, NAME.yaml, which passes and explains each of its lines.
+    """Create a scenario, NAME.yaml, from a template.
 
-    If the current directory has a directory 'scenarios', the file is written there.
+    The new scenario passes as is, and has comments that explain each step. It's written to ./scenarios if that
+    directory exists, and otherwise to the current directory.
     """
     from raftsim.scenario.language.read_scenario import NAME
     from raftsim.scenario.library import FOLDER

@@ -1,4 +1,4 @@
-"""`raftsim operator`: the commands for operators of a cluster."""
+"""`raftsim operator`: commands for cluster operators."""
 
 from __future__ import annotations
 

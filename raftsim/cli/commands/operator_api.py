@@ -1,4 +1,4 @@
-"""`raftsim operator api`: sends any request, with the same address and token as the other commands."""
+"""`raftsim operator api`: sends an arbitrary request, using the same address and token as the other commands."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ from raftsim.cli.printing.curl_command import curl_command
 
 MAX_BODY_BYTES: Final = 64 << 20
 _READS: Final = {"GET", "HEAD", "OPTIONS"}
-_SECRET: Final = (TOKEN, "Authorization")  # headers that -verbose does not show
+_SECRET: Final = (TOKEN, "Authorization")  # headers that -verbose redacts
 _LONE_PERCENT: Final = re.compile("%(?![0-9A-Fa-f]{2})")
-_SAFE_IN_QUERY: Final = "%!$&'()*+,;=:@/?~"  # what is encoded already stays so
+_SAFE_IN_QUERY: Final = "%!$&'()*+,;=:@/?~"  # includes % so that existing escapes aren't encoded twice
 
 
 @command(
@@ -50,10 +50,11 @@ def api(
     dryrun: bool,
     verbose: bool,
 ) -> None:
-    """Send one request and print the body of the response.
+    """Send an API request and print the response body.
 
-    The exit code is 0 for every status of the response. Standard input is sent as the body unless it is a terminal; the
-    method is POST then.
+    Unless standard input is a terminal, it's sent as the request body and the method defaults to POST.
+
+    The exit code is 0 regardless of the response's status code.
     """
     if not path:
         raise Failure("A path or URL is required")
@@ -82,7 +83,8 @@ def _headers(lines: Sequence[str]) -> dict[str, str]:
     for line in lines:
         name, colon, value = (part.strip() for part in line.partition(":"))
         if not colon or not name:
-            raise Failure("Invalid header: it has the form 'Name: value'")  # the text may hold a secret
+            # Don't quote the header, because it may contain a secret.
+            raise Failure("Invalid header: it has the form 'Name: value'")
         if not is_header_value(value):
             raise Failure(f"Invalid header {name!r}: its value has a character that HTTP does not allow")
         headers[name.title()] = value
@@ -90,8 +92,12 @@ def _headers(lines: Sequence[str]) -> dict[str, str]:
 
 
 def _target(client: Client, path: str, expression: str) -> str:
-    """Path and query. A whole URL must be of the server that the other options name. Raises Failure."""
-    parts = urlsplit(split_login(path)[0].replace("#", "%23"))  # a server never gets a fragment, so it is text
+    """Return the path and query string to request.
+
+    Raises Failure if `path` is a full URL for a server other than the client's.
+    """
+    # Fragments are never sent to a server, so treat # as a literal character.
+    parts = urlsplit(split_login(path)[0].replace("#", "%23"))
     if parts.scheme and f"{parts.scheme}://{parts.netloc}" != client.address.rstrip("/"):
         raise Failure(f"{parts.geturl()} is not of {client.address}: name its server with -address")
     typed = quote(_LONE_PERCENT.sub("%25", parts.query), safe=_SAFE_IN_QUERY)
@@ -103,7 +109,7 @@ def _target(client: Client, path: str, expression: str) -> str:
 
 
 def _body() -> bytes | None:
-    """Standard input, if it is a file or a pipe."""
+    """Return the contents of standard input if it's a file or a pipe, otherwise None."""
     try:
         if stat.S_ISCHR(os.fstat(0).st_mode):
             return None

@@ -1,4 +1,4 @@
-"""`raftsim operator autopilot`: shows and changes its configuration, and shows the health of the servers."""
+"""`raftsim operator autopilot`: shows and updates the autopilot configuration, and reports server health."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ autopilot = GoGroup(
 @document_options("Output the configuration as JSON.")
 @with_client("Error querying Autopilot configuration")
 def get_config(client: Client, *, stale: bool, form: Form | None) -> None:
-    """Display the configuration of the autopilot."""
+    """Show the autopilot configuration."""
     config = record(client.read(_CONFIGURATION, stale="true" if stale else ""))
     show_answer(config, form, "\n".join(f"{key} = {go_text(config.get(key, ''))}" for key in _KEYS))
 
@@ -95,10 +95,10 @@ def get_config(client: Client, *, stale: bool, form: Form | None) -> None:
 @option("enable-custom-upgrades", dest="EnableCustomUpgrades", default=None, help="Stored, without effect.")
 @with_client("Error setting Autopilot configuration", writes=True)
 def set_config(client: Client, **given: Any) -> int:
-    """Change the configuration of the autopilot.
+    """Update the autopilot configuration.
 
-    Settings without an option keep their values. The command fails if another client changed the configuration
-    meanwhile.
+    Settings you don't specify keep their current values. The command fails if another client updates the configuration
+    at the same time.
     """
     with reported("Error querying for Autopilot configuration"):
         config = record(client.read(_CONFIGURATION))
@@ -124,10 +124,10 @@ def set_config(client: Client, **given: Any) -> int:
 @document_options("Output the health as JSON.")
 @with_client("Error querying Autopilot configuration")
 def health(client: Client, *, form: Form | None) -> None:
-    """Display the health of the servers, as the leader sees it.
+    """Show server health as seen by the leader.
 
-    The command fails if a server is not healthy. The error message then contains the response, and 'raftsim why
-    autopilot' explains it.
+    If any server is unhealthy, the command fails and includes the response in the error message. Run 'raftsim why
+    autopilot' for an explanation.
     """
     cluster_health = record(client.read(_HEALTH))
     servers = records(cluster_health.get("Servers"))

@@ -1,4 +1,4 @@
-"""`raftsim operator gossip keyring` and `root keyring`: the keys with which Nomad encrypts."""
+"""`raftsim operator gossip keyring` and `root keyring`: commands for Nomad's encryption keys."""
 
 from __future__ import annotations
 
@@ -23,7 +23,10 @@ gossip.add_command(gossip_keyring)
 
 @gossip_keyring.command("generate", _EXAMPLE, ignores_arguments=True)
 def generate() -> None:
-    """Print a new random key of 32 bytes. Set it as server.encrypt on all servers of a cluster."""
+    """Generate a random 32-byte key.
+
+    Use the key as server.encrypt on every server in the cluster.
+    """
     from raftsim.agent.config_values import new_gossip_key
 
     print(new_gossip_key())
@@ -32,7 +35,10 @@ def generate() -> None:
 @gossip_keyring.command("list", ("See why there are none", "raftsim operator gossip keyring list"))
 @with_client("error")
 def list_gossip_keys(client: Client) -> None:
-    """List the keys of Nomad's gossip. raftsim has no gossip, so its servers report a failure."""
+    """List Nomad's gossip keys.
+
+    raftsim doesn't use gossip, so its servers return an error.
+    """
     print("Gathering installed encryption keys...")
     client.read("/v1/agent/keyring/list")
 
@@ -55,7 +61,10 @@ root.add_command(root_keyring)
 @option("verbose", help="Show whole ids.")
 @with_client("error")
 def list_root_keys(client: Client, *, verbose: bool) -> None:
-    """List the root keys: there is one."""
+    """List the root keys.
+
+    raftsim always has exactly one.
+    """
     _show(records(client.read(f"{_KEYRING}/keys")), verbose=verbose)
 
 
@@ -66,7 +75,7 @@ def list_root_keys(client: Client, *, verbose: bool) -> None:
 @option("verbose", help="Show whole ids.")
 @with_client("error", writes=True)
 def rotate(client: Client, *, now: bool, prepublish: str, full: bool, verbose: bool) -> None:
-    """Replace the root key by a new one."""
+    """Replace the root key with a new one."""
     if now == bool(prepublish):
         raise Failure(_ONE_OF)
     reply = record(client.write("PUT", f"{_KEYRING}/rotate", full=str(full).lower(), publish_time=prepublish))
@@ -77,7 +86,10 @@ def rotate(client: Client, *, now: bool, prepublish: str, full: bool, verbose: b
 @click.argument("id", metavar="<key id>")
 @with_client("error", writes=True)
 def remove(client: Client, *, id: str) -> None:
-    """Remove an old root key. A rotation leaves none."""
+    """Remove an old root key.
+
+    raftsim doesn't keep old keys after a rotation.
+    """
     client.write("DELETE", f"{_KEYRING}/key/{id}")
     print(f"Removed encryption key {id}")
 

@@ -1,4 +1,4 @@
-"""`raftsim operator metrics`: prints the metrics of one server."""
+"""`raftsim operator metrics`: prints a server's metrics."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _METRICS = "/v1/metrics"
 @document_options("Output the metrics as JSON, indented by four spaces.")
 @with_client("Error getting metrics")
 def metrics(client: Client, *, pretty: bool, format: str | None, form: Form | None) -> None:
-    """Print the metrics of one server, as it sends them."""
+    """Print a server's metrics exactly as it returns them."""
     if form:
         form.show(client.read(_METRICS))
     else:

@@ -1,4 +1,4 @@
-"""`raftsim operator raft`: lists and changes the members, the leader and the compaction, and prints peers.json."""
+"""`raftsim operator raft`: manages membership, leadership, and log compaction, and generates peers.json."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ _PEER = "/v1/operator/raft/peer"
 _CONFIGURATION = "/v1/operator/raft/configuration"
 _MEMBERS = "/v1/raftsim/members"
 _COMPACTION = "/v1/raftsim/compaction"
-_KEYS = {  # by option
+_KEYS = {  # option name -> API key
     "threshold_entries": "snapshot_threshold_entries",
     "threshold_bytes": "snapshot_threshold_bytes",
     "trailing_entries": "trailing_entries",
@@ -50,14 +50,17 @@ raft = GoGroup(
 
 
 def _peer_options(verb: str) -> Callable[[F], F]:
-    """Add -peer-id and -peer-address. Their help begins with `verb`."""
+    """Add the -peer-id and -peer-address options, with help text that starts with `verb`."""
     by_id = option("peer-id", value="<id>", default="", help=f"{verb} the server with this ID.")
     by_address = option("peer-address", value="<ip:port>", default="", help=f"{verb} the server with this address.")
     return lambda command: by_id(by_address(command))
 
 
 def _one_peer(id: str, address: str, error: str, peer: str) -> tuple[str, str]:
-    """Which of the two options is given, and its value. Raises Failure unless it is exactly one."""
+    """Return which option was specified ("id" or "address") and its value.
+
+    Raises Failure unless exactly one of them was specified.
+    """
     if id and address:
         raise Failure(f"{error}: cannot give both an address and id")
     if not id and not address:
@@ -81,9 +84,9 @@ def _one_peer(id: str, address: str, error: str, peer: str) -> tuple[str, str]:
 @document_options("Output the configuration as JSON.")
 @with_client("Failed to retrieve raft configuration")
 def list_peers(client: Client, *, stale: bool, form: Form | None) -> None:
-    """Display the current Raft peer configuration.
+    """Show the current Raft peer configuration.
 
-    A dead server stays in the configuration, and counts in the majority, until it is removed.
+    A dead server stays in the configuration, and counts toward the quorum size, until it's removed.
     """
     reply = record(client.read(_CONFIGURATION, stale="true" if stale else ""))
     servers = records(reply.get("Servers"))
@@ -101,8 +104,9 @@ def list_peers(client: Client, *, stale: bool, form: Form | None) -> None:
 def remove_peer(client: Client, *, peer_id: str, peer_address: str, form: Form | None) -> None:
     """Remove a server from the Raft configuration.
 
-    A server that was destroyed without leaving first still counts as a member. Removing it makes the majority smaller,
-    so that the cluster can lose one more server. The change needs a leader, and so a majority of the voters.
+    A server that was destroyed without leaving the cluster still counts as a member. Removing it shrinks the quorum, so
+    the cluster can tolerate another failure. This requires a leader, which means that a majority of the voters must be
+    up.
     """
     key, value = _one_peer(peer_id, peer_address, "Error removing peer", "the peer to remove")
     if peer_id:
@@ -113,7 +117,10 @@ def remove_peer(client: Client, *, peer_id: str, peer_address: str, form: Form |
 
 
 def _remove_by_address(client: Client, address: str) -> None:
-    """Nomad, and some versions of raftsim, refuse an address in raft protocol 3. Then find its id."""
+    """Remove the peer with this address, falling back to its ID.
+
+    With Raft protocol 3, Nomad and some versions of raftsim reject removal by address.
+    """
     try:
         client.write("DELETE", _PEER, address=address)
     except ApiError as error:
@@ -127,7 +134,7 @@ def _remove_by_address(client: Client, address: str) -> None:
 
 
 def peers_table(servers: list[dict[str, Any]]) -> str:
-    """The servers of `/v1/operator/raft/configuration` as Nomad prints them."""
+    """Format the servers from `/v1/operator/raft/configuration` the way Nomad does."""
     rows = sorted((_row(server) for server in servers), key=lambda row: row[0])
     return columnize([("Node", "ID", "Address", "State", "Voter", "RaftProtocol"), *rows])
 
@@ -139,7 +146,7 @@ def _row(server: dict[str, Any]) -> tuple[str, ...]:
         str(server.get("Address", "")),
         "leader" if server.get("Leader") else "follower",
         "true" if server.get("Voter") else "false",
-        str(server.get("RaftProtocol", "")),  # a number in dialect 2, a string in dialect 3
+        str(server.get("RaftProtocol", "")),  # a number in Raft protocol 2, a string in protocol 3
     )
 
 
@@ -151,10 +158,11 @@ def _row(server: dict[str, Any]) -> tuple[str, ...]:
 @option("peer-address", value="<ip:port>", default="", help="Where its peers reach it.")
 @with_client("Error adding peer", writes=True)
 def add_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
-    """Add a server to the cluster, as a non-voter.
+    """Add a server to the cluster as a non-voter.
 
-    The leader sends it the log, and it does not count in the majority until it is promoted. Start the server first,
-    with raftsim.join, the id of the cluster and an empty data directory; it waits until it is added.
+    The leader replicates the log to the new server, but the server doesn't count toward the quorum until it's promoted.
+    Start the server first, with raftsim.join, the cluster ID, and an empty data directory. It will wait until you add
+    it.
     """
     if not peer_address and not peer_id:
         raise Failure("Error adding peer: an address is required for the peer to add")
@@ -166,10 +174,10 @@ def add_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
 @_peer_options("Promote")
 @with_client(writes=True)
 def promote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
-    """Give a non-voter a vote.
+    """Promote a non-voter to a voter.
 
-    The leader refuses this until the server has caught up, and reports how far it is behind: with a slow voter the
-    cluster might be unable to commit anything.
+    Until the server has caught up, the leader rejects the promotion and reports how far behind it is. A lagging voter
+    could prevent the cluster from committing anything.
     """
     _change_one(client, "voter", peer_id, peer_address, problem="Error promoting peer", done="Promoted")
 
@@ -178,7 +186,10 @@ def promote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
 @_peer_options("Demote")
 @with_client(writes=True)
 def demote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
-    """Turn a voter into a non-voter. It stays a member and receives all entries."""
+    """Demote a voter to a non-voter.
+
+    The server remains a member and still receives every log entry.
+    """
     _change_one(client, "non-voter", peer_id, peer_address, problem="Error demoting peer", done="Demoted")
 
 
@@ -190,11 +201,11 @@ def demote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
 @option("new", value="<peer>", multiple=True, help="Give this member a vote. May be repeated.")
 @with_client("Error replacing peers", writes=True)
 def replace_peers(client: Client, *, old: tuple[str, ...], new: tuple[str, ...]) -> None:
-    """Remove members and promote others, all in one step.
+    """Remove some members and promote others in a single step.
 
-    A peer is a name, an ID or an address. Add the new servers first, and wait until they have caught up. If several
-    votes change, the cluster passes through a joint configuration, in which the old and the new majority must both
-    agree. The command ends when the cluster has left it.
+    You can specify a peer by name, ID, or address. Add the new servers first and wait for them to catch up. If more
+    than one voter changes, the cluster goes through a joint configuration, which requires majorities of both the old
+    and the new voters. The command returns once the cluster has left the joint configuration.
     """
     if not old and not new:
         raise Failure("Error replacing peers: nothing to do; give -old and -new")
@@ -234,11 +245,11 @@ def _id_of(servers: list[dict[str, Any]], name: str) -> str:
 @document_options("Output the old and the new leader as JSON.")
 @with_client("Error transferring leadership to peer", writes=True)
 def transfer_leadership(client: Client, *, peer_id: str, peer_address: str, form: Form | None) -> None:
-    """Transfer leadership of the cluster to another voter.
+    """Transfer leadership to another voter.
 
-    The leader refuses new writes for a moment, sends the other server the missing entries, and tells it to start an
-    election. If that takes longer than an election timeout, the leader continues and this command fails. It says so
-    if the other server may still take over.
+    The leader briefly rejects new writes, sends the target any entries it's missing, and tells it to start an election.
+    If this takes longer than an election timeout, the leader resumes normal operation and the command fails. The error
+    tells you if the target might still take over.
     """
     key, value = _one_peer(peer_id, peer_address, "Error transferring leadership to peer", "the destination peer")
     reply = client.write("PUT", "/v1/operator/raft/transfer-leadership", **{key: value})
@@ -257,10 +268,11 @@ def transfer_leadership(client: Client, *, peer_id: str, peer_address: str, form
 @document_options("Output the policy as JSON.")
 @with_client(writes=True)
 def compaction(client: Client, *, form: Form | None, **words: str) -> None:
-    """Display or change when a server takes snapshots, and how much of its log it keeps.
+    """Show or change a server's log compaction policy.
 
-    The change applies to one server, until it restarts: then it reads its configuration again. Settings without an
-    option keep their values.
+    The policy controls when the server takes snapshots and how much of its log it keeps. A change applies to a single
+    server and lasts until that server restarts and reloads its configuration. Settings you don't specify keep their
+    current values.
     """
     given = {_KEYS[name]: _number(name, word) for name, word in words.items() if word}
     with reported("Error changing the policy" if given else "Error reading the policy"):
@@ -284,20 +296,20 @@ def _number(name: str, word: str) -> int:
 @option("data-dir", value="<path>", default="", help="Read this data directory instead of asking a server.")
 @with_client("Failed to retrieve raft configuration")
 def peers_json(client: Client, *, data_dir: str) -> None:
-    """Print a peers.json file with the present members of the cluster.
+    """Print a peers.json file listing the current members.
 
-    The file recovers a cluster that has lost a majority of its servers for good. Delete the lost servers from it, and
-    put it into the directory server/raft in the data directory of every remaining server before you start it. See
-    'raftsim guide lost-quorum'.
+    Use this file to recover a cluster that has permanently lost a majority of its servers. Delete the lost servers from
+    the file. Then copy it to server/raft in each remaining server's data directory before you start that server. See
+    'raftsim guide lost-quorum' for details.
 
-    A running server answers even if there is no leader.
+    You can query a running server even if there's no leader.
     """
     from raftsim.cli.commands.operator_raft_data_dir import warn
     from raftsim.ops.data_directory import inspected, stored_members
 
     members = stored_members(inspected(Path(data_dir))) if data_dir else _live_members(client)
     left_out = []
-    if all(member.id == member.address for member in members):  # raft protocol 2
+    if all(member.id == member.address for member in members):  # Raft protocol 2
         lines = [json.dumps(member.id) for member in members if member.voter]
         left_out = [member.id for member in members if not member.voter]
     else:

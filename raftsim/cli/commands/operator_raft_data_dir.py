@@ -12,16 +12,16 @@ import click
 from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.ops.data_directory import entry_contents, inspected, state_at
 
-_LOG_TYPES: Final = ("LogNoop", "LogCommand", "LogConfiguration", "LogRestoreStep")  # by the kind of an entry
+_LOG_TYPES: Final = ("LogNoop", "LogCommand", "LogConfiguration", "LogRestoreStep")  # indexed by entry kind
 
 
 @command("info", ("Look at the log of a server", "raftsim operator raft info /var/lib/raftsim"))
 @click.argument("path", metavar="<path>", type=Path)
 def info(*, path: Path) -> None:
-    """Display the length of the Raft log in a data directory.
+    """Show the size of the Raft log in a data directory.
 
-    The path is the data directory, its directory server, or the directory raft in that. The server may be stopped or
-    running; nothing is changed.
+    The path can be the data directory itself, or its server or server/raft subdirectory. This command is read-only, and
+    works whether the server is running or stopped.
     """
     inspection = inspected(path)
     print(f"path:        {inspection.path}")
@@ -39,10 +39,10 @@ def info(*, path: Path) -> None:
 @option("pretty", help="Spread each entry over several lines.")
 @click.argument("path", metavar="<path>", type=Path)
 def logs(*, path: Path, pretty: bool) -> None:
-    """Display the entries in the Raft log of a data directory as JSON.
+    """Print the Raft log in a data directory as JSON.
 
-    This includes uncommitted entries. Entries that a snapshot replaces may be missing. The server may be stopped or
-    running; nothing is changed.
+    The output includes uncommitted entries. Entries covered by a snapshot may be missing. This command is read-only,
+    and works whether the server is running or stopped.
     """
     inspection = inspected(path)
     warnings = list(inspection.notes)
@@ -64,9 +64,10 @@ def logs(*, path: Path, pretty: bool) -> None:
 @number_option("last-index", 0, value="<index>", default=0, help="Stop after this entry, 0: the last.")
 @click.argument("path", metavar="<path>", type=Path)
 def state(*, path: Path, last_index: int) -> None:
-    """Display the state in a data directory as JSON: the newest snapshot and all log entries after it.
+    """Print the state stored in a data directory as JSON.
 
-    This includes uncommitted entries. The server may be stopped or running; nothing is changed.
+    The state is the latest snapshot plus all later log entries, including uncommitted ones. This command is read-only,
+    and works whether the server is running or stopped.
     """
     inspection = inspected(path)
     _print_json(state_at(inspection, min(last_index or inspection.last_index, inspection.last_index)), pretty=True)
@@ -79,6 +80,9 @@ def _print_json(document: dict[str, Any], *, pretty: bool) -> None:
 
 
 def warn(warnings: list[str]) -> None:
-    """Print warnings on stderr. Call it after the output, where users notice them."""
+    """Print warnings to stderr.
+
+    Call this after printing the output, so that the warnings don't scroll out of view.
+    """
     for warning in warnings:
         print(f"Warning: {warning}", file=sys.stderr)

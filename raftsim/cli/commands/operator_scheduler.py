@@ -1,4 +1,4 @@
-"""`raftsim operator scheduler`: shows and changes the stored configuration of Nomad's schedulers."""
+"""`raftsim operator scheduler`: shows and updates the stored Nomad scheduler configuration."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ from raftsim.cli.printing.tables import fields, format_kv
 from raftsim.machine.scheduler_config import ALGORITHMS
 
 _CONFIGURATION: Final = "/v1/operator/scheduler/configuration"
-_SWITCHES: Final = {  # option: its title, and its key
+_SWITCHES: Final = {  # option name -> (label, API key)
     "memory-oversubscription": ("Memory Oversubscription", "MemoryOversubscriptionEnabled"),
     "reject-job-registration": ("Reject Job Registration", "RejectJobRegistration"),
     "pause-eval-broker": ("Pause Eval Broker", "PauseEvalBroker"),
 }
-_PREEMPTION: Final = {  # the same, in the object PreemptionConfig
+_PREEMPTION: Final = {  # like _SWITCHES, for the keys nested under PreemptionConfig
     "preempt-system-scheduler": ("Preemption System Scheduler", "SystemSchedulerEnabled"),
     "preempt-service-scheduler": ("Preemption Service Scheduler", "ServiceSchedulerEnabled"),
     "preempt-batch-scheduler": ("Preemption Batch Scheduler", "BatchSchedulerEnabled"),
@@ -45,7 +45,7 @@ scheduler = GoGroup(
 @document_options("Output the response as JSON.")
 @with_client("Error querying scheduler configuration")
 def get_config(client: Client, *, form: Form | None) -> None:
-    """Display the stored configuration of the schedulers."""
+    """Show the stored scheduler configuration."""
     reply = record(client.read(_CONFIGURATION))
     config = record(reply.get("SchedulerConfig"))
     preemption = record(config.get("PreemptionConfig"))
@@ -53,7 +53,7 @@ def get_config(client: Client, *, form: Form | None) -> None:
     for switches, values in (_SWITCHES, config), (_PREEMPTION, preemption):
         rows += [(title, str(bool(values.get(key))).lower()) for title, key in switches.values()]
     rows += fields(config, "Modify Index")
-    show_answer({**reply, "LastIndex": 0, "RequestTime": 0}, form, format_kv(rows))  # Nomad's command adds the two
+    show_answer({**reply, "LastIndex": 0, "RequestTime": 0}, form, format_kv(rows))  # Nomad's CLI adds these two keys.
 
 
 def _switch_options(function: F) -> F:
@@ -79,10 +79,10 @@ def _switch_options(function: F) -> F:
 def set_config(
     client: Client, *, check_index: int | None, scheduler_algorithm: str | None, **switches: bool | None
 ) -> int:
-    """Change the stored configuration of the schedulers.
+    """Update the stored scheduler configuration.
 
-    Settings without an option keep their values. The command fails if another client changed the configuration
-    meanwhile.
+    Settings you don't specify keep their current values. The command fails if another client updates the configuration
+    at the same time.
     """
     with reported("Error querying for scheduler configuration"):
         config = record(record(client.read(_CONFIGURATION)).get("SchedulerConfig"))

@@ -24,7 +24,7 @@ from raftsim.ops.snapshot_files import checked, open_error, opened, redact_file
 
 PATH: Final = "/v1/operator/snapshot"
 _UNITS: Final = ("B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB")
-# The fields that a filter can use. An object without such a field does not match.
+# The fields that a filter can refer to. An object that lacks the field doesn't match.
 _TEXTS: Final = ("Accessor", "Description", "Name", "Namespace", "Path", "Policies", "Type")
 _NUMBERS: Final = ("CreateIndex", "CreateTime", "ID", "ModifyIndex", "ModifyTime")
 
@@ -49,10 +49,11 @@ snapshot = GoGroup(
 @click.argument("file", metavar="<filename>", default="")
 @with_client()
 def save(client: Client, *, file: str, stale: bool, without_secrets: bool) -> None:
-    """Save the whole state of the cluster: variables, client sessions, tokens and the configuration of the autopilot.
+    """Save a snapshot of the cluster state.
 
-    The file appears when it is complete and its checksum is correct. Only you can read it, because it has all secrets.
-    An existing file is never replaced.
+    The snapshot contains variables, client sessions, tokens, and the autopilot configuration. The file only appears
+    once it's complete and its checksum has been verified. It contains every secret, so only you can read it. An
+    existing file is never overwritten.
     """
     today = time.localtime()
     name = file or f"nomad-state-{today.tm_year:04}{today.tm_mon:02}{today.tm_mday}-{int(time.time())}.snap"
@@ -62,7 +63,7 @@ def save(client: Client, *, file: str, stale: bool, without_secrets: bool) -> No
     try:
         with reported("Failed to get snapshot file"):
             pieces = client.download(PATH, stale="true" if stale else "")
-            first = next(pieces, b"")  # an error comes before the file is created
+            first = next(pieces, b"")  # Fetch the first chunk now, so that a failed request doesn't create a file.
             _write(aside, first, pieces)
         if without_secrets:
             redact_file(aside)
@@ -77,7 +78,7 @@ def save(client: Client, *, file: str, stale: bool, without_secrets: bool) -> No
 
 
 def _write(path: Path, first: bytes, pieces: Iterable[bytes]) -> None:
-    path.unlink(missing_ok=True)  # left by a command that was killed, perhaps readable by others
+    path.unlink(missing_ok=True)  # A killed command may have left this file behind, possibly readable by others.
     with owner_only(), path.open("xb") as file:
         file.write(first)
         file.writelines(pieces)
@@ -89,10 +90,10 @@ def _write(path: Path, first: bytes, pieces: Iterable[bytes]) -> None:
 @click.argument("file", metavar="<filename>")
 @with_client(writes=True)
 def restore(client: Client, *, file: str) -> None:
-    """Replace the whole state of the cluster by the one in a file.
+    """Restore the cluster state from a snapshot.
 
-    The present state is lost, but the members stay. The restore is atomic: after an error, or with a damaged file, the
-    state is unchanged.
+    The current state is discarded, but the membership doesn't change. The restore is atomic: if it fails or the file is
+    corrupt, the state is left unchanged.
     """
     try:
         archive = Path(file).open("rb")  # noqa: SIM115 - an OSError of the upload has another message
@@ -111,13 +112,16 @@ def restore(client: Client, *, file: str) -> None:
 @document_options("Output the same as JSON.")
 @click.argument("file", metavar="<filename>")
 def inspect(*, file: str, form: Form | None) -> None:
-    """Check a whole snapshot file, and show its index, its term, and the number and size of its parts."""
+    """Verify a snapshot and summarize its contents.
+
+    This checks the entire file, then shows its index, its term, and the count and size of each type of object.
+    """
     from raftsim.server.storage.archive_content import stats
     from raftsim.server.storage.snapshot_archive import archived_state
 
     with opened(file, "Error opening snapshot file") as archive:
         meta = checked(archive, "Error inspecting snapshot")
-        size = sum(map(len, archived_state(archive)))  # of the state alone, as `stats` counts it
+        size = sum(map(len, archived_state(archive)))  # counts only the state, to match `stats`
         kinds = stats(archived_state(archive), size)
     if form:
         rows = [{"Count": stat.count, "Name": stat.name, "Sum": stat.size} for stat in kinds]
@@ -150,9 +154,9 @@ def inspect(*, file: str, form: Form | None) -> None:
 )
 @click.argument("file", metavar="<filename>")
 def state(*, file: str, filter: str) -> None:
-    """Show the whole state in a file as JSON, without the secrets of tokens.
+    """Print the state in a snapshot as JSON.
 
-    Times are in nanoseconds.
+    Token secrets are omitted. Times are in nanoseconds.
     """
     from raftsim.server.storage.archive_content import document
     from raftsim.server.storage.snapshot_archive import archived_state
@@ -167,7 +171,10 @@ def state(*, file: str, filter: str) -> None:
 
 
 def _filter(expression: str) -> Callable[[Mapping[str, Any]], bool]:
-    """The test of a filter expression. Raises Failure."""
+    """Return a predicate for a filter expression.
+
+    Raises Failure if the expression is invalid.
+    """
     if not expression:
         return lambda _: True
     from raftsim.http.filter_expressions import Fields, parse_filter
@@ -187,16 +194,17 @@ def _filter(expression: str) -> Callable[[Mapping[str, Any]], bool]:
 @snapshot.command("redact", ("Take the secrets out of a file", "raftsim operator snapshot redact backup.snap"))
 @click.argument("file", metavar="<file>")
 def redact(*, file: str) -> None:
-    """Remove the secrets from a file, so that you can share it. The file is replaced.
+    """Remove the secrets from a snapshot so that you can share it.
 
-    Keys and paths of variables stay, their values are removed. The tokens in the file give no access.
+    The file is modified in place. Variable paths and keys are kept, but their values are removed. The tokens in the
+    redacted file don't grant any access.
     """
     redact_file(Path(file))
     print("Snapshot redacted")
 
 
 def _created(id: str) -> str:
-    """The time at the end of an id, empty if there is none."""
+    """Return the timestamp at the end of a snapshot ID, or an empty string if there isn't one."""
     milliseconds = id.rpartition("-")[2]
     if not (milliseconds.isascii() and milliseconds.isdigit() and len(milliseconds) < 15):
         return ""
@@ -206,11 +214,11 @@ def _created(id: str) -> str:
 
 
 def _bytes(size: int) -> str:
-    """A size with its unit: `9 B`, `1.2 KiB`, `12 KiB`."""
+    """Format a size with its unit, such as `9 B`, `1.2 KiB`, or `12 KiB`."""
     if size < 10:
         return f"{size} B"
     power = min((size.bit_length() - 1) // 10, len(_UNITS) - 1)
     unit = 1 << (10 * power)
-    value = (size * 10 + unit // 2) // unit / 10  # rounded half up to one decimal
+    value = (size * 10 + unit // 2) // unit / 10  # round half up to one decimal place
     decimals = 0 if value >= 10 else 1
     return f"{value:.{decimals}f} {_UNITS[power]}"

@@ -1,4 +1,4 @@
-"""`raftsim plan`: tells whether a cluster survives one further failure at every step of a maintenance."""
+"""`raftsim plan`: checks whether a cluster can survive one more failure at every step of a maintenance plan."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 SAFE, UNSAFE = 0, 1
 SEEDS: Final = 3
-MOST_ADDED: Final = 2  # servers that a suggestion may add
+MOST_ADDED: Final = 2  # the most servers that a suggested plan can add
 MAX_SEEDS: Final = 1000
 
 
@@ -60,26 +60,26 @@ def plan(
     report: str | None,
     as_json: bool,
 ) -> int:
-    """Tell whether a planned maintenance is safe.
+    """Check whether a maintenance plan is safe.
 
-    FILE describes the cluster: 'raftsim twin' makes it from your own. The command plays the plan in virtual time, and
-    right after every step each further failure: a server dies, a link breaks, a disk is lost. A failure is survived if
-    the cluster acknowledges a write within 20 election timeouts.
+    FILE describes the cluster. You can generate it from your own cluster with 'raftsim twin'. raftsim simulates the
+    plan in virtual time and, right after each step, tries every additional failure: a server crash, a broken link, or a
+    lost disk. The cluster survives a failure if it acknowledges a write within 20 election timeouts.
 
-    The answer says whether the plan itself works, and whether one further failure is survived at every moment. The
-    failure of a whole zone has an answer of its own, which does not change the exit code. The table shows for each step
-    the voters, how many of them are up, how many more may fail, and the range of time for which writes pause: by the
-    plan itself, and with a further failure. If the plan is not safe, the command writes the shortest scenario
-    that shows it, and prints the command that repeats it.
+    The output tells you whether the plan works on its own, and whether the cluster can survive one more failure at
+    every point. The loss of an entire zone is reported separately and doesn't affect the exit code. For each step, the
+    table shows the number of voters, how many are up, how many more failures the cluster can tolerate, and the range of
+    write downtime with and without an additional failure. If the plan isn't safe, raftsim saves the shortest scenario
+    that demonstrates the problem and prints the command to reproduce it.
 
-    The steps are those of scenarios, and words of operators: 'add n6' starts a server and adds it without a vote,
-    'add n6 voter' with one. 'restart', 'reboot' and 'upgrade' stop and start each server in turn. There are also
-    'replace n2 with n6', 'leave n2' and 'wait 10s'. A file of 'raftsim twin' names the product, and each step is played
-    as this product does it.
+    A plan can use any scenario step, plus some operator shorthand. 'add n6' starts a server and adds it as a non-voter,
+    and 'add n6 voter' adds it as a voter. 'restart', 'reboot', and 'upgrade' stop and start each server in turn. You
+    can also use 'replace n2 with n6', 'leave n2', and 'wait 10s'. Files from 'raftsim twin' record the product, so each
+    step is simulated the way that product performs it.
 
-    With -runbook the command prints the runbook of a plan that works, or of the safe order that it suggests instead.
+    With -runbook, raftsim prints a runbook for the plan if it works, or otherwise for the suggested safe order.
 
-    The exit code is 0 for a safe plan, 1 for one that is not safe or not possible, 2 for bad input.
+    The exit code is 0 if the plan is safe, 1 if it's unsafe or impossible, and 2 for invalid input.
     """
     from raftsim.cli.printing import plan_output
     from raftsim.ops.plan import example_scenarios, plan_report
@@ -124,7 +124,10 @@ def plan(
 
 
 def _write(example: Example, out: str) -> str:
-    """Write the scenario to the file `out`, by default in the state folder. Returns its path; "" if that fails."""
+    """Write the scenario to `out`, or to the state directory by default.
+
+    Returns the path, or an empty string if the file can't be written.
+    """
     from raftsim.local_cluster.state_folder import state_folder
 
     path = Path(out) if out else state_folder() / "plans" / f"{example.name}.yaml"

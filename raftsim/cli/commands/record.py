@@ -1,4 +1,4 @@
-"""`raftsim record`: makes a scenario of the actions on a local cluster."""
+"""`raftsim record`: turns the actions taken on a local cluster into a scenario."""
 
 from __future__ import annotations
 
@@ -39,13 +39,14 @@ NOTHING, UNREACHABLE = 3, 4
     help="Write the scenario to FILE, which must be new, instead of standard output.",
 )
 def record(*, name: str | None, file: str) -> None:
-    """Make a scenario from all actions on a local cluster since it was created.
+    """Turn your actions on a local cluster into a scenario.
 
-    These are servers that were killed, stopped, restarted, paused, wiped or moved with 'raftsim cluster', and changes
-    of leaders and members by operators. The scenario runs in virtual time, with the same leaders.
+    The scenario covers everything since the cluster was created. That includes servers you killed, stopped, restarted,
+    paused, wiped, or moved with 'raftsim cluster', as well as leadership and membership changes made with operator
+    commands. It runs in virtual time and elects the same leaders.
 
-    The exit code is 0 when there is a scenario, 2 for bad input, 3 when there were no actions, 4 when there is no such
-    cluster.
+    The exit code is 0 if a scenario was created, 2 for invalid input, 3 if there's nothing to record, and 4 if the
+    cluster doesn't exist.
     """
     from raftsim.local_cluster.cluster_spec import load_plan
     from raftsim.local_cluster.errors import ClusterError

@@ -1,4 +1,4 @@
-"""`raftsim replay`: runs a trace again and compares the events."""
+"""`raftsim replay`: reruns a trace and compares the events."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ SAME, DIFFERENT = 0, 1
 @click.argument("file")
 @option("machine", value="NAME", default="", help="Allow the trace to import this state machine, which it names.")
 def replay(*, file: str, machine: str) -> int:
-    """Repeat the run of a trace, and check that it is the same.
+    """Rerun a trace and check that the events match.
 
-    A trace contains its scenario and its seed. The command compares every event of the new run with the recorded one,
-    and prints the first difference. The same version of raftsim always gives the same run.
+    A trace includes its scenario and seed. raftsim compares each event in the new run with the recorded one and prints
+    the first difference. The same version of raftsim always produces the same run.
 
-    The exit code is 0 when the run is the same, 1 when it differs, 2 for an incomplete or damaged trace.
+    The exit code is 0 if the runs match, 1 if they differ, and 2 if the trace is incomplete or corrupt.
     """
     from raftsim.bughunt.mutants.catalogue import CATALOGUE
     from raftsim.bughunt.mutants.run_with_mutant import player

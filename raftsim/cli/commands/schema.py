@@ -1,4 +1,4 @@
-"""`raftsim schema`: prints the JSON Schema of scenario files, for editors and other programs."""
+"""`raftsim schema`: prints the JSON Schema for scenario files, for use by editors and other tools."""
 
 from __future__ import annotations
 
@@ -12,10 +12,11 @@ from raftsim.cli.arguments.go_style_options import command
 @command("schema", ("Let an editor check scenario files", "raftsim schema scenario > scenario.schema.json"))
 @click.argument("what", type=click.Choice(["scenario"]))
 def schema(*, what: str) -> None:
-    """Print the JSON Schema of scenario files, with which an editor completes words and marks mistakes.
+    """Print the JSON Schema for scenario files.
 
-    Many editors need only this line at the top of a scenario: '# yaml-language-server: $schema=scenario.schema.json'.
-    'raftsim check' also finds mistakes that a schema cannot, such as an unknown name of a server.
+    Editors can use the schema to complete keywords and highlight errors. In many editors, you only need to add this
+    line to the top of a scenario: '# yaml-language-server: $schema=scenario.schema.json'. 'raftsim check' also finds
+    errors that a schema can't, such as unknown server names.
     """
     assert what == "scenario"
     from raftsim.scenario.language.read_scenario import schema as scenario

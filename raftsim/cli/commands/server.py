@@ -1,4 +1,4 @@
-"""`raftsim server`: lists the members as one server knows them, joins clusters, and removes failed servers."""
+"""`raftsim server`: lists the members that a server knows about, joins clusters, and removes failed servers."""
 
 from __future__ import annotations
 
@@ -36,10 +36,11 @@ server = GoGroup(
 @document_options("Output the members as JSON.")
 @with_client("Error querying servers")
 def members(client: Client, *, verbose: bool, detailed: bool, form: Form | None) -> None:
-    """Display the servers and their status, as one server sees them.
+    """List the servers and their status, as seen by one server.
 
-    A server is alive if it sent a message within the last seconds, else it has failed. It has left if it is no member
-    any more. Without a leader the command still shows the servers, but fails, except with -json or -t.
+    A server is alive if it has sent a message in the last few seconds, and failed otherwise. A server that's no longer
+    a member is shown as left. If there's no leader, the command still lists the servers but exits with an error, unless
+    you use -json or -t.
     """
     reply = record(client.read("/v1/agent/members"))
     tagged = [(member, record(member.get("Tags"))) for member in records(reply.get("Members"))]
@@ -61,10 +62,10 @@ def members(client: Client, *, verbose: bool, detailed: bool, form: Form | None)
 @with_client("Error joining", writes=True)
 @click.argument("addresses", metavar="<addr>...", nargs=-1, required=True)
 def join(client: Client, *, addresses: tuple[str, ...]) -> None:
-    """Connect a server with the servers at these addresses, so that they form one cluster.
+    """Join a server to other servers to form a cluster.
 
-    Use the addresses for peers. A server without a cluster joins the cluster of the other one, at first without a vote.
-    Servers of two different clusters cannot join.
+    Specify the other servers' peer (RPC) addresses. A server that isn't in a cluster yet joins the other server's
+    cluster, initially as a non-voter. Servers from two different clusters can't be joined.
     """
     reply = record(client.write("PUT", "/v1/agent/join", address=list(addresses)))
     if reply.get("error"):
@@ -82,17 +83,18 @@ def join(client: Client, *, addresses: tuple[str, ...]) -> None:
 @with_client(writes=True)
 @click.argument("node", metavar="<node>")
 def force_leave(client: Client, *, node: str, prune: bool) -> None:
-    """Mark a failed server as left, so that the leader removes it from the configuration.
+    """Force a failed server to leave the cluster.
 
-    Use its name in 'raftsim server members'. A running server reports that it is alive, and stays. An unknown name is
-    no error.
+    The server is marked as left, and the leader then removes it from the Raft configuration. Use the name shown by
+    'raftsim server members'. If the server is still running, it reports that it's alive and stays in the cluster. An
+    unknown name isn't an error.
     """
     with reported(f"Error force-leaving server {node}"):
         client.write("PUT", "/v1/agent/force-leave", node=node, **({"prune": "1"} if prune else {}))
 
 
 def _leaders(client: Client, regions: list[str]) -> tuple[dict[str, Any], list[str]]:
-    """The leader's address by region, and the errors of regions without an answer."""
+    """Return the leader's address in each region, and an error for each region that couldn't be queried."""
     leaders: dict[str, Any] = {}
     errors: list[str] = []
     for region in regions:

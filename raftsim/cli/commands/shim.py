@@ -1,4 +1,4 @@
-"""`raftsim shim`: writes an executable called `nomad`, for test suites that look for one."""
+"""`raftsim shim`: installs a stand-in `nomad` executable for test suites that expect one."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from raftsim.base.errors import Failure
 from raftsim.cli.arguments.go_style_options import command
 from raftsim.local_cluster.server_starters import RUN_MODULE
 
-NOMAD: Final = "2.0.6-dev"  # the version with the same operator API
+NOMAD: Final = "2.0.6-dev"  # the Nomad version whose operator API raftsim matches
 
 _SCRIPT: Final = """\
 #!/bin/sh
@@ -30,10 +30,11 @@ esac
 @command("shim", ("Run the tests of a client of Nomad", 'raftsim shim bin && PATH="$PWD/bin:$PATH" pytest'))
 @click.argument("directory", metavar="DIR", type=Path)
 def shim(*, directory: Path) -> None:
-    """Write an executable called nomad into a directory, which is created if necessary.
+    """Install a stand-in nomad binary in DIR.
 
-    It runs the commands of raftsim with configurations made for Nomad: its agents use raft protocol 3 by default, and
-    only warn about unknown keys. The command replaces a file that it wrote before, but no other one.
+    DIR is created if it doesn't exist. The stand-in runs raftsim commands and accepts configurations written for Nomad.
+    Its agents default to Raft protocol 3 and only warn about unknown keys. An existing file is only overwritten if
+    'raftsim shim' created it.
     """
     path = directory / "nomad"
     command = shlex.join([*RUN_MODULE, "raftsim"])

@@ -29,9 +29,9 @@ _WIDTH: Final = (60, 120)
 @click.argument("scenario", shell_complete=shell_completion.scenarios)
 @number_option("seed", 0, MAX_SEED, default=1, help="Draw the run with this seed.")
 def show(*, scenario: str, seed: int) -> int:
-    """Draw a scenario: the role of every server over time, and the steps.
+    """Show a scenario as a timeline of server roles and steps.
 
-    The command runs the scenario in virtual time for that. The exit code is that of 'raftsim run'.
+    raftsim runs the scenario in virtual time to produce the timeline. The exit code is the same as for 'raftsim run'.
     """
     from raftsim.base.manual import guide_to
     from raftsim.scenario.library import shell_word

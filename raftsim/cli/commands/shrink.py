@@ -1,4 +1,4 @@
-"""`raftsim shrink`: reduces a run that fails to the smallest scenario found that fails by the same judge."""
+"""`raftsim shrink`: reduces a failing run to the smallest scenario it can find that fails the same check."""
 
 from __future__ import annotations
 
@@ -53,17 +53,18 @@ MAX_RUNS: Final = 1_000_000
 def shrink(
     *, subject: str, seed: int, storm: str | None, mutant: str, machine: str, file: str, budget: int, as_json: bool
 ) -> int:
-    """Reduce a failing run to the smallest scenario that fails in the same way.
+    """Reduce a failing run to a minimal scenario that fails the same way.
 
-    The command removes steps, servers, settings and clients, and shortens times, as long as the same invariant is
-    violated, or the same condition fails with the same faults and as much time. It first converts a run of the swarm
-    into a scenario. Comments at the top of the result list the events of the run, and how many of 20 seeds fail in this
-    way.
+    raftsim removes steps, servers, settings, and clients, and shortens durations, for as long as the failure persists.
+    That means the same invariant is still violated, or the same condition still fails with the same faults and the same
+    amount of time. A swarm run is converted to a scenario first. Comments at the top of the result list the run's
+    events and how many of 20 seeds fail the same way.
 
-    With -mutant the result passes without the bug.
+    With -mutant, the resulting scenario passes when the mutant isn't injected.
 
-    The exit code is 0 when there is a result (also after the whole budget), 2 for bad input, 3 when the run passes with
-    this seed or cannot be converted into a scenario, 130 after Ctrl-C, with the smallest scenario found so far.
+    The exit code is 0 if there's a result (even if the budget ran out), 2 for invalid input, 3 if the run passes with
+    this seed or can't be converted to a scenario, and 130 after Ctrl-C, which outputs the smallest scenario found so
+    far.
     """
     use_compiled_form([subject], mutant)
     from raftsim.bughunt.shrink.shrink_subject import shrink_subject
@@ -113,7 +114,11 @@ def _summary(result: Result, steps: int, runs: Budget, *, interrupted: bool) -> 
 
 
 def _show(result: Result, summary: str, plain: dict[str, Any] | None, file: str) -> None:
-    """Write the scenario to `file`, or print it. Then print the summary, or with `plain` that as JSON alone."""
+    """Output the scenario and its summary.
+
+    The scenario is written to `file` if one is given, and printed otherwise. If `document` isn't None, it's printed as
+    JSON and nothing else is printed.
+    """
     if file:
         try:
             Path(file).write_text(result.text, encoding="utf-8")

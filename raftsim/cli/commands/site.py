@@ -1,4 +1,4 @@
-"""`raftsim site`: writes the page as static files."""
+"""`raftsim site`: exports the web UI as a static site."""
 
 from __future__ import annotations
 
@@ -27,10 +27,12 @@ from raftsim.cli.arguments.go_style_options import command, option
     help="Add a live cluster, which raftsim simulates in the browser. DIR is the npm package pyodide.",
 )
 def site(*, folder: Path, pyodide: Path | None) -> None:
-    """Write the guided tour, the lectures and the decisions as static files, for any web host.
+    """Export the web UI as a static site.
 
-    FOLDER is new or empty, or has a site that this command has written before, which is replaced. Hidden files stay.
-    The page works below any path and requests nothing from other hosts.
+    The site includes the guided tour, the lectures, and the decision exercises. You can serve it from any web host,
+    under any path. It makes no requests to other hosts.
+
+    FOLDER must be new, be empty, or contain a site from an earlier export, which is replaced. Hidden files are kept.
     """
     from raftsim.cli.printing.progress import Progress
     from raftsim.web.static_site.output_directory import new_site
@@ -48,7 +50,7 @@ def site(*, folder: Path, pyodide: Path | None) -> None:
 
 
 def _write_runs(site: Path, tell: Callable[[str], None]) -> None:
-    """Write the compressed traces of all runs that the page can ask for."""
+    """Write a compressed trace for every run that the web UI can request."""
     from raftsim.cli.page.play_tour import play
     from raftsim.web.tour_runs import run_names
 

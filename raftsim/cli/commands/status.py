@@ -1,4 +1,4 @@
-"""`raftsim status`: in Nomad the list of jobs. raftsim has none."""
+"""`raftsim status`: the counterpart of Nomad's job list, which is always empty because raftsim has no jobs."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ from raftsim.http.go_values import quote
 @click.argument("identifier", metavar="[<identifier>]", default="")
 @with_client(namespace=True)
 def status(client: Client, *, identifier: str) -> None:
-    """Say that there are no jobs, as Nomad's command does.
+    """Report that there are no jobs, the way Nomad does.
 
-    The state of the servers is in 'raftsim server members' and 'raftsim why'.
+    To check on the servers, use 'raftsim server members' or 'raftsim why'.
     """
     _require_raftsim(client, "jobs")
     if identifier:
@@ -38,7 +38,7 @@ def status(client: Client, *, identifier: str) -> None:
 @click.argument("words", nargs=-1)
 @with_client(namespace=True)
 def absent(client: Client, *, words: tuple[str, ...]) -> None:
-    """Answer a command of Nomad about objects that raftsim does not have."""
+    """Handle a Nomad command for objects that don't exist in raftsim."""
     said = nomad_command(words)
     assert said is not None, words
     text, code, only_here = said
@@ -50,7 +50,7 @@ def absent(client: Client, *, words: tuple[str, ...]) -> None:
 
 
 def _require_raftsim(client: Client, wanted: str) -> None:
-    """A real Nomad server may have such objects."""
+    """Raise Failure unless the server is raftsim, because a real Nomad server may have these objects."""
     with reported(f"Error querying {wanted}"):
         client.read("/v1/status/leader")
         is_raftsim = client.ask("/v1/raftsim/status").raftsim

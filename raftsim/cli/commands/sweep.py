@@ -1,4 +1,4 @@
-"""`raftsim sweep`: runs many seeds of the swarm, or of a scenario."""
+"""`raftsim sweep`: runs a scenario or the swarm with many seeds."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ VIOLATED: Final = 1
 VACUOUS: Final = 3
 BROKEN: Final = 4
 INTERRUPTED: Final = 130
-LONG_S: Final = 60.0  # after which a sweep mentions the compiled form
+LONG_S: Final = 60.0  # how long a sweep runs before it suggests `raftsim compile`
 COMPILE: Final = "'raftsim compile' makes simulations several times as fast"
 KEEP: Final = ("failures", "all", "none")
 
@@ -93,18 +93,19 @@ def sweep(
     page: str,
     junit: str,
 ) -> int:
-    """Run many seeds of a scenario, or of the swarm, and summarise the results.
+    """Run a scenario or the swarm with many seeds, and summarize the results.
 
-    The swarm draws everything from the seed: servers, settings, network, disks, clients, and a minute of faults in
-    virtual time. Then it repairs all servers, or a majority, and the cluster must work again. No acknowledged write may
-    be lost, and the client history must be linearizable. The command prints each different failure once, with the
-    command that repeats it, and the rare situations that were never seen, and so not tested.
+    The swarm generates everything from the seed: the servers, settings, network, disks, clients, and a minute of faults
+    in virtual time. It then repairs all the servers, or just a majority, and checks that the cluster recovers. No
+    acknowledged write may be lost, and the client history must be linearizable. The summary lists each distinct failure
+    once, with the command to reproduce it. It also lists rare situations that never occurred and therefore weren't
+    tested.
 
     A membership change that starts within an election timeout of a permanent failure can block the cluster. No leader
     could avoid that, so these seeds are counted separately and don't affect the exit code.
 
-    The exit code is 0 when all seeds pass, 1 when something was violated, 2 for bad input, 3 when nothing was violated
-    but some runs prove nothing, 4 when the workers fail, 130 after Ctrl-C, which prints the results so far.
+    The exit code is 0 if every seed passes, 1 if there's a violation, 2 for invalid input, 3 if there are no violations
+    but some runs are inconclusive, 4 if the workers fail, and 130 after Ctrl-C, which prints the results so far.
     """
     is_slow = use_compiled_form([subject], mutant)
     from raftsim.bughunt.sweep import saved_state, sweep_output
@@ -144,7 +145,10 @@ def sweep(
 
 
 def _run(job: SweepJob, executor: str, workers: int, *, suggests_compile: bool) -> int:
-    """Run the sweep and show its progress. Return 0, or the exit code if it ended early."""
+    """Run the sweep and show its progress.
+
+    Returns 0 if the sweep finished, or the exit code if it stopped early.
+    """
     from concurrent.futures import BrokenExecutor
 
     from raftsim.bughunt.sweep.seed_result import FAILED

@@ -1,4 +1,4 @@
-"""`raftsim system`: Nomad's commands for the upkeep of jobs, which find nothing to do."""
+"""`raftsim system`: Nomad's job maintenance commands, which are no-ops in raftsim."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ system.add_command(reconcile)
 @system.command("gc", ("Collect the garbage of jobs", "raftsim system gc"), ignores_arguments=True)
 @with_client("Error running system garbage-collection", writes=True)
 def collect_garbage(client: Client) -> None:
-    """Collect the garbage of jobs: there is none."""
+    """Garbage-collect jobs (a no-op in raftsim)."""
     client.write("PUT", "/v1/system/gc")
     show_hint(_NO_JOBS)
 
@@ -33,6 +33,6 @@ def collect_garbage(client: Client) -> None:
 @reconcile.command("summaries", ("Repair the summaries", "raftsim system reconcile summaries"))
 @with_client("Error running system summary reconciliation", writes=True)
 def summaries(client: Client) -> None:
-    """Repair the summaries of jobs: there are none."""
+    """Reconcile job summaries (a no-op in raftsim)."""
     client.write("PUT", "/v1/system/reconcile/summaries")
     show_hint(_NO_JOBS)

@@ -1,4 +1,4 @@
-"""`raftsim test`: judges a Raft that the user wrote."""
+"""`raftsim test`: tests the user's Raft implementation."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ UNDECIDED: Final = 3
 MAX_SEEDS: Final = 1_000_000
 MAX_SERVERS: Final = 9
 SEEDS: Final = 200
-FIRST_VERDICT: Final = 10  # seeds
+FIRST_VERDICT: Final = 10  # number of passing seeds after which an open-ended test prints an interim result
 PARTS: Final = ("elections", "replication", "persistence", "snapshots")
-# Raft was lab 2 until 2023, and is lab 3 since.
+# The Raft lab was lab 2 through 2023, and has been lab 3 since then.
 PARTS_OF_LAB: Final = {lab + letter: part for lab in "23" for letter, part in zip("ABCD", PARTS, strict=True)}
 
 
@@ -90,16 +90,17 @@ def test(
     junit: str,
     j: int | None,
 ) -> int:
-    """Judge a Raft that you wrote, in virtual time.
+    """Test your Raft implementation in virtual time.
 
-    FILE has a class Raft with the methods receive, timeout and request. raftsim runs a cluster of it, disturbs its
-    network and its clocks, crashes its servers, and checks the rules of Raft. The more of its state your class shows,
-    as attributes with the names of Figure 2 of the Raft paper, the more rules are checked.
+    FILE must define a class named Raft with the methods receive, timeout, and request. raftsim runs a cluster of these
+    servers, disrupts the network and clocks, crashes servers, and checks Raft's invariants. To have more invariants
+    checked, expose more of your state as attributes, using the names from Figure 2 of the Raft paper.
 
-    When a rule is broken, the command looks for the shortest run that breaks it. It prints the faults of that run, the
-    line of your code that did it, and the address of a page that shows the run.
+    When an invariant is violated, raftsim searches for the shortest run that violates it. It then prints the faults in
+    that run, the line of your code that's responsible, and the address of a page where you can view the run.
 
-    The exit code is 0 when all seeds pass, 1 for a broken rule, 2 for an unusable file, 3 for an undecided check.
+    The exit code is 0 if every seed passes, 1 if an invariant is violated, 2 if the file can't be used, and 3 if a
+    check is inconclusive.
     """
     from raftsim.cli.printing import grader_output
     from raftsim.grader import failure_page
@@ -149,13 +150,16 @@ def test(
 
 def _show_passed(progress: Progress, seeds: int) -> None:
     if seeds == FIRST_VERDICT:
-        # It is longer than the line of the progress, which it covers.
+        # This message is longer than the progress line, so it overwrites that line completely.
         print(f"\rNo bug found in {seeds} seeds. Rare ones need hundreds: more follow until Ctrl-C.", file=sys.stderr)
     progress.show(f"no bug found in {seeds:,} seeds")
 
 
 def _fix_order_of_sets() -> None:
-    """Start this process anew with one order of sets. Otherwise code that goes through a set repeats no run."""
+    """Re-execute this process with a fixed hash seed.
+
+    Otherwise, runs of code that iterates over a set wouldn't be reproducible.
+    """
     arguments = sys.argv[1:]
     is_own = arguments[:1] == ["test"] and sys.orig_argv[-len(arguments) :] == arguments
     if is_own and "PYTHONHASHSEED" not in os.environ:
@@ -168,7 +172,8 @@ def _write_template(file: str) -> int:
     templates = Path(grader.__file__).parent / "templates"
     template = templates / f"raft{Path(file).suffix}"
     if not template.is_file():
-        known = sorted(path.suffix for path in templates.glob("raft.*"))  # pip adds a folder __pycache__
+        # The pattern skips the __pycache__ directory that pip adds.
+        known = sorted(path.suffix for path in templates.glob("raft.*"))
         raise Failure(f"-new: the file's name must end in {', '.join(known)}, got {file!r}", code=BAD_INPUT)
     text = template.read_text(encoding="utf-8").replace("my_raft", Path(file).stem)
     write_new(file, text)

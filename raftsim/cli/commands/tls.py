@@ -1,4 +1,4 @@
-"""`raftsim tls`: makes a certificate authority and certificates for agents, as Nomad's commands do."""
+"""`raftsim tls`: creates a certificate authority and agent certificates, like Nomad's equivalent commands."""
 
 from __future__ import annotations
 
@@ -73,10 +73,11 @@ def create_ca(
     name_constraint: bool,
     **subject: str,
 ) -> None:
-    """Create a certificate authority: a certificate, and the key that signs others.
+    """Create a certificate authority.
 
-    They are written to <domain>-agent-ca.pem and <domain>-agent-ca-key.pem in the current directory, unless these files
-    exist. Keep the key secret: its owner can make certificates for your cluster.
+    The CA's certificate and signing key are written to <domain>-agent-ca.pem and <domain>-agent-ca-key.pem in the
+    current directory. Existing files are never overwritten. Keep the key secret, because anyone who has it can issue
+    certificates for your cluster.
     """
     if domain != _DOMAIN and not name_constraint:
         raise Failure("Please provide the -name-constraint flag to use a custom domain constraint")
@@ -141,10 +142,12 @@ def create_cert(
     region: str,
     server: bool,
 ) -> None:
-    """Create a certificate, signed by an authority of "raftsim tls ca create".
+    """Create a certificate signed by your CA.
 
-    It is written to <region>-<role>-<domain>.pem in the current directory, and its key beside it, unless these files
-    exist. Its name is <role>.<region>.nomad: with verify_server_hostname, agents accept only servers that are called
+    Create the CA first with 'raftsim tls ca create'. The certificate is written to <region>-<role>-<domain>.pem in the
+    current directory, with its key next to it. Existing files are never overwritten.
+
+    The certificate is issued for <role>.<region>.nomad. With verify_server_hostname, agents only accept servers named
     server.<region>.nomad.
     """
     roles = [role for role, wanted in (("server", server), ("client", client), ("cli", cli)) if wanted]
@@ -174,14 +177,14 @@ def create_cert(
 @ca.command("info", ("Look at the authority", "raftsim tls ca info nomad-agent-ca.pem"))
 @click.argument("path", metavar="<CA file>", type=Path)
 def ca_info(*, path: Path) -> None:
-    """Show the certificate of an authority."""
+    """Show a CA certificate."""
     _show("CA", path, "describe_ca")
 
 
 @cert.command("info", ("Look at a certificate", "raftsim tls cert info global-server-nomad.pem"))
 @click.argument("path", metavar="<certificate file>", type=Path)
 def cert_info(*, path: Path) -> None:
-    """Show the names in a certificate, and its expiry date."""
+    """Show a certificate's names and expiration date."""
     _show("certificate", path, "describe_certificate")
 
 

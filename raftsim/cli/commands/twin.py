@@ -1,4 +1,4 @@
-"""`raftsim twin`: makes a scenario file of a cluster that exists, from its API or from saved output."""
+"""`raftsim twin`: models an existing cluster as a scenario file, using its API or saved CLI output."""
 
 from __future__ import annotations
 
@@ -41,19 +41,22 @@ MAX_BYTES: Final = 4 << 20
 @option("out", value="FILE", default="", help="Write to FILE, which must be new, instead of standard output.")
 @with_client(several=True)
 def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str) -> None:
-    """Make a scenario file that describes a cluster that exists.
+    """Model an existing cluster as a scenario file.
 
-    Without FILE the command asks the server of -address, which can be one of raftsim, Nomad, Consul, Vault or etcd, or
-    several with commas between them. Without -address it takes the first of NOMAD_ADDR, CONSUL_HTTP_ADDR, VAULT_ADDR
-    and ETCDCTL_ENDPOINTS that is set, with the token and the certificates of the same product; a raftsim server at the
-    default address comes before the last three. It sends only requests that read.
+    Without FILE, raftsim queries the raftsim, Nomad, Consul, Vault, or etcd server at -address, which can also be a
+    comma-separated list. If you omit -address, it uses the first of NOMAD_ADDR, CONSUL_HTTP_ADDR, VAULT_ADDR, and
+    ETCDCTL_ENDPOINTS that's set, along with that product's token and certificates. A raftsim server at the default
+    address takes precedence over the last three. All requests are read-only.
 
-    With FILE the command sends nothing, and reads saved output: 'operator raft list-peers' (Nomad, Consul, Vault),
-    /v1/operator/raft/configuration, the health or state of the autopilot, 'nomad server members', or 'etcdctl member
-    list' and 'endpoint status'. Several files of one cluster complete each other.
+    With FILE, raftsim reads saved output and doesn't send any requests. It accepts the output of 'operator raft
+    list-peers' (Nomad, Consul, or Vault), /v1/operator/raft/configuration, autopilot health or state, 'nomad server
+    members', 'etcdctl member list', and 'etcdctl endpoint status'. If you pass several files from the same cluster,
+    they're merged.
 
-    The scenario has the names, ids, addresses, votes and zones of the servers, the leader, and the latencies. Comments
-    name the facts that are not known, and have default values. The exit code is 2 for a file that cannot be read.
+    The scenario records each server's name, ID, address, voter status, and zone, as well as the leader and the
+    latencies. Anything that couldn't be determined gets a default value and is noted in a comment.
+
+    The exit code is 2 if a file can't be read.
     """
     from raftsim.scenario.language.load import parse
 
@@ -65,7 +68,7 @@ def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str) -> None:
     with failing(Unreadable, source, code=BAD_INPUT):
         cluster = merge(outputs)
         text = twin_of(cluster, _name(out), source)
-    first = parse(text, "").cluster.names[0]  # a text with a mistake is not written
+    first = parse(text, "").cluster.names[0]  # Parsing also ensures that an invalid scenario is never written.
     if not out:
         print(text, end="")
         print(*summary(cluster), sep="\n", file=sys.stderr)
@@ -81,7 +84,10 @@ def _name(file: str) -> str:
 
 
 def _read(file: str) -> Observed:
-    """The cluster that a file, or standard input for `-`, describes. Raises Failure with the name of the file."""
+    """Parse the cluster described by a file, or by standard input if `file` is `-`.
+
+    Raises Failure, including the file name, if it can't be read.
+    """
     try:
         with nullcontext(sys.stdin.buffer) if file == "-" else Path(file).open("rb") as opened:
             data = opened.read(MAX_BYTES + 1)
@@ -95,7 +101,10 @@ def _read(file: str) -> Observed:
 
 
 def _ask(clients: Sequence[Client]) -> tuple[list[Observed], str]:
-    """The cluster that its servers describe, and their addresses. Raises Failure."""
+    """Query the servers, and return what they report about the cluster along with their addresses.
+
+    Raises Failure if the cluster can't be read.
+    """
     servers = chosen_cluster(clients)
     servers = servers if servers.product else identified(servers, given_options())
     with reported("Error reading the cluster"):

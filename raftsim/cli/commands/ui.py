@@ -1,4 +1,4 @@
-"""`raftsim ui`: shows recorded runs, or the logs of real servers, in the browser."""
+"""`raftsim ui`: shows recorded runs or real server logs in the browser."""
 
 from __future__ import annotations
 
@@ -23,11 +23,14 @@ from raftsim.cli.arguments.go_style_options import command, number_option
 @click.argument("files", metavar="[TRACE [OTHER] | LOG...]", nargs=-1, type=click.Path(allow_dash=True))
 @number_option("port", 0, 65535, value="PORT", default=0, help="The port to listen on. Default: any.")
 def ui(*, files: tuple[str, ...], port: int) -> None:
-    """Look at a recorded run in the browser: servers, messages and logs at any moment.
+    """View a recorded run in the web UI.
 
-    TRACE is a file written by 'raftsim run -trace'. Without one, the page shows a guided tour of Raft. With OTHER,
-    the page compares the two runs, from the first event that differs. With logs, it shows the answers of 'raftsim
-    explain' on a time line. It is served on 127.0.0.1 until Ctrl-C, and sends nothing to other machines.
+    You can inspect the servers, messages, and logs at any point in the run. TRACE is a file written by 'raftsim run
+    -trace'. If you omit it, the web UI shows a guided tour of Raft. If you also pass OTHER, it compares the two runs,
+    starting at the first event that differs. If you pass server logs, it shows the analysis from 'raftsim explain' on a
+    timeline.
+
+    The web UI is served on 127.0.0.1 until you press Ctrl-C. Nothing is sent to other hosts.
     """
     from raftsim.cli.arguments.file_arguments import bad_traces
     from raftsim.cli.arguments.log_files import are_logs, explain_logs
@@ -46,7 +49,7 @@ def ui(*, files: tuple[str, ...], port: int) -> None:
         click.get_current_context().fail("the page compares two traces, not more")
     for path in files:
         with bad_traces(), TraceReader(path):
-            pass  # checks the header; the page reads the rest
+            pass  # Opening the trace validates its header. The web UI reads the rest.
     trace = Path(files[0]) if files else None
     other = Path(files[1]) if len(files) > 1 else None
     try:

@@ -1,4 +1,4 @@
-"""`raftsim var`: writes, reads, locks and deletes the variables that the cluster replicates."""
+"""`raftsim var`: writes, reads, locks, and deletes the cluster's replicated variables."""
 
 from __future__ import annotations
 
@@ -104,10 +104,10 @@ def list_variables(
 ) -> None:
     """List variables.
 
-    With a prefix, only those whose path begins with it. -out=terse prints only their paths.
+    If you pass a prefix, only variables whose paths start with it are listed. Use -out=terse to print just the paths.
 
-    With -per-page, -out=json prints an object: Data is the list, QueryMeta.NextToken the token of the next page. -json
-    prints only the list.
+    With -per-page, -out=json prints an object in which Data is the list and QueryMeta.NextToken is the token for the
+    next page. -json always prints just the list.
     """
     size = str(per_page or "")
     answer, next_token = client.page("/v1/vars", prefix=prefix, filter=filter, per_page=size, next_token=page_token)
@@ -129,7 +129,7 @@ def list_variables(
 
 
 def _print_names(variables: list[dict[str, Any]], *, every_namespace: bool) -> None:
-    """Print a line for each variable: its path, after its namespace if there may be several."""
+    """Print each variable's path on its own line, preceded by its namespace when listing every namespace."""
     names = [_name(entry) for entry in variables]
     if names:
         print(format_list(names) if every_namespace else "\n".join(path for _, path in names))
@@ -149,7 +149,7 @@ def _name(entry: dict[str, Any]) -> tuple[str, str]:
 @option("json", dest="as_json", help="Output the deleted variable as JSON.")
 @with_client(namespace=True, writes=True)
 def purge(client: Client, *, path: str, check_index: int | None, as_json: bool) -> None:
-    """Delete a variable for good."""
+    """Permanently delete a variable."""
     variable_options.require_one_namespace(client)
     query = {} if check_index is None else {"cas": str(check_index)}
     name = path.strip(" /")
@@ -188,12 +188,14 @@ def lock(
     shell: bool,
     verbose: bool,
 ) -> int:
-    """Hold the lock of a variable while a command runs.
+    """Run a command while holding a variable's lock.
 
-    The command waits for the lock, creates the variable if necessary, and renews the lock until your command ends. Then
-    it releases the lock; the exit code is that of your command. If the lock is lost, your command gets SIGTERM, and
-    SIGKILL 5 seconds later. RAFTSIM_LOCK_ID contains the id of the lock, RAFTSIM_LOCK_INDEX a number that grows with
-    every holder.
+    raftsim waits for the lock, creating the variable if necessary, and renews the lock until your command exits. It
+    then releases the lock and exits with your command's exit code. If the lock is lost, your command receives SIGTERM,
+    followed by SIGKILL 5 seconds later.
+
+    Your command can read the lock ID from RAFTSIM_LOCK_ID. RAFTSIM_LOCK_INDEX contains a number that increases with
+    each new holder.
     """
     from raftsim.agent.config_values import parse_duration
     from raftsim.api_client.variable_lock import Lock
@@ -206,7 +208,8 @@ def lock(
         ttl_s = parse_duration(ttl)
     words = [os.environ.get("SHELL") or "/bin/sh", "-c", " ".join(command)] if shell else list(command)
     held = Lock(client, path.strip(" /"), ttl_s, ttl=ttl, delay=delay)
-    say = partial(print, flush=True) if verbose else lambda _: None  # flushed before the output of the command
+    # Flush so that these messages appear before the command's output.
+    say = partial(print, flush=True) if verbose else lambda _: None
     return run_locked(held, words, max_retry, say, warn=partial(print, file=sys.stderr), waits=not early_return)
 
 
@@ -246,13 +249,14 @@ def put(
     verbose: bool,
     out: str | Form,
 ) -> None:
-    """Create a variable, or replace all items of an existing one.
+    """Create a variable, or replace all of its items.
 
-    A value of the form @file is read from that file, and the value - from standard input. A leading \\@ stands for a
-    plain @.
+    Use @file to read a value from a file, or - to read it from standard input. To start a value with a literal @, write
+    \\@.
 
-    A whole variable can come from a specification, a file in HCL or JSON: as @file, or as - for standard input, in
-    place of the path or after it. Pairs change its items, and a pair without a value removes one.
+    You can also load a whole variable from a specification in HCL or JSON. Pass @file, or - for standard input, either
+    instead of the path or right after it. Any key=value pairs override the specification's items, and a pair with an
+    empty value removes that item.
     """
     variable_options.require_one_namespace(client)
     words = [path, *pairs]
@@ -279,7 +283,7 @@ def put(
 
 
 def _warn_of_names(keys: Iterable[str]) -> None:
-    """Templates of Nomad's jobs read an item as `.Items.name`, which not every key allows."""
+    """Warn about keys that Nomad job templates can't access as `.Items.name`."""
     strange = {key: [quote(char) for char in dict.fromkeys(re.sub(r"\w", "", key))] for key in keys}
     warnings = [
         f"* {quote(key)} contains characters [{' '.join(chars)}] that require the 'index' function for direct access"
@@ -293,7 +297,10 @@ def _warn_of_names(keys: Iterable[str]) -> None:
 
 
 def _merged(spec: Spec, namespace: str, path: str, given: dict[str, str]) -> Spec:
-    """The specification with the namespace, the path and the items of the command. A copy has no modify index."""
+    """Apply the namespace, path, and items from the command line to a specification.
+
+    If this changes the namespace or path, the result is a copy, so its modify index is reset.
+    """
     items = {key: value for key, value in {**spec.items, **given}.items() if value or key not in given}
     merged = Spec(namespace or spec.namespace or "default", path or spec.path.strip(" /"), items, spec.modify_index)
     if not merged.path:
@@ -311,9 +318,9 @@ def _merged(spec: Spec, namespace: str, path: str, given: dict[str, str]) -> Spe
 @option("out", value="|".join(_FORMS), type=click.Choice(_FORMS), default=HCL, help='The language. Default: "hcl".')
 @option("quiet", help="Print nothing.")
 def init(*, file: str, out: str, quiet: bool) -> None:
-    """Make an example of a specification, for `raftsim var put @file`.
+    """Create an example variable specification.
 
-    The name of the file defaults to spec.nv.hcl or spec.nv.json.
+    Edit the file, then pass it to 'raftsim var put @file'. The file name defaults to spec.nv.hcl or spec.nv.json.
     """
     name = file or f"spec.nv.{out}"
     write_new(name, _HCL_EXAMPLE if out == HCL else json.dumps(_JSON_EXAMPLE, indent=2) + "\n", code=1)
@@ -322,6 +329,9 @@ def init(*, file: str, out: str, quiet: bool) -> None:
 
 
 def _variable_in(answer: Any) -> dict[str, Any]:
-    """The answer as a variable with Items. Raises ApiError when it is something else."""
+    """Return the response as a variable that always has Items.
+
+    Raises ApiError if the response isn't a variable.
+    """
     variable = record(answer)
     return {**variable, "Items": record(variable.get("Items") or {})}

@@ -16,7 +16,10 @@ from raftsim.cli.printing.tables import show_json
 )
 @option("json", dest="as_json", help="Output the version as JSON.")
 def version(*, as_json: bool) -> None:
-    """Print the version of raftsim, and the form in which simulations run: compiled, or pure Python."""
+    """Print the raftsim version.
+
+    The output also shows whether simulations use the compiled build or pure Python.
+    """
     if as_json:
         show_json({"Version": __version__, "Simulations": simulation_form()})
     else:

@@ -1,4 +1,4 @@
-"""`raftsim why`: says in one line what is wrong with a cluster and how to mend it, then explains its state."""
+"""`raftsim why`: prints a one-line diagnosis of a cluster with a suggested fix, then explains the cluster's state."""
 
 from __future__ import annotations
 
@@ -31,20 +31,23 @@ from raftsim.ops.why.diagnose import diagnose
 @document_options("Output the server, the subject and the sentences as JSON.")
 @with_client("Error reading the status", several=True)
 def why(clients: Sequence[Client], *, subject: str, form: Form | None) -> None:
-    """Tell in one line what is wrong with the cluster, and the command that helps; then the reasons.
+    """Diagnose a cluster and suggest a fix.
 
-    The subject is "leader", "commit" for the entries that are not committed, "change" for a membership change that
-    waits, "autopilot" for its next actions and the reasons against them, or a server by its name, id or address. The
-    command also asks the leader, for example for missing acknowledgements.
+    The first line says what's wrong and which command to run. The details follow.
 
-    Without a subject the command looks for up to five seconds, until an election is over or a lag has passed. It also
-    asks the other servers: those of a local cluster, with their processes, or the members whose RPC ports this machine
-    reaches, except with TLS.
+    To focus on one subject, pass "leader", "commit" (uncommitted entries), "change" (a pending membership change),
+    "autopilot" (its next actions and what's blocking them), or a server's name, ID, or address. raftsim also queries
+    the leader for details such as missing acknowledgments.
 
-    The command reads clusters of Nomad, Consul, Vault and etcd, too, and finds them as 'raftsim twin' does. There the
-    subject can be a server. Given several addresses, with commas between them, it compares the leaders that they name.
+    Without a subject, raftsim watches for up to five seconds to let an election finish or a lagging server catch up. It
+    also queries the other servers. For a local cluster, that includes checking their processes. Otherwise, it queries
+    the members whose RPC ports are reachable from this host, unless they use TLS.
 
-    'raftsim guide something-is-wrong' has the repair of each fault.
+    This command also works with Nomad, Consul, Vault, and etcd clusters, which it finds the same way as 'raftsim twin'.
+    For those products, the subject can be a server. If you pass a comma-separated list of addresses, raftsim compares
+    the leaders they report.
+
+    See 'raftsim guide something-is-wrong' for how to fix each problem.
     """
     refuse_log(subject)
     servers = chosen_cluster(clients)
