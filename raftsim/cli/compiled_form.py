@@ -33,7 +33,7 @@ def use_compiled_form(scenarios: Sequence[str] = (), mutant: str = "") -> bool:
     try:
         return not use_compiled(builds_folder())
     except ImportError as error:
-        print(f"==> The compiled form cannot be loaded ({error}); 'raftsim compile' builds it again", file=sys.stderr)
+        print(f"==> Can't load the compiled build ({error}). Run 'raftsim compile' to rebuild it.", file=sys.stderr)
         return False
 
 

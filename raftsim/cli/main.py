@@ -99,6 +99,6 @@ def _report_bug(error: Exception) -> None:
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text("".join(traceback.format_exception(error)), encoding="utf-8", errors="backslashreplace")
     except OSError as problem:
-        print(f"The details could not be saved in {path}: {problem.strerror}", file=sys.stderr)
+        print(f"Can't save the details to {path}: {problem.strerror}", file=sys.stderr)
     else:
         print(f"This is a bug in raftsim. The details are in {path}", file=sys.stderr)

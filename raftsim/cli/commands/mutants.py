@@ -32,22 +32,24 @@ Row = dict[str, Any]
 
 @command(
     "mutants",
-    ("Run every trap", "raftsim mutants"),
-    ("Read about one and run its trap", "raftsim mutants commit-prior-term"),
-    ("See how soon the swarm finds it", "raftsim mutants commit-prior-term -search"),
-    ("See its effect in a scenario", "raftsim run figure-8 -mutant=commit-prior-term"),
+    ("Run every reproducer", "raftsim mutants"),
+    ("Describe one mutant and run its reproducer", "raftsim mutants commit-prior-term"),
+    ("Measure how quickly the swarm finds it", "raftsim mutants commit-prior-term -search"),
+    ("See how it affects a scenario", "raftsim run figure-8 -mutant=commit-prior-term"),
     usage_code=BAD_INPUT,
 )
 @click.argument("id", nargs=-1, shell_complete=shell_completion.mutants)
-@option("list", dest="only_list", help="List them, and run nothing.")
-@option("search", help="Measure how many random runs it takes to find them, instead of running their traps.")
-@option("seeds", value="A..B", help="The seeds of each, at most. Default: 0..2, and 0..4999 with -search.")
-@number_option("repetitions", 1, 10_000, default=30, help="With -search: how often to find each.")
-@option("storm", value="DURATION", default="15s", help="With -search: how long the faults of a run last.")
-@number_option("correct", 0, default=100, help="With -search: runs without a bug.")
+@option("list", dest="only_list", help="List the mutants without running anything.")
+@option("search", help="Measure how many random runs it takes to find each mutant, instead of running the reproducers.")
+@option(
+    "seeds", value="A..B", help="The range of seeds to try for each mutant. Default: 0..2, or 0..4999 with -search."
+)
+@number_option("repetitions", 1, 10_000, default=30, help="With -search, how many times to find each mutant.")
+@option("storm", value="DURATION", default="15s", help="With -search, how long to inject faults in each run.")
+@number_option("correct", 0, default=100, help="With -search, the number of control runs without a mutant.")
 @jobs_option
 @option("json", dest="as_json", help="Output the result as JSON.")
-@option("markdown", help="Output the result as a table in Markdown.")
+@option("markdown", help="Output the result as a Markdown table.")
 def mutants(
     *,
     id: tuple[str, ...],
@@ -74,9 +76,9 @@ def mutants(
     after Ctrl-C, which prints the results so far.
     """
     if only_list and search:
-        click.get_current_context().fail("-list runs nothing: leave out -search")
+        click.get_current_context().fail("-list and -search can't be used together")
     if as_json and markdown:
-        click.get_current_context().fail("-json or -markdown: one form at a time")
+        click.get_current_context().fail("-json and -markdown can't be used together")
     if search:
         use_compiled_form()  # speeds up the control runs
     chosen = _chosen(id)

@@ -25,12 +25,12 @@ _CAPABILITIES = {  # Nomad's job capabilities, as label: (key, text to show if u
 
 namespace = GoGroup(
     "namespace",
-    help="List, describe and remove namespaces. Variables can be in any namespace, also without a description.",
-    examples=[("Describe a namespace", "raftsim namespace apply -description='The web team' web")],
+    help="List, describe, and delete namespaces. You can store variables in any namespace without describing it first.",
+    examples=[("Set a namespace's description", "raftsim namespace apply -description='The web team' web")],
 )
 
 
-@namespace.command("list", ("See which namespaces there are", "raftsim namespace list"))
+@namespace.command("list", ("List the namespaces", "raftsim namespace list"))
 @document_options("Output the namespaces as JSON.")
 @with_client("Error retrieving namespaces")
 def list_namespaces(client: Client, *, form: Form | None) -> None:
@@ -38,7 +38,7 @@ def list_namespaces(client: Client, *, form: Form | None) -> None:
     show_list(records(client.read("/v1/namespaces")), form, "No namespaces found", ("Name", "Description"))
 
 
-@namespace.command("status", ("Look at a namespace", "raftsim namespace status web"))
+@namespace.command("status", ("Show a namespace", "raftsim namespace status web"))
 @click.argument("name", metavar=_NAME)
 @with_client()
 def status(client: Client, *, name: str) -> None:
@@ -50,7 +50,7 @@ def status(client: Client, *, name: str) -> None:
     print(format_kv(rows))
 
 
-@namespace.command("inspect", ("All of its fields", "raftsim namespace inspect web"))
+@namespace.command("inspect", ("Show all of a namespace's fields", "raftsim namespace inspect web"))
 @click.argument("name", metavar=_NAME)
 @with_client()
 def inspect(client: Client, *, name: str) -> None:
@@ -58,9 +58,9 @@ def inspect(client: Client, *, name: str) -> None:
     show_json(_read(client, name))
 
 
-@namespace.command("apply", ("Describe a namespace", "raftsim namespace apply -description='Web' web"))
+@namespace.command("apply", ("Set a namespace's description", "raftsim namespace apply -description='Web' web"))
 @click.argument("name", metavar=_NAME)
-@option("description", value="<text>", help="A description for people.")
+@option("description", value="<text>", help="A human-readable description.")
 @with_client("Error applying namespace", writes=True)
 def apply(client: Client, *, name: str, description: str | None) -> None:
     """Set a namespace's description.
@@ -73,7 +73,7 @@ def apply(client: Client, *, name: str, description: str | None) -> None:
     print(f'Successfully applied namespace "{name}"!')
 
 
-@namespace.command("delete", ("Remove a description", "raftsim namespace delete web"))
+@namespace.command("delete", ("Delete a namespace's description", "raftsim namespace delete web"))
 @click.argument("name", metavar=_NAME)
 @with_client("Error deleting namespace", writes=True)
 def delete(client: Client, *, name: str) -> None:

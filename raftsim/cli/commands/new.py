@@ -12,46 +12,46 @@ from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command
 
 _TEXT: Final = """\
-# Describe the events of the scenario, and the failure that it tests for.
+# Describe what happens in this scenario and which failure it tests for.
 name: {name}
 about: >
-  The leader dies in the middle of a stream of writes. The others elect a new one, and nothing acknowledged is lost.
+  The leader crashes during a stream of writes. The other servers elect a new leader, and no acknowledged write is lost.
 
-# Without this line there are three servers with default times.
+# If you omit this line, you get three servers with the default timeouts.
 cluster: {{nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}}
 
 steps:
-  # Wait for a condition. The limit is 'within', by default 10s.
+  # Wait for a condition. 'within' sets the time limit, which defaults to 10s.
   - until: {{leader: one}}
     within: 5s
 
-  # Let clients write during the next steps.
+  # Have clients keep writing in the background during the next steps.
   - put: {{count: 50, clients: 3}}
     wait: false
 
-  # Break something. 'leader' is the leader at this moment; 'as' names that server for later steps.
+  # Inject a fault. 'leader' means the current leader, and 'as' gives that server a name for later steps.
   - crash: leader
     as: old
   - until: {{leader: one, not: [old]}}
     within: 5s
 
-  # Let time pass. The condition must hold during the whole step.
+  # Let some time pass. The condition must hold for the entire step.
   - run: 2s
     throughout: {{leader: one, term: unchanged}}
 
-  # Repair it, and wait until all servers agree.
+  # Restart the old leader and wait for all servers to converge.
   - restart: old
   - until: {{converged: true}}
     within: 10s
 
-# Conditions for the end. Every invariant of Raft is checked after every event anyway.
+# These conditions must hold at the end. Raft's invariants are always checked after every event.
 expect:
   - {{node: old, role: follower}}
   - {{acked: present}}
 """
 
 
-@command("new", ("Begin a scenario of your own", "raftsim new my-outage"), usage_code=BAD_INPUT)
+@command("new", ("Start writing your own scenario", "raftsim new my-outage"), usage_code=BAD_INPUT)
 @click.argument("name")
 def new(*, name: str) -> None:
     """Create a scenario, NAME.yaml, from a template.
@@ -64,7 +64,7 @@ def new(*, name: str) -> None:
 
     name = name.removesuffix(".yaml")
     if not NAME.fullmatch(name):
-        raise Failure(f"a scenario's name is made of a-z, 0-9 and '-', got {name!r}", code=BAD_INPUT)
+        raise Failure(f"a scenario name can only contain a-z, 0-9, and '-', got {name!r}", code=BAD_INPUT)
     path = Path(FOLDER if Path(FOLDER).is_dir() else "", f"{name}.yaml")
     write_new(path, _TEXT.format(name=name))
     print(f"Wrote {path}")

@@ -29,16 +29,28 @@ _SAFE_IN_QUERY: Final = "%!$&'()*+,;=:@/?~"  # includes % so that existing escap
 
 @command(
     "api",
-    ("Read something", "raftsim operator api /v1/operator/raft/configuration"),
-    ("Write something", 'echo \'{"Items": {"a": "b"}}\' | raftsim operator api -X PUT /v1/var/app'),
-    ("See the same request for curl", "raftsim operator api -dryrun /v1/vars?prefix=app"),
+    ("Send a read request", "raftsim operator api /v1/operator/raft/configuration"),
+    ("Send a write request", 'echo \'{"Items": {"a": "b"}}\' | raftsim operator api -X PUT /v1/var/app'),
+    ("Print the equivalent curl command", "raftsim operator api -dryrun /v1/vars?prefix=app"),
 )
 @click.argument("path", metavar="<path>", nargs=-1)
-@option("X", dest="method", value="<method>", default="", help="The method. Default: POST with a body, else GET.")
-@option("H", dest="header", value="<header>", multiple=True, help="Add this header, 'Name: value'. May be repeated.")
-@option("filter", dest="expression", value="<expression>", default="", help="Add this filter to the query.")
-@option("dryrun", help="Print the request as a command of curl, and send nothing.")
-@option("verbose", help="Print the heads of the request and of the answer to standard error.")
+@option(
+    "X",
+    dest="method",
+    value="<method>",
+    default="",
+    help="The HTTP method. Default: POST if there's a body, otherwise GET.",
+)
+@option(
+    "H",
+    dest="header",
+    value="<header>",
+    multiple=True,
+    help="Add a header, in the form 'Name: value'. Can be repeated.",
+)
+@option("filter", dest="expression", value="<expression>", default="", help="Add this filter expression to the query.")
+@option("dryrun", help="Print the equivalent curl command instead of sending the request.")
+@option("verbose", help="Print the request and response headers to standard error.")
 @with_client("Error querying", namespace=True, writes=True)
 def api(
     client: Client,
@@ -84,9 +96,9 @@ def _headers(lines: Sequence[str]) -> dict[str, str]:
         name, colon, value = (part.strip() for part in line.partition(":"))
         if not colon or not name:
             # Don't quote the header, because it may contain a secret.
-            raise Failure("Invalid header: it has the form 'Name: value'")
+            raise Failure("Invalid header: expected the form 'Name: value'")
         if not is_header_value(value):
-            raise Failure(f"Invalid header {name!r}: its value has a character that HTTP does not allow")
+            raise Failure(f"Invalid header {name!r}: the value contains a character that HTTP doesn't allow")
         headers[name.title()] = value
     return headers
 
@@ -99,7 +111,9 @@ def _target(client: Client, path: str, expression: str) -> str:
     # Fragments are never sent to a server, so treat # as a literal character.
     parts = urlsplit(split_login(path)[0].replace("#", "%23"))
     if parts.scheme and f"{parts.scheme}://{parts.netloc}" != client.address.rstrip("/"):
-        raise Failure(f"{parts.geturl()} is not of {client.address}: name its server with -address")
+        raise Failure(
+            f"{parts.geturl()} doesn't match the server address {client.address}. Use -address to select that server."
+        )
     typed = quote(_LONE_PERCENT.sub("%25", parts.query), safe=_SAFE_IN_QUERY)
     given = dict(parse_qsl(typed, keep_blank_values=True))
     common = {name: value for name, value in client.common.items() if value and name not in given}
@@ -117,7 +131,7 @@ def _body() -> bytes | None:
     except (OSError, AttributeError):  # standard input is closed
         return None
     if len(body) > MAX_BODY_BYTES:
-        raise Failure(f"Error reading request body: it is larger than {MAX_BODY_BYTES} bytes")
+        raise Failure(f"Error reading request body: it exceeds the limit of {MAX_BODY_BYTES} bytes")
     return body
 
 

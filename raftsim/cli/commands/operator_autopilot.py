@@ -41,21 +41,21 @@ _COLUMNS = (
 
 autopilot = GoGroup(
     "autopilot",
-    help="Show and configure the autopilot, which promotes stable servers and removes dead ones.",
+    help="Show and configure autopilot, which promotes stable servers and removes dead ones.",
     examples=[
-        ("See how the servers are", "raftsim operator autopilot health"),
-        ("Keep dead servers", "raftsim operator autopilot set-config -cleanup-dead-servers=false"),
+        ("Check the health of the servers", "raftsim operator autopilot health"),
+        ("Stop removing dead servers", "raftsim operator autopilot set-config -cleanup-dead-servers=false"),
     ],
 )
 
 
 @autopilot.command(
     "get-config",
-    ("See the configuration of the autopilot", "raftsim operator autopilot get-config"),
-    ("Ask one server, even when there is no leader", "raftsim operator autopilot get-config -stale"),
+    ("Show the autopilot configuration", "raftsim operator autopilot get-config"),
+    ("Query a single server, even if there's no leader", "raftsim operator autopilot get-config -stale"),
     ignores_arguments=True,
 )
-@option("stale", help="Let the server that is asked answer by itself.")
+@option("stale", help="Allow any server to respond from its local state, which may be stale.")
 @document_options("Output the configuration as JSON.")
 @with_client("Error querying Autopilot configuration")
 def get_config(client: Client, *, stale: bool, form: Form | None) -> None:
@@ -66,33 +66,39 @@ def get_config(client: Client, *, stale: bool, form: Form | None) -> None:
 
 @autopilot.command(
     "set-config",
-    ("Keep dead servers", "raftsim operator autopilot set-config -cleanup-dead-servers=false"),
-    ("Never have less than 3 voters", "raftsim operator autopilot set-config -min-quorum=3"),
+    ("Stop removing dead servers", "raftsim operator autopilot set-config -cleanup-dead-servers=false"),
+    ("Always keep at least 3 voters", "raftsim operator autopilot set-config -min-quorum=3"),
 )
-@option("cleanup-dead-servers", dest="CleanupDeadServers", default=None, help="Remove servers that are dead.")
+@option("cleanup-dead-servers", dest="CleanupDeadServers", default=None, help="Automatically remove dead servers.")
 @option(
     "last-contact-threshold",
     value="<duration>",
     dest="LastContactThreshold",
-    help="A server that the leader has not heard for longer is not healthy.",
+    help="How long a server can go without contacting the leader before it's considered unhealthy.",
 )
 @number_option(
     "max-trailing-logs",
     0,
     value="<n>",
     dest="MaxTrailingLogs",
-    help="A server that is more entries behind the leader is not healthy.",
+    help="How many entries a server can lag behind the leader before it's considered unhealthy.",
 )
-@number_option("min-quorum", 0, value="<n>", dest="MinQuorum", help="Remove no dead server if fewer would remain.")
+@number_option(
+    "min-quorum",
+    0,
+    value="<n>",
+    dest="MinQuorum",
+    help="Don't remove a dead server if that would leave fewer than this many voters.",
+)
 @option(
     "server-stabilization-time",
     value="<duration>",
     dest="ServerStabilizationTime",
-    help="How long a server must have been healthy before it gets a vote.",
+    help="How long a server must be healthy before it's promoted to a voter.",
 )
-@option("enable-redundancy-zones", dest="EnableRedundancyZones", default=None, help="Stored, without effect.")
-@option("disable-upgrade-migration", dest="DisableUpgradeMigration", default=None, help="Stored, without effect.")
-@option("enable-custom-upgrades", dest="EnableCustomUpgrades", default=None, help="Stored, without effect.")
+@option("enable-redundancy-zones", dest="EnableRedundancyZones", default=None, help="Stored, but has no effect.")
+@option("disable-upgrade-migration", dest="DisableUpgradeMigration", default=None, help="Stored, but has no effect.")
+@option("enable-custom-upgrades", dest="EnableCustomUpgrades", default=None, help="Stored, but has no effect.")
 @with_client("Error setting Autopilot configuration", writes=True)
 def set_config(client: Client, **given: Any) -> int:
     """Update the autopilot configuration.
@@ -117,11 +123,11 @@ def set_config(client: Client, **given: Any) -> int:
 
 @autopilot.command(
     "health",
-    ("See how the servers are", "raftsim operator autopilot health"),
-    ("Whether one more may fail, for a script", "raftsim operator autopilot health -json | jq .FailureTolerance"),
+    ("Check the health of the servers", "raftsim operator autopilot health"),
+    ("Get the failure tolerance in a script", "raftsim operator autopilot health -json | jq .FailureTolerance"),
     ignores_arguments=True,
 )
-@document_options("Output the health as JSON.")
+@document_options("Output the health report as JSON.")
 @with_client("Error querying Autopilot configuration")
 def health(client: Client, *, form: Form | None) -> None:
     """Show server health as seen by the leader.

@@ -14,8 +14,8 @@ from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import format_list
 
 _KEYRING = "/v1/operator/keyring"
-_HELP = "Make a key with which the servers of a cluster know each other."
-_EXAMPLE = ("Make a key for server.encrypt", "raftsim operator gossip keyring generate")
+_HELP = "Generate the shared key that a cluster's servers use to authenticate each other."
+_EXAMPLE = ("Generate a key for server.encrypt", "raftsim operator gossip keyring generate")
 gossip = GoGroup("gossip", help=_HELP, examples=[_EXAMPLE])
 gossip_keyring = GoGroup("keyring", help=_HELP, examples=[_EXAMPLE])
 gossip.add_command(gossip_keyring)
@@ -32,7 +32,7 @@ def generate() -> None:
     print(new_gossip_key())
 
 
-@gossip_keyring.command("list", ("See why there are none", "raftsim operator gossip keyring list"))
+@gossip_keyring.command("list", ("See why raftsim has no gossip keys", "raftsim operator gossip keyring list"))
 @with_client("error")
 def list_gossip_keys(client: Client) -> None:
     """List Nomad's gossip keys.
@@ -50,15 +50,18 @@ If a key has been leaked use "-now" to force immediate rotation.
 
 Otherwise please use "-prepublish <duration>" to ensure the new key is not used
 to sign workload identities before JWKS endpoints are updated."""
-_ROTATE = ("Rehearse a rotation", "raftsim operator root keyring rotate -now")
-_ROOT_HELP = "Show and rotate the root key. raftsim encrypts nothing with it: rehearse the rotation after a leak."
+_ROTATE = ("Rehearse a key rotation", "raftsim operator root keyring rotate -now")
+_ROOT_HELP = (
+    "Show and rotate the root key. raftsim doesn't encrypt anything with this key, but you can use it to rehearse "
+    "rotating a leaked key."
+)
 root = GoGroup("root", help=_ROOT_HELP, examples=[_ROTATE])
 root_keyring = GoGroup("keyring", help=_ROOT_HELP, examples=[_ROTATE])
 root.add_command(root_keyring)
 
 
-@root_keyring.command("list", ("See the present key", "raftsim operator root keyring list"))
-@option("verbose", help="Show whole ids.")
+@root_keyring.command("list", ("Show the current key", "raftsim operator root keyring list"))
+@option("verbose", help="Show full key IDs.")
 @with_client("error")
 def list_root_keys(client: Client, *, verbose: bool) -> None:
     """List the root keys.
@@ -69,10 +72,15 @@ def list_root_keys(client: Client, *, verbose: bool) -> None:
 
 
 @root_keyring.command("rotate", _ROTATE)
-@option("now", help="Replace the key at once.")
-@option("prepublish", value="<duration>", default="", help="Publish a key in advance: Nomad can, and raftsim refuses.")
-@option("full", help="Encrypt all variables again: there is nothing to do.")
-@option("verbose", help="Show whole ids.")
+@option("now", help="Replace the key immediately.")
+@option(
+    "prepublish",
+    value="<duration>",
+    default="",
+    help="Publish the new key in advance. Nomad supports this, but raftsim rejects it.",
+)
+@option("full", help="Re-encrypt all variables. This has no effect in raftsim.")
+@option("verbose", help="Show full key IDs.")
 @with_client("error", writes=True)
 def rotate(client: Client, *, now: bool, prepublish: str, full: bool, verbose: bool) -> None:
     """Replace the root key with a new one."""

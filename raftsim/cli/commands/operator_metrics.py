@@ -15,15 +15,15 @@ _METRICS = "/v1/metrics"
 
 @command(
     "metrics",
-    ("See the metrics of a server", "raftsim operator metrics -pretty"),
-    ("See them as Prometheus does", "raftsim operator metrics -format=prometheus"),
+    ("Show a server's metrics", "raftsim operator metrics -pretty"),
+    ("Show the metrics in Prometheus format", "raftsim operator metrics -format=prometheus"),
 )
 @option("pretty", help="Indent the response.")
 @option(
     "format",
     value="prometheus",
     type=click.Choice(["prometheus"]),
-    help="Output the text format of Prometheus. The server needs telemetry.prometheus_metrics or -dev.",
+    help="Use the Prometheus text format. The server must be running with telemetry.prometheus_metrics or -dev.",
 )
 @document_options("Output the metrics as JSON, indented by four spaces.")
 @with_client("Error getting metrics")

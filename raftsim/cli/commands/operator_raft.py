@@ -33,17 +33,17 @@ _KEYS = {  # option name -> API key
 
 raft = GoGroup(
     "raft",
-    help="Look at the Raft configuration and repair it.",
+    help="Inspect and repair the Raft configuration.",
     examples=[
-        ("List the members of the cluster, with their roles", "raftsim operator raft list-peers"),
-        ("Take a server that is gone for good out of it", "raftsim operator raft remove-peer -peer-id=127.0.0.1:4667"),
+        ("List the cluster's members and their roles", "raftsim operator raft list-peers"),
+        ("Remove a server that has failed permanently", "raftsim operator raft remove-peer -peer-id=127.0.0.1:4667"),
     ],
     lazy={
         name: Lazy(f"raftsim.cli.commands.operator_raft_data_dir:{name}", summary)
         for name, summary in (
-            ("info", "Display how much is in the Raft log of a data directory"),
-            ("logs", "Display the entries in the Raft log of a data directory as JSON"),
-            ("state", "Display the state that a data directory leads to, as JSON"),
+            ("info", "Show the size of the Raft log in a data directory"),
+            ("logs", "Print the Raft log in a data directory as JSON"),
+            ("state", "Print the state stored in a data directory as JSON"),
         )
     },
 )
@@ -70,16 +70,18 @@ def _one_peer(id: str, address: str, error: str, peer: str) -> tuple[str, str]:
 
 @raft.command(
     "list-peers",
-    ("Ask the leader", "raftsim operator raft list-peers"),
-    ("Ask one server, even when there is no leader", "raftsim operator raft list-peers -stale"),
-    ("Every address, for a script", "raftsim operator raft list-peers -json | jq -r .Servers[].Address"),
-    ("How many servers, for a script", "raftsim operator raft list-peers -t '{{len .Servers}}'"),
+    ("Query the leader", "raftsim operator raft list-peers"),
+    ("Query a single server, even if there's no leader", "raftsim operator raft list-peers -stale"),
+    ("List the addresses in a script", "raftsim operator raft list-peers -json | jq -r .Servers[].Address"),
+    ("Count the servers in a script", "raftsim operator raft list-peers -t '{{len .Servers}}'"),
     ignores_arguments=True,
 )
 @option(
     "stale",
-    help="Let the server that is asked answer by itself. Without it the leader answers, so that a cluster without"
-    " leader gives no answer.",
+    help=(
+        "Allow any server to respond from its local state, which may be stale. Otherwise only the leader responds, "
+        "so the command fails if there's no leader."
+    ),
 )
 @document_options("Output the configuration as JSON.")
 @with_client("Failed to retrieve raft configuration")
@@ -95,8 +97,8 @@ def list_peers(client: Client, *, stale: bool, form: Form | None) -> None:
 
 @raft.command(
     "remove-peer",
-    ("Remove a server by its id", "raftsim operator raft remove-peer -peer-id=127.0.0.1:4667"),
-    ("Remove a server by its address", "raftsim operator raft remove-peer -peer-address=127.0.0.1:4667"),
+    ("Remove a server by ID", "raftsim operator raft remove-peer -peer-id=127.0.0.1:4667"),
+    ("Remove a server by address", "raftsim operator raft remove-peer -peer-address=127.0.0.1:4667"),
 )
 @_peer_options("Remove")
 @document_options("Output the removed server as JSON.")
@@ -152,10 +154,10 @@ def _row(server: dict[str, Any]) -> tuple[str, ...]:
 
 @raft.command(
     "add-peer",
-    ("Add a server that waits to be added", "raftsim operator raft add-peer -peer-address=127.0.0.1:4677"),
+    ("Add a server that's waiting to join", "raftsim operator raft add-peer -peer-address=127.0.0.1:4677"),
 )
-@option("peer-id", value="<id>", default="", help="Its ID. In raft protocol 2 that is its address.")
-@option("peer-address", value="<ip:port>", default="", help="Where its peers reach it.")
+@option("peer-id", value="<id>", default="", help="The server's ID. With Raft protocol 2, this is its address.")
+@option("peer-address", value="<ip:port>", default="", help="The address that peers use to reach the server.")
 @with_client("Error adding peer", writes=True)
 def add_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
     """Add a server to the cluster as a non-voter.
@@ -170,7 +172,7 @@ def add_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
     print(f"Added peer {quote(peer_address or peer_id)} as a non-voter")
 
 
-@raft.command("promote-peer", ("Give a non-voter a vote", "raftsim operator raft promote-peer -peer-id=127.0.0.1:4677"))
+@raft.command("promote-peer", ("Promote a non-voter", "raftsim operator raft promote-peer -peer-id=127.0.0.1:4677"))
 @_peer_options("Promote")
 @with_client(writes=True)
 def promote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
@@ -182,7 +184,7 @@ def promote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
     _change_one(client, "voter", peer_id, peer_address, problem="Error promoting peer", done="Promoted")
 
 
-@raft.command("demote-peer", ("Take a server's vote away", "raftsim operator raft demote-peer -peer-id=127.0.0.1:4677"))
+@raft.command("demote-peer", ("Demote a voter", "raftsim operator raft demote-peer -peer-id=127.0.0.1:4677"))
 @_peer_options("Demote")
 @with_client(writes=True)
 def demote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
@@ -197,8 +199,8 @@ def demote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
     "replace-peers",
     ("Replace two servers", "raftsim operator raft replace-peers -old=n2 -old=n3 -new=n4 -new=n5"),
 )
-@option("old", value="<peer>", multiple=True, help="Remove this member. May be repeated.")
-@option("new", value="<peer>", multiple=True, help="Give this member a vote. May be repeated.")
+@option("old", value="<peer>", multiple=True, help="A member to remove. Can be repeated.")
+@option("new", value="<peer>", multiple=True, help="A member to promote to a voter. Can be repeated.")
 @with_client("Error replacing peers", writes=True)
 def replace_peers(client: Client, *, old: tuple[str, ...], new: tuple[str, ...]) -> None:
     """Remove some members and promote others in a single step.
@@ -208,12 +210,12 @@ def replace_peers(client: Client, *, old: tuple[str, ...], new: tuple[str, ...])
     and the new voters. The command returns once the cluster has left the joint configuration.
     """
     if not old and not new:
-        raise Failure("Error replacing peers: nothing to do; give -old and -new")
+        raise Failure("Error replacing peers: specify the peers to replace with -old and -new")
     servers = records(record(client.read(_MEMBERS)).get("servers"))
     removals = [_wish("remove", _id_of(servers, name)) for name in old]
     promotions = [_wish("voter", _id_of(servers, name)) for name in new]
     client.write("PUT", _MEMBERS, {"changes": [*promotions, *removals]})
-    print(f"Removed: {', '.join(old) or 'nobody'}. Voters now: {', '.join(new) or 'nobody new'}")
+    print(f"Removed: {', '.join(old) or 'none'}. Promoted: {', '.join(new) or 'none'}")
 
 
 def _change_one(client: Client, op: str, id: str, address: str, *, problem: str, done: str) -> None:
@@ -232,17 +234,17 @@ def _id_of(servers: list[dict[str, Any]], name: str) -> str:
     short = [server for server in servers if str(server.get("name") or "").partition(".")[0] == name]
     matches = exact or short
     if len(matches) != 1:
-        raise Failure(f"Error replacing peers: no member, or more than one, is called {quote(name)}")
+        raise Failure(f"Error replacing peers: {quote(name)} doesn't match exactly one member")
     return str(matches[0].get("id", ""))
 
 
 @raft.command(
     "transfer-leadership",
     ("Make a follower the leader", "raftsim operator raft transfer-leadership -peer-id=127.0.0.1:4657"),
-    ("The same by its address", "raftsim operator raft transfer-leadership -peer-address=127.0.0.1:4657"),
+    ("Select the follower by address", "raftsim operator raft transfer-leadership -peer-address=127.0.0.1:4657"),
 )
 @_peer_options("Transfer leadership to")
-@document_options("Output the old and the new leader as JSON.")
+@document_options("Output the old and new leaders as JSON.")
 @with_client("Error transferring leadership to peer", writes=True)
 def transfer_leadership(client: Client, *, peer_id: str, peer_address: str, form: Form | None) -> None:
     """Transfer leadership to another voter.
@@ -258,13 +260,18 @@ def transfer_leadership(client: Client, *, peer_id: str, peer_address: str, form
 
 @raft.command(
     "compaction",
-    ("See the policy of a server", "raftsim operator raft compaction"),
+    ("Show a server's compaction policy", "raftsim operator raft compaction"),
     ("Take a snapshot every 100 entries", "raftsim operator raft compaction -threshold-entries=100"),
 )
-@option("threshold-entries", value="<n>", default="", help="Take a snapshot when so many entries were applied.")
-@option("threshold-bytes", value="<n>", default="", help="Or when so many bytes of commands were applied.")
-@option("trailing-entries", value="<n>", default="", help="Keep so many entries before a snapshot for slow followers.")
-@option("trailing-bytes", value="<n>", default="", help="But no more than so many bytes of them.")
+@option("threshold-entries", value="<n>", default="", help="Take a snapshot after applying this many entries.")
+@option("threshold-bytes", value="<n>", default="", help="Take a snapshot after applying this many bytes of commands.")
+@option(
+    "trailing-entries",
+    value="<n>",
+    default="",
+    help="Keep this many entries from before the snapshot, for slow followers.",
+)
+@option("trailing-bytes", value="<n>", default="", help="Limit the trailing entries to this many bytes.")
 @document_options("Output the policy as JSON.")
 @with_client(writes=True)
 def compaction(client: Client, *, form: Form | None, **words: str) -> None:
@@ -290,10 +297,10 @@ def _number(name: str, word: str) -> int:
 
 @raft.command(
     "peers-json",
-    ("The members of a cluster that runs", "raftsim operator raft peers-json"),
-    ("The members that a stopped server knows", "raftsim operator raft peers-json -data-dir=/var/lib/raftsim"),
+    ("Get the members from a running cluster", "raftsim operator raft peers-json"),
+    ("Get the members from a stopped server's data", "raftsim operator raft peers-json -data-dir=/var/lib/raftsim"),
 )
-@option("data-dir", value="<path>", default="", help="Read this data directory instead of asking a server.")
+@option("data-dir", value="<path>", default="", help="Read this data directory instead of querying a server.")
 @with_client("Failed to retrieve raft configuration")
 def peers_json(client: Client, *, data_dir: str) -> None:
     """Print a peers.json file listing the current members.
@@ -318,7 +325,7 @@ def peers_json(client: Client, *, data_dir: str) -> None:
             for member in members
         ]
     print("[\n" + ",\n".join(f"  {line}" for line in lines) + "\n]")
-    warn([f"{id} has no vote, which a list of addresses cannot say; it is left out" for id in left_out])
+    warn([f"omitted {id} because a list of addresses can't represent non-voters" for id in left_out])
 
 
 def _live_members(client: Client) -> list[Member]:

@@ -15,7 +15,7 @@ from raftsim.ops.data_directory import entry_contents, inspected, state_at
 _LOG_TYPES: Final = ("LogNoop", "LogCommand", "LogConfiguration", "LogRestoreStep")  # indexed by entry kind
 
 
-@command("info", ("Look at the log of a server", "raftsim operator raft info /var/lib/raftsim"))
+@command("info", ("Inspect a server's log", "raftsim operator raft info /var/lib/raftsim"))
 @click.argument("path", metavar="<path>", type=Path)
 def info(*, path: Path) -> None:
     """Show the size of the Raft log in a data directory.
@@ -33,10 +33,10 @@ def info(*, path: Path) -> None:
 
 @command(
     "logs",
-    ("Every entry, one a line", "raftsim operator raft logs /var/lib/raftsim"),
-    ("The same for reading", "raftsim operator raft logs -pretty /var/lib/raftsim"),
+    ("Print one entry per line", "raftsim operator raft logs /var/lib/raftsim"),
+    ("Pretty-print the entries", "raftsim operator raft logs -pretty /var/lib/raftsim"),
 )
-@option("pretty", help="Spread each entry over several lines.")
+@option("pretty", help="Print each entry on multiple lines.")
 @click.argument("path", metavar="<path>", type=Path)
 def logs(*, path: Path, pretty: bool) -> None:
     """Print the Raft log in a data directory as JSON.
@@ -58,10 +58,12 @@ def logs(*, path: Path, pretty: bool) -> None:
 
 @command(
     "state",
-    ("See the state after the whole log", "raftsim operator raft state /var/lib/raftsim"),
-    ("See the state after the entry with index 12", "raftsim operator raft state -last-index=12 /var/lib/raftsim"),
+    ("Show the state after applying the entire log", "raftsim operator raft state /var/lib/raftsim"),
+    ("Show the state as of index 12", "raftsim operator raft state -last-index=12 /var/lib/raftsim"),
 )
-@number_option("last-index", 0, value="<index>", default=0, help="Stop after this entry, 0: the last.")
+@number_option(
+    "last-index", 0, value="<index>", default=0, help="Stop after applying this index, or 0 to apply the entire log."
+)
 @click.argument("path", metavar="<path>", type=Path)
 def state(*, path: Path, last_index: int) -> None:
     """Print the state stored in a data directory as JSON.

@@ -31,15 +31,17 @@ _PREEMPTION: Final = {  # like _SWITCHES, for the keys nested under PreemptionCo
 
 scheduler = GoGroup(
     "scheduler",
-    help="Show and change the configuration of Nomad's schedulers. raftsim stores it for Nomad's clients, but has no"
-    " jobs and no schedulers.",
-    examples=[("See the stored configuration", "raftsim operator scheduler get-config")],
+    help=(
+        "Show and update the Nomad scheduler configuration. raftsim stores it for compatibility with Nomad clients, "
+        "but has no jobs or schedulers."
+    ),
+    examples=[("Show the stored configuration", "raftsim operator scheduler get-config")],
 )
 
 
 @scheduler.command(
     "get-config",
-    ("See the stored configuration", "raftsim operator scheduler get-config"),
+    ("Show the stored configuration", "raftsim operator scheduler get-config"),
     ignores_arguments=True,
 )
 @document_options("Output the response as JSON.")
@@ -58,21 +60,21 @@ def get_config(client: Client, *, form: Form | None) -> None:
 
 def _switch_options(function: F) -> F:
     for name, (title, _) in reversed([*_SWITCHES.items(), *_PREEMPTION.items()]):
-        function = option(name, default=None, help=f"{title}. Stored, without effect.")(function)
+        function = option(name, default=None, help=f"{title}. Stored, but has no effect.")(function)
     return function
 
 
 @scheduler.command(
     "set-config",
-    ("Store another algorithm", "raftsim operator scheduler set-config -scheduler-algorithm=spread"),
-    ("Turn a switch off", "raftsim operator scheduler set-config -preempt-system-scheduler=false"),
+    ("Set a different algorithm", "raftsim operator scheduler set-config -scheduler-algorithm=spread"),
+    ("Turn off a setting", "raftsim operator scheduler set-config -preempt-system-scheduler=false"),
 )
-@check_index_option("Change the configuration only if this is its modify index.")
+@check_index_option("Only update the configuration if its modify index matches this value.")
 @option(
     "scheduler-algorithm",
     value="|".join(ALGORITHMS),
     type=click.Choice(ALGORITHMS),
-    help="Scheduler Algorithm. Stored, without effect.",
+    help="Scheduler Algorithm. Stored, but has no effect.",
 )
 @_switch_options
 @with_client("Error setting scheduler configuration", writes=True)

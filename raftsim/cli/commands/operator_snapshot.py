@@ -30,22 +30,22 @@ _NUMBERS: Final = ("CreateIndex", "CreateTime", "ID", "ModifyIndex", "ModifyTime
 
 snapshot = GoGroup(
     "snapshot",
-    help="Save the state of the cluster to a file, look into such a file, and bring it back.",
+    help="Save, inspect, and restore snapshots of the cluster state.",
     examples=[
-        ("Save the state", "raftsim operator snapshot save backup.snap"),
-        ("See the content of the file", "raftsim operator snapshot inspect backup.snap"),
-        ("Bring it back", "raftsim operator snapshot restore backup.snap"),
+        ("Save a snapshot", "raftsim operator snapshot save backup.snap"),
+        ("Inspect the snapshot", "raftsim operator snapshot inspect backup.snap"),
+        ("Restore the snapshot", "raftsim operator snapshot restore backup.snap"),
     ],
 )
 
 
 @snapshot.command(
     "save",
-    ("Save the state, under a name with the time in it", "raftsim operator snapshot save"),
-    ("Save the state of one server, even without a leader", "raftsim operator snapshot save -stale backup.snap"),
+    ("Save a snapshot to a timestamped file", "raftsim operator snapshot save"),
+    ("Save one server's state, even if there's no leader", "raftsim operator snapshot save -stale backup.snap"),
 )
-@option("stale", help="Save the state of this server, which may lack the last writes. Works without a leader.")
-@option("redact", dest="without_secrets", help="Take the secrets out of the file before it is there: see redact.")
+@option("stale", help="Save this server's local state, which may be missing recent writes. Works without a leader.")
+@option("redact", dest="without_secrets", help="Remove secrets before the file is saved. See the redact command.")
 @click.argument("file", metavar="<filename>", default="")
 @with_client()
 def save(client: Client, *, file: str, stale: bool, without_secrets: bool) -> None:
@@ -86,7 +86,7 @@ def _write(path: Path, first: bytes, pieces: Iterable[bytes]) -> None:
         system.sync(file.fileno())
 
 
-@snapshot.command("restore", ("Bring a state back", "raftsim operator snapshot restore backup.snap"))
+@snapshot.command("restore", ("Restore a snapshot", "raftsim operator snapshot restore backup.snap"))
 @click.argument("file", metavar="<filename>")
 @with_client(writes=True)
 def restore(client: Client, *, file: str) -> None:
@@ -106,10 +106,10 @@ def restore(client: Client, *, file: str) -> None:
 
 @snapshot.command(
     "inspect",
-    ("Check a file and see its content", "raftsim operator snapshot inspect backup.snap"),
-    ("Its index, for a script", "raftsim operator snapshot inspect -t '{{.Meta.Index}}' backup.snap"),
+    ("Verify a snapshot and summarize its contents", "raftsim operator snapshot inspect backup.snap"),
+    ("Get the snapshot's index in a script", "raftsim operator snapshot inspect -t '{{.Meta.Index}}' backup.snap"),
 )
-@document_options("Output the same as JSON.")
+@document_options("Output the summary as JSON.")
 @click.argument("file", metavar="<filename>")
 def inspect(*, file: str, form: Form | None) -> None:
     """Verify a snapshot and summarize its contents.
@@ -143,14 +143,14 @@ def inspect(*, file: str, form: Form | None) -> None:
 
 @snapshot.command(
     "state",
-    ("The paths in a file", "raftsim operator snapshot state backup.snap | jq -r .Variables[].Path"),
-    ("One variable", "raftsim operator snapshot state -filter='Path == \"app/db\"' backup.snap"),
+    ("List the variable paths in a snapshot", "raftsim operator snapshot state backup.snap | jq -r .Variables[].Path"),
+    ("Show a single variable", "raftsim operator snapshot state -filter='Path == \"app/db\"' backup.snap"),
 )
 @option(
     "filter",
     value="<expression>",
     default="",
-    help="Show only things that have the fields in this expression, and of which it is true.",
+    help="Only show objects that have the fields in this expression and match it.",
 )
 @click.argument("file", metavar="<filename>")
 def state(*, file: str, filter: str) -> None:
@@ -191,7 +191,7 @@ def _filter(expression: str) -> Callable[[Mapping[str, Any]], bool]:
     return keep
 
 
-@snapshot.command("redact", ("Take the secrets out of a file", "raftsim operator snapshot redact backup.snap"))
+@snapshot.command("redact", ("Remove the secrets from a snapshot", "raftsim operator snapshot redact backup.snap"))
 @click.argument("file", metavar="<file>")
 def redact(*, file: str) -> None:
     """Remove the secrets from a snapshot so that you can share it.

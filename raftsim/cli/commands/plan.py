@@ -29,23 +29,30 @@ MAX_SEEDS: Final = 1000
 
 @command(
     "plan",
-    ("Replace a server of your cluster", "raftsim plan mine.yaml -do='add n6; promote n6; remove n2; stop n2'"),
-    ("Restart a server", "raftsim plan mine.yaml -do='stop n2; start n2'"),
-    ("Play the steps in the file, with a report", "raftsim plan mine.yaml -report=plan.html"),
+    ("Check a plan to replace a server", "raftsim plan mine.yaml -do='add n6; promote n6; remove n2; stop n2'"),
+    ("Check a plan to restart a server", "raftsim plan mine.yaml -do='stop n2; start n2'"),
+    ("Check the steps in the file and write a report", "raftsim plan mine.yaml -report=plan.html"),
     usage_code=BAD_INPUT,
 )
 @click.argument("scenario", metavar="FILE", shell_complete=shell_completion.scenarios)
-@do_option(help="The plan, such as 'stop n2; remove n2'. Default: the steps of FILE.")
-@number_option("seeds", 1, MAX_SEEDS, default=SEEDS, help="Play a plan that seems safe with this number of seeds.")
+@do_option(help="The steps to check, such as 'stop n2; remove n2'. Default: the steps in FILE.")
+@number_option("seeds", 1, MAX_SEEDS, default=SEEDS, help="Number of seeds to try when a plan appears to be safe.")
 @jobs_option
-@option("suggest", help="Look for a safe order of the steps, also with additional servers, and show its table.")
-@option("runbook", help="Print the commands of the product, in order, with a check after each step.")
-@option("out", value="FILE", default="", help="Write the shortest scenario to FILE. Default: in $RAFTSIM_HOME.")
+@option("suggest", help="Search for a safe order of the steps, adding servers if necessary, and show its table.")
+@option("runbook", help="Print the product's commands in order, with a check after each step.")
+@option(
+    "out",
+    value="FILE",
+    default="",
+    help="Write the shortest failing scenario to FILE. Default: a file in $RAFTSIM_HOME.",
+)
 @option(
     "report",
     value="FILE",
-    help="Write a page that plays the plan, step by step, to FILE, which ends in .html, and its data to a"
-    " .json file beside it.",
+    help=(
+        "Write an HTML report that plays the plan step by step. FILE must end in .html. The data is written to a "
+        ".json file next to it."
+    ),
 )
 @option("json", dest="as_json", help="Output the result as JSON.")
 def plan(

@@ -21,22 +21,22 @@ NOTHING, UNREACHABLE = 3, 4
 
 @command(
     "record",
-    ("Record your actions on the cluster", "raftsim record -o outage.yaml"),
-    ("See it again, in virtual time", "raftsim run outage.yaml"),
+    ("Record what you've done to the cluster", "raftsim record -o outage.yaml"),
+    ("Replay it in virtual time", "raftsim run outage.yaml"),
     usage_code=BAD_INPUT,
 )
 @option(
     "name",
     value="NAME",
     shell_complete=shell_completion.clusters,
-    help="The cluster. Default: the only one, or default.",
+    help="The cluster name. Default: the only cluster if there's just one, otherwise 'default'.",
 )
 @option(
     "o",
     dest="file",
     value="FILE",
     default="",
-    help="Write the scenario to FILE, which must be new, instead of standard output.",
+    help="Write the scenario to FILE instead of standard output. FILE must not already exist.",
 )
 def record(*, name: str | None, file: str) -> None:
     """Turn your actions on a local cluster into a scenario.
@@ -58,13 +58,13 @@ def record(*, name: str | None, file: str) -> None:
         directory = existing_cluster(name)
         plan = load_plan(directory)
     if plan.spec.program:
-        raise Failure(
-            f"only the logs of raftsim's own servers can be recorded, not {plan.spec.program}", code=BAD_INPUT
-        )
+        raise Failure(f"can only record raftsim servers, but this cluster runs {plan.spec.program}", code=BAD_INPUT)
     story = ScenarioFromLog(plan, moments(directory, plan))
     if not story.deeds:
         raise Failure(
-            f"nothing was done to cluster {directory.name} yet", "try: raftsim cluster node kill leader", code=NOTHING
+            f"nothing to record: no actions have been taken on cluster {directory.name}",
+            "try 'raftsim cluster node kill leader' first",
+            code=NOTHING,
         )
     text = _text(story, plan, Path(file).stem if file else directory.name)
     if not file:
@@ -72,16 +72,20 @@ def record(*, name: str | None, file: str) -> None:
         return
     write_new(file, text)
     noun = "actions" if story.deeds > 1 else "action"
-    print(f"Wrote {file}: {story.deeds} {noun}. Run it: raftsim run {shlex.quote(file)}")
+    print(f"Wrote {file} ({story.deeds} {noun}). Run it: raftsim run {shlex.quote(file)}")
 
 
 def _text(story: ScenarioFromLog, plan: Plan, name: str) -> str:
     from raftsim.scenario.interactive.recorded_steps import cluster_of
     from raftsim.scenario.language.yaml_output import write
 
-    comment = ["The actions on a cluster of real servers."]
+    comment = ["Recorded from a live cluster."]
     if story.left_out:
-        comment += ["", "Left out, because a scenario has no word for it:", *(f"  {line}" for line in story.left_out)]
+        comment += [
+            "",
+            "These actions were omitted because there's no scenario step for them:",
+            *(f"  {line}" for line in story.left_out),
+        ]
     return write(
         {
             "name": re.sub("[^a-z0-9]+", "-", name.lower()).strip("-") or "recorded",

@@ -10,9 +10,9 @@ from raftsim.cli.arguments.go_style_options import command, option
 SAME, DIFFERENT = 0, 1
 
 
-@command("replay", ("Run a trace again", "raftsim replay crash.jsonl.gz"), usage_code=BAD_INPUT)
+@command("replay", ("Rerun a trace", "raftsim replay crash.jsonl.gz"), usage_code=BAD_INPUT)
 @click.argument("file")
-@option("machine", value="NAME", default="", help="Allow the trace to import this state machine, which it names.")
+@option("machine", value="NAME", default="", help="Allow importing this state machine if the trace requires it.")
 def replay(*, file: str, machine: str) -> int:
     """Rerun a trace and check that the events match.
 
@@ -35,7 +35,9 @@ def replay(*, file: str, machine: str) -> int:
             with TraceReader(file) as trace:
                 mutant = trace.header.mutant
             if mutant and mutant not in CATALOGUE:
-                raise Failure(f"{file}: its mutant {printable(mutant)!r} is not known to this version", code=BAD_INPUT)
+                raise Failure(
+                    f"{file}: this version of raftsim has no mutant named {printable(mutant)!r}", code=BAD_INPUT
+                )
             header, report, difference = replay(file, player(mutant), machine)
             names = Names.of(file)
     except BadScenario as bad:
@@ -45,8 +47,8 @@ def replay(*, file: str, machine: str) -> int:
     if difference is None:
         print(f"SAME    {title}: {report.verdict}, digest {report.digest}")
         return SAME
-    print(f"DIFFERS {title}: the first event that is not the same")
-    for word, record in (("recorded", difference.left), ("now", difference.right)):
-        print(f"{word:9}{'the run has ended' if record is None else event_line(record, names)}")
-    print(f"The trace was made by raftsim {printable(header.version)}.")
+    print(f"DIFFERS {title}, starting at this event:")
+    for word, record in (("recorded", difference.left), ("replayed", difference.right)):
+        print(f"{word:9}{'(end of run)' if record is None else event_line(record, names)}")
+    print(f"The trace was recorded by raftsim {printable(header.version)}.")
     return DIFFERENT

@@ -9,7 +9,7 @@ import click
 from raftsim.cli.arguments.go_style_options import command
 
 
-@command("schema", ("Let an editor check scenario files", "raftsim schema scenario > scenario.schema.json"))
+@command("schema", ("Save the schema for your editor", "raftsim schema scenario > scenario.schema.json"))
 @click.argument("what", type=click.Choice(["scenario"]))
 def schema(*, what: str) -> None:
     """Print the JSON Schema for scenario files.

@@ -20,7 +20,7 @@ _PROTOCOL: Final = 5  # the index at which -verbose inserts a column
 
 server = GoGroup(
     "server",
-    help="Look at the servers.",
+    help="List, join, and remove servers.",
     examples=[("See which servers are alive", "raftsim server members")],
 )
 
@@ -28,11 +28,11 @@ server = GoGroup(
 @server.command(
     "members",
     ("See which servers are alive", "raftsim server members"),
-    ("See all that is known of them", "raftsim server members -verbose"),
-    ("The status of each, for a script", "raftsim server members -json | jq -r '.[].Status'"),
+    ("Show all available details", "raftsim server members -verbose"),
+    ("Get each server's status in a script", "raftsim server members -json | jq -r '.[].Status'"),
 )
-@option("verbose", help="Show the protocol version and the tags of every server too.")
-@option("detailed", help="The same as -verbose.")
+@option("verbose", help="Also show each server's protocol version and tags.")
+@option("detailed", help="Alias for -verbose.")
 @document_options("Output the members as JSON.")
 @with_client("Error querying servers")
 def members(client: Client, *, verbose: bool, detailed: bool, form: Form | None) -> None:
@@ -58,7 +58,7 @@ def members(client: Client, *, verbose: bool, detailed: bool, form: Form | None)
         raise Failure(f"Error determining leaders: {count} occurred:\n{listed}")
 
 
-@server.command("join", ("Join a cluster by one of its servers", "raftsim server join 127.0.0.1:4657"))
+@server.command("join", ("Join a cluster through one of its servers", "raftsim server join 127.0.0.1:4657"))
 @with_client("Error joining", writes=True)
 @click.argument("addresses", metavar="<addr>...", nargs=-1, required=True)
 def join(client: Client, *, addresses: tuple[str, ...]) -> None:
@@ -76,10 +76,10 @@ def join(client: Client, *, addresses: tuple[str, ...]) -> None:
 
 @server.command(
     "force-leave",
-    ("Say that a server is gone", "raftsim server force-leave n3.global"),
-    ("And show it no more", "raftsim server force-leave -prune n3.global"),
+    ("Mark a server as having left", "raftsim server force-leave n3.global"),
+    ("Also remove it from the member list", "raftsim server force-leave -prune n3.global"),
 )
-@option("prune", help="Do not show it among the members any more.")
+@option("prune", help="Remove the server from the member list entirely.")
 @with_client(writes=True)
 @click.argument("node", metavar="<node>")
 def force_leave(client: Client, *, node: str, prune: bool) -> None:

@@ -18,7 +18,7 @@ NOMAD: Final = "2.0.6-dev"  # the Nomad version whose operator API raftsim match
 
 _SCRIPT: Final = """\
 #!/bin/sh
-# Written by 'raftsim shim': who looks for nomad finds raftsim.
+# Written by 'raftsim shim': runs raftsim in place of nomad.
 case "${{1-}}" in
 agent) shift; exec {raftsim} agent -nomad "$@" ;;
 version | -v | -version | --version) echo 'Nomad v{nomad} (raftsim v{version})' ;;
@@ -27,7 +27,9 @@ esac
 """
 
 
-@command("shim", ("Run the tests of a client of Nomad", 'raftsim shim bin && PATH="$PWD/bin:$PATH" pytest'))
+@command(
+    "shim", ("Run a Nomad client's test suite against raftsim", 'raftsim shim bin && PATH="$PWD/bin:$PATH" pytest')
+)
 @click.argument("directory", metavar="DIR", type=Path)
 def shim(*, directory: Path) -> None:
     """Install a stand-in nomad binary in DIR.
@@ -41,7 +43,7 @@ def shim(*, directory: Path) -> None:
     try:
         directory.mkdir(parents=True, exist_ok=True)
         if path.exists() and "raftsim shim" not in path.read_text(errors="replace")[:200]:
-            raise Failure(f"{path} is there, and is not of raftsim")
+            raise Failure(f"{path} already exists and wasn't created by raftsim")
         written = path.with_name(f".nomad-{os.getpid()}")
         written.write_text(_SCRIPT.format(raftsim=command, nomad=NOMAD, version=__version__))
         written.chmod(0o755)

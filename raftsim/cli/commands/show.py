@@ -22,12 +22,12 @@ _WIDTH: Final = (60, 120)
 
 @command(
     "show",
-    ("See a scenario over time", "raftsim show leader-crash"),
-    ("With another seed", "raftsim show bridge -seed=7"),
+    ("Show a scenario's timeline", "raftsim show leader-crash"),
+    ("Use a different seed", "raftsim show bridge -seed=7"),
     usage_code=BAD_INPUT,
 )
 @click.argument("scenario", shell_complete=shell_completion.scenarios)
-@number_option("seed", 0, MAX_SEED, default=1, help="Draw the run with this seed.")
+@number_option("seed", 0, MAX_SEED, default=1, help="The seed of the run to show.")
 def show(*, scenario: str, seed: int) -> int:
     """Show a scenario as a timeline of server roles and steps.
 

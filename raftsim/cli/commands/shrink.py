@@ -16,6 +16,7 @@ from raftsim.cli.arguments.go_style_options import command, number_option, optio
 from raftsim.cli.arguments.scenario_arguments import machine_option, mutant_option
 from raftsim.cli.arguments.sweep_arguments import subject_of
 from raftsim.cli.compiled_form import use_compiled_form
+from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
 from raftsim.scenario.run_options import MAX_SEED
 
@@ -32,22 +33,31 @@ MAX_RUNS: Final = 1_000_000
 @command(
     "shrink",
     ("Shrink a scenario that fails with seed 7", "raftsim shrink too-much.yaml -seed=7 -o small.yaml"),
-    ("Tell a failing seed of the swarm as a scenario", "raftsim shrink swarm -seed=25 -o small.yaml"),
+    ("Turn a failing swarm seed into a scenario", "raftsim shrink swarm -seed=25 -o small.yaml"),
     (
         "Find the steps that trigger a known bug",
         "raftsim shrink swarm -seed=5 -storm=4s -mutant=count-own-unsynced",
     ),
-    ("See the result as it is after 200 runs", "raftsim shrink too-much.yaml -seed=7 -budget=200"),
+    ("Stop after 200 runs and show the best result so far", "raftsim shrink too-much.yaml -seed=7 -budget=200"),
     usage_code=BAD_INPUT,
 )
 @click.argument("subject", metavar="SCENARIO|swarm", shell_complete=shell_completion.subjects)
-@number_option("seed", 0, MAX_SEED, required=True, help="The seed that fails.")
-@option("storm", value="DURATION", help="With swarm: how long its faults last, as the sweep was told. Default: 1m.")
+@number_option("seed", 0, MAX_SEED, required=True, help="The seed of the failing run.")
+@option(
+    "storm",
+    value="DURATION",
+    help="With swarm, how long faults are injected. Use the same value as in the sweep. Default: 1m.",
+)
 @mutant_option
 @machine_option
 @option("o", dest="file", value="FILE", default="", help="Write the scenario to FILE instead of standard output.")
 @number_option(
-    "budget", 1, MAX_RUNS, value="RUNS", default=2000, help="Stop after so many runs, with the smallest found."
+    "budget",
+    1,
+    MAX_RUNS,
+    value="RUNS",
+    default=2000,
+    help="Stop after this many runs and output the smallest scenario found.",
 )
 @option("json", dest="as_json", help="Output the result as JSON.")
 def shrink(
@@ -79,14 +89,16 @@ def shrink(
     chosen = subject_of(subject, storm, mutant, machine)
     runs = Budget(budget)
     if getattr(chosen, "file", "").endswith(PROGRAM):
-        raise Failure(f"{subject}: a program has no steps that could be left out", code=BAD_INPUT)
+        raise Failure(
+            f"{subject}: Python scenarios can't be shrunk because they have no steps to remove", code=BAD_INPUT
+        )
     try:
         with Progress() as progress:
             shrinker, interrupted = shrink_subject(chosen, seed, runs, show=progress.show, hint=progress.hint)
     except (DoesNotFail, NoScenario) as nothing:
         raise Failure(f"{subject}: {nothing}", code=NOTHING) from None
     except Spent:
-        raise Failure(f"{subject}: {budget} runs are too few to see it fail again", code=NOTHING) from None
+        raise Failure(f"{subject}: -budget={budget} is too small to reproduce the failure", code=NOTHING) from None
     failing = None if interrupted else shrinker.seeds(SEEDS)
     result = result_of(shrinker, file or f"{shrinker.best.document['name']}.yaml", failing)
     complete = not (interrupted or runs.spent)
@@ -103,13 +115,13 @@ def _summary(result: Result, steps: int, runs: Budget, *, interrupted: bool) -> 
     else:
         word = "SHRUNK"
     lines = [
-        f"{word}  {steps} steps to {result.steps}, in {runs.done:,} runs",
+        f"{word}  from {counted(steps, 'step')} to {result.steps} in {counted(runs.done, 'run')}",
         f"{'':{len(word)}}  {result.judge}: {result.reason}",
     ]
     if result.failing is not None:
         from raftsim.bughunt.shrink.shrunk_file import SEEDS
 
-        lines.append(f"{'':{len(word)}}  {result.failing} of {SEEDS} seeds fail so")
+        lines.append(f"{'':{len(word)}}  {result.failing} of {SEEDS} seeds fail the same way")
     return "\n".join([*lines, f"Replay: {result.replay}"])
 
 
@@ -123,7 +135,7 @@ def _show(result: Result, summary: str, plain: dict[str, Any] | None, file: str)
         try:
             Path(file).write_text(result.text, encoding="utf-8")
         except OSError as error:
-            raise Failure(f"-o: {file} cannot be written: {error.strerror}", code=BAD_INPUT) from None
+            raise Failure(f"-o: can't write {file}: {error.strerror}", code=BAD_INPUT) from None
     if plain is not None:
         print(json.dumps(plain))
     elif file:

@@ -15,8 +15,11 @@ from raftsim.cli.arguments.go_style_options import command, option
 
 @command(
     "site",
-    ("Write the page into the folder public", "raftsim site public"),
-    ("With a live cluster, after 'npm install pyodide@314'", "raftsim site public -pyodide=node_modules/pyodide"),
+    ("Export the site to the public directory", "raftsim site public"),
+    (
+        "Include an interactive cluster (run 'npm install pyodide@314' first)",
+        "raftsim site public -pyodide=node_modules/pyodide",
+    ),
     usage_code=BAD_INPUT,
 )
 @click.argument("folder", type=click.Path(path_type=Path))
@@ -24,7 +27,10 @@ from raftsim.cli.arguments.go_style_options import command, option
     "pyodide",
     value="DIR",
     type=click.Path(path_type=Path),
-    help="Add a live cluster, which raftsim simulates in the browser. DIR is the npm package pyodide.",
+    help=(
+        "Include an interactive cluster that's simulated in the browser. DIR is the directory of the pyodide npm "
+        "package."
+    ),
 )
 def site(*, folder: Path, pyodide: Path | None) -> None:
     """Export the web UI as a static site.
@@ -45,8 +51,8 @@ def site(*, folder: Path, pyodide: Path | None) -> None:
         for name, body in site_page(live=pyodide is not None).items():
             (new / name).write_bytes(body)
         _write_runs(new, progress.show)
-    print(f"Wrote {folder}, which any web host can serve")
-    print(f"Look at it: python3 -m http.server 0 -b 127.0.0.1 -d {shlex.quote(str(folder))}")
+    print(f"Wrote a static site to {folder}")
+    print(f"To preview it, run: python3 -m http.server 0 -b 127.0.0.1 -d {shlex.quote(str(folder))}")
 
 
 def _write_runs(site: Path, tell: Callable[[str], None]) -> None:
@@ -56,7 +62,7 @@ def _write_runs(site: Path, tell: Callable[[str], None]) -> None:
 
     runs = run_names()
     for number, name in enumerate(runs, 1):
-        tell(f"playing run {number} of {len(runs)}: {name}")
+        tell(f"simulating run {number} of {len(runs)}: {name}")
         trace = site / "tour" / f"{name}.jsonl.gz"
         trace.parent.mkdir(parents=True, exist_ok=True)
         trace.write_bytes(gzip.compress(play(name) or b"", mtime=0))

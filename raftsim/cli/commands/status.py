@@ -16,9 +16,9 @@ from raftsim.http.go_values import quote
 
 @command(
     "status",
-    ("List the jobs: there are none", "raftsim status"),
-    ("See the servers", "raftsim server members"),
-    ("See the local cluster", "raftsim cluster status"),
+    ("List the jobs (there are none)", "raftsim status"),
+    ("List the servers instead", "raftsim server members"),
+    ("Show the status of a local cluster", "raftsim cluster status"),
 )
 @click.argument("identifier", metavar="[<identifier>]", default="")
 @with_client(namespace=True)
@@ -31,7 +31,7 @@ def status(client: Client, *, identifier: str) -> None:
     if identifier:
         raise Failure(f"Unable to resolve ID: {quote(identifier)}\nraftsim has no jobs.")
     print("No running jobs")
-    print("raftsim has no jobs. See its servers with: raftsim server members", file=sys.stderr)
+    print("raftsim has no jobs. To list its servers, run: raftsim server members", file=sys.stderr)
 
 
 @command("absent", context_settings={"ignore_unknown_options": True})
@@ -55,4 +55,4 @@ def _require_raftsim(client: Client, wanted: str) -> None:
         client.read("/v1/status/leader")
         is_raftsim = client.ask("/v1/raftsim/status").raftsim
     if not is_raftsim:
-        raise Failure(f"{client.address} is not a raftsim server. The nomad CLI shows what it has.")
+        raise Failure(f"{client.address} is not a raftsim server. Use the nomad CLI to query it.")

@@ -29,24 +29,27 @@ VACUOUS: Final = 3
 BROKEN: Final = 4
 INTERRUPTED: Final = 130
 LONG_S: Final = 60.0  # how long a sweep runs before it suggests `raftsim compile`
-COMPILE: Final = "'raftsim compile' makes simulations several times as fast"
+COMPILE: Final = "run 'raftsim compile' to make simulations several times faster"
 KEEP: Final = ("failures", "all", "none")
 
 
 @command(
     "sweep",
-    ("Run a hundred seeds of everything at random", "raftsim sweep swarm"),
-    ("Look for a seed with which a scenario fails", "raftsim sweep leader-crash -seeds=0..9999"),
-    ("Find what breaks your own state machine", "raftsim sweep swarm -machine=tickets.py:Tickets"),
-    ("Write a report of the failures", "raftsim sweep leader-crash -seeds=0..9999 -report=failures.html"),
-    ("Go on with a sweep that was interrupted", "raftsim sweep swarm -seeds=0..9999 -resume"),
-    ("See how soon a planted bug is found", "raftsim sweep swarm -storm=15s -mutant=commit-prior-term"),
-    ("Spread it over a Dask cluster", "raftsim sweep swarm -seeds=0..99999 -executor=dask://10.0.0.5:8786"),
+    ("Run 100 fully randomized simulations", "raftsim sweep swarm"),
+    ("Search for a seed that makes a scenario fail", "raftsim sweep leader-crash -seeds=0..9999"),
+    ("Look for bugs in a custom state machine", "raftsim sweep swarm -machine=tickets.py:Tickets"),
+    ("Write a report on the failures", "raftsim sweep leader-crash -seeds=0..9999 -report=failures.html"),
+    ("Resume an interrupted sweep", "raftsim sweep swarm -seeds=0..9999 -resume"),
+    ("See how quickly a mutant is found", "raftsim sweep swarm -storm=15s -mutant=commit-prior-term"),
+    (
+        "Distribute the sweep across a Dask cluster",
+        "raftsim sweep swarm -seeds=0..99999 -executor=dask://10.0.0.5:8786",
+    ),
     usage_code=BAD_INPUT,
 )
 @click.argument("subject", metavar="SCENARIO|swarm", shell_complete=shell_completion.subjects)
-@option("seeds", value="A..B", default="0..99", help="The first and the last seed; a number alone is that one seed.")
-@option("storm", value="DURATION", help="With swarm: how long the faults last in virtual time. Default: 1m.")
+@option("seeds", value="A..B", default="0..99", help="An inclusive range of seeds, or a single seed.")
+@option("storm", value="DURATION", help="With swarm, how long to inject faults, in virtual time. Default: 1m.")
 @mutant_option
 @machine_option
 @jobs_option
@@ -54,19 +57,25 @@ KEEP: Final = ("failures", "all", "none")
     "executor",
     value="NAME",
     default="",
-    help="Work elsewhere: dask://HOST:PORT, or module:factory for a concurrent.futures.Executor of your own; -j is then"
-    " how many workers it has.",
+    help=(
+        "Run on an external executor: dask://HOST:PORT, or module:factory for a custom concurrent.futures.Executor. "
+        "Set -j to its number of workers."
+    ),
 )
-@option("resume", help="Go on with the same sweep where it was interrupted.")
+@option("resume", help="Resume the same sweep from where it was interrupted.")
 @option(
     "keep",
     value="WHICH",
     type=click.Choice(KEEP),
     default="failures",
-    help="Keep the results of 'failures', 'all' or 'none' of the seeds as files in -dir.",
+    help="Which seeds' results to save in -dir: 'failures', 'all', or 'none'.",
 )
 @option(
-    "dir", dest="folder", value="DIR", default="", help="Where the sweep keeps its files. Default: in $RAFTSIM_HOME."
+    "dir",
+    dest="folder",
+    value="DIR",
+    default="",
+    help="The directory for the sweep's files. Default: a directory in $RAFTSIM_HOME.",
 )
 @option("json", dest="as_json", help="Output the result as JSON.")
 @option(
@@ -74,9 +83,12 @@ KEEP: Final = ("failures", "all", "none")
     dest="page",
     value="FILE",
     default="",
-    help="Write a report to FILE, which ends in .html, and beside it one for every different failure.",
+    help=(
+        "Write an HTML report to FILE, which must end in .html. A report for each distinct failure is written next "
+        "to it."
+    ),
 )
-@option("junit", value="FILE", default="", help="Write the result to this file in JUnit's format.")
+@option("junit", value="FILE", default="", help="Write the results to FILE in JUnit format.")
 def sweep(
     *,
     subject: str,

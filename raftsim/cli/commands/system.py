@@ -11,18 +11,18 @@ _NO_JOBS = "raftsim has no jobs, so there was nothing to do."
 
 system = GoGroup(
     "system",
-    help="Nomad's commands for the upkeep of jobs. raftsim has no jobs: they succeed and change nothing.",
-    examples=[("Collect the garbage of jobs", "raftsim system gc")],
+    help="Run Nomad's job maintenance commands. raftsim has no jobs, so they succeed without changing anything.",
+    examples=[("Run garbage collection", "raftsim system gc")],
 )
 reconcile = GoGroup(
     "reconcile",
-    help="Repair the summaries of jobs: there are none.",
-    examples=[("Repair the summaries", "raftsim system reconcile summaries")],
+    help="Reconcile job summaries (a no-op in raftsim).",
+    examples=[("Reconcile the job summaries", "raftsim system reconcile summaries")],
 )
 system.add_command(reconcile)
 
 
-@system.command("gc", ("Collect the garbage of jobs", "raftsim system gc"), ignores_arguments=True)
+@system.command("gc", ("Run garbage collection", "raftsim system gc"), ignores_arguments=True)
 @with_client("Error running system garbage-collection", writes=True)
 def collect_garbage(client: Client) -> None:
     """Garbage-collect jobs (a no-op in raftsim)."""
@@ -30,7 +30,7 @@ def collect_garbage(client: Client) -> None:
     show_hint(_NO_JOBS)
 
 
-@reconcile.command("summaries", ("Repair the summaries", "raftsim system reconcile summaries"))
+@reconcile.command("summaries", ("Reconcile the job summaries", "raftsim system reconcile summaries"))
 @with_client("Error running system summary reconciliation", writes=True)
 def summaries(client: Client) -> None:
     """Reconcile job summaries (a no-op in raftsim)."""

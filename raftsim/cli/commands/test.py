@@ -15,6 +15,7 @@ from raftsim.base import system
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments.file_arguments import check_writable, refuse_input_as_output, write_new
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.signals import interruptible
 from raftsim.scenario.run_options import MAX_SEED
@@ -33,48 +34,52 @@ PARTS_OF_LAB: Final = {lab + letter: part for lab in "23" for letter, part in zi
 
 @command(
     "test",
-    ("Judge the class Raft in a file", "raftsim test my_raft.py"),
-    ("Judge leader elections alone, before there is a log", "raftsim test my_raft.py -only=elections"),
-    ("Judge another class in the file, with five servers", "raftsim test my_raft.py:Other -servers=5"),
-    ("Judge a program in another language", "raftsim test -exec='node raft.js'"),
-    ("Judge part 3A of a solution of the MIT lab", "raftsim test -lab=src/raft1 -only=3A"),
-    ("Begin a Raft of your own", "raftsim test -new my_raft.py"),
-    ("Repeat a run, and see what your code prints in it", "raftsim test my_raft.py -seed=17"),
+    ("Test the Raft class in a file", "raftsim test my_raft.py"),
+    ("Test only leader election, before you've implemented the log", "raftsim test my_raft.py -only=elections"),
+    ("Test a different class in the file, with five servers", "raftsim test my_raft.py:Other -servers=5"),
+    ("Test a program written in another language", "raftsim test -exec='node raft.js'"),
+    ("Test part 3A of your MIT lab solution", "raftsim test -lab=src/raft1 -only=3A"),
+    ("Start a new Raft implementation from a template", "raftsim test -new my_raft.py"),
+    ("Reproduce a run and see what your code prints", "raftsim test my_raft.py -seed=17"),
     usage_code=BAD_INPUT,
 )
 @click.argument("file", metavar="[FILE[:CLASS]]", required=False)
-@option("exec", value="COMMAND", dest="program", help="Judge a program that answers lines of JSON.")
-@option("lab", value="FOLDER", help="Judge a solution of the Raft lab of MIT 6.5840 (6.824), unchanged. Needs Go 1.25.")
-@option("new", help="Write FILE, a first .py, .js or .go file to fill in.")
+@option("exec", value="COMMAND", dest="program", help="Test a program that communicates using lines of JSON.")
+@option("lab", value="FOLDER", help="Test an unmodified solution to the MIT 6.5840 (6.824) Raft lab. Requires Go 1.25.")
+@option("new", help="Create FILE from a .py, .js, or .go template for you to fill in.")
 @option(
     "seeds",
     value="N",
     type=click.IntRange(1, MAX_SEEDS),
-    help=f"Play the runs of the seeds 0 to N-1, until one fails. Default: {SEEDS}; with -lab, until Ctrl-C.",
+    help=f"Run seeds 0 to N-1, stopping at the first failure. Default: {SEEDS}, or until Ctrl-C with -lab.",
 )
 @option(
     "seed",
     value="SEED",
     type=click.IntRange(0, MAX_SEED),
-    help="Play the run of this seed alone. What your code prints appears with the time and the server.",
+    help="Run only this seed. Your code's output is shown with the time and the server name.",
 )
 @option(
     "servers",
     value="N",
     type=click.IntRange(1, MAX_SERVERS),
-    help="Servers in a cluster. Default: 3; with -lab, 3 and 5 in turn.",
+    help="Number of servers in the cluster. Default: 3, or alternating between 3 and 5 with -lab.",
 )
 @option(
     "only",
     value="PART",
     type=click.Choice((*PARTS, *PARTS_OF_LAB)),
-    help="Judge one part: 'elections' has no commands, 'replication' has no crashes, 'persistence' has both, and"
-    " 'snapshots' shortens the logs as well. The MIT lab calls them 3A to 3D, or 2A to 2D.",
+    help=(
+        "Test only one part: 'elections' (no commands), 'replication' (no crashes), 'persistence' (commands and "
+        "crashes), or 'snapshots' (adds log compaction). You can also use the MIT lab's names, 3A to 3D or 2A to 2D."
+    ),
 )
-@option("trace", value="FILE", default="", help="Write the shortest run that fails, or that of -seed, to this file.")
+@option(
+    "trace", value="FILE", default="", help="Write a trace of the shortest failing run, or of the -seed run, to FILE."
+)
 @option("json", dest="as_json", help="Output the result as JSON.")
-@option("junit", value="FILE", default="", help="Write the result to this file in JUnit's format.")
-@option("j", value="N", type=click.IntRange(1, 256), help="Processes to work in. Default: one for each core.")
+@option("junit", value="FILE", default="", help="Write the results to FILE in JUnit format.")
+@option("j", value="N", type=click.IntRange(1, 256), help="Number of worker processes. Default: one per core.")
 def test(
     *,
     file: str | None,
@@ -112,7 +117,7 @@ def test(
 
     context = click.get_current_context()
     if [file, program, lab].count(None) != 2 or (new and not file):
-        context.fail("This command takes either a file, or -exec=COMMAND, or -lab=FOLDER, or -new with a file")
+        context.fail("This command takes exactly one of FILE, -exec=COMMAND, -lab=FOLDER, or -new FILE")
     source = file or program or lab or ""
     if new:
         return _write_template(source)
@@ -131,7 +136,7 @@ def test(
         built: tuple[str, ...] = ()
         if lab is not None:
             context.with_resource(interruptible())
-            progress.show("building; the first time, Go compiles its library, too")
+            progress.show("building (the first build is slower because Go also compiles its standard library)")
             built = build(lab, Path(context.with_resource(TemporaryDirectory(prefix="raftsim-lab-"))))
         subject = UserRaft(source, options, is_program=file is None, lab=built)
         passed = partial(_show_passed, progress) if is_endless else None
@@ -151,8 +156,11 @@ def test(
 def _show_passed(progress: Progress, seeds: int) -> None:
     if seeds == FIRST_VERDICT:
         # This message is longer than the progress line, so it overwrites that line completely.
-        print(f"\rNo bug found in {seeds} seeds. Rare ones need hundreds: more follow until Ctrl-C.", file=sys.stderr)
-    progress.show(f"no bug found in {seeds:,} seeds")
+        print(
+            f"\rNo bugs found in {seeds} seeds. Rare bugs can take hundreds, so testing continues until Ctrl-C.",
+            file=sys.stderr,
+        )
+    progress.show(f"no bugs found in {counted(seeds, 'seed')}")
 
 
 def _fix_order_of_sets() -> None:
@@ -174,9 +182,9 @@ def _write_template(file: str) -> int:
     if not template.is_file():
         # The pattern skips the __pycache__ directory that pip adds.
         known = sorted(path.suffix for path in templates.glob("raft.*"))
-        raise Failure(f"-new: the file's name must end in {', '.join(known)}, got {file!r}", code=BAD_INPUT)
+        raise Failure(f"-new: the file extension must be one of {', '.join(known)}, got {file!r}", code=BAD_INPUT)
     text = template.read_text(encoding="utf-8").replace("my_raft", Path(file).stem)
     write_new(file, text)
     judge = next(line for line in text.splitlines() if "-only=elections" in line)
-    print(f"Wrote {file}\nJudge it: {judge.lstrip('/').strip()}")
+    print(f"Wrote {file}\nTest it: {judge.lstrip('/').strip()}")
     return PASS

@@ -17,24 +17,26 @@ from raftsim.network.tls.pem_files import ca_files, certificate_files, issuing, 
 _DOMAIN: Final = "nomad"
 _ANY_DOMAIN: Final = "#DOMAIN#"
 _WARNING: Final = """\
-==> WARNING: Anyone with this certificate can become a server of the cluster,
-    and see and change all of its state. Keep it on servers only, as safe as
-    the key of the CA."""
+==> WARNING: Anyone with this certificate can join the cluster as a server and
+    read or change all of its state. Only install it on servers, and protect
+    it as carefully as the CA key."""
 
 tls = GoGroup(
     "tls",
-    help="Make certificates for a cluster and look at them.",
-    examples=[("Everything for a cluster of three", "raftsim tls ca create && raftsim tls cert create -server")],
+    help="Generate and inspect TLS certificates.",
+    examples=[
+        ("Generate everything a three-server cluster needs", "raftsim tls ca create && raftsim tls cert create -server")
+    ],
 )
 ca = GoGroup(
     "ca",
-    help="An authority that signs the certificates of one cluster.",
-    examples=[("Make one", "raftsim tls ca create")],
+    help="Manage the certificate authority (CA) for a cluster.",
+    examples=[("Create a CA", "raftsim tls ca create")],
 )
 cert = GoGroup(
     "cert",
-    help="Certificates for servers, clients and the command line.",
-    examples=[("Make one for servers", "raftsim tls cert create -server")],
+    help="Manage certificates for servers, clients, and the CLI.",
+    examples=[("Create a server certificate", "raftsim tls cert create -server")],
 )
 tls.add_command(ca)
 tls.add_command(cert)
@@ -42,28 +44,31 @@ tls.add_command(cert)
 
 @ca.command(
     "create",
-    ("Make an authority in this directory", "raftsim tls ca create"),
-    ("One that can sign for a domain only", "raftsim tls ca create -name-constraint -domain=example.com"),
+    ("Create a CA in the current directory", "raftsim tls ca create"),
+    ("Create a CA that's restricted to one domain", "raftsim tls ca create -name-constraint -domain=example.com"),
 )
 @option(
     "additional-domain",
     value="<domain>",
     multiple=True,
-    help="A domain to allow with -name-constraint. May be repeated.",
+    help="An additional domain to allow with -name-constraint. Can be repeated.",
 )
-@option("common-name", value="<name>", default="", help='The name of the CA. Default: "Nomad Agent CA" and a number.')
-@option("country", value="<code>", default="", help="The country in the name of the CA.")
-@option("days", value="<days>", type=int, default=1825, help="How long it is valid.")
-@option("domain", value="<domain>", default=_DOMAIN, help="The domain of the cluster, with -name-constraint.")
-@option("locality", value="<name>", default="", help="The locality in the name of the CA.")
 @option(
-    "name-constraint", help="Let the CA sign for -domain, -additional-domain, localhost and nomad only, and no others."
+    "common-name",
+    value="<name>",
+    default="",
+    help='The common name of the CA. Default: "Nomad Agent CA" followed by a number.',
 )
-@option("organization", value="<name>", default="", help="The organization in the name of the CA.")
-@option("organizational-unit", value="<name>", default="", help="The organizational unit in the name of the CA.")
-@option("postal-code", value="<code>", default="", help="The postal code in the name of the CA.")
-@option("province", value="<name>", default="", help="The province in the name of the CA.")
-@option("street-address", value="<address>", default="", help="The street address in the name of the CA.")
+@option("country", value="<code>", default="", help="The country in the CA's subject.")
+@option("days", value="<days>", type=int, default=1825, help="Number of days that the CA is valid for.")
+@option("domain", value="<domain>", default=_DOMAIN, help="The cluster's domain. Requires -name-constraint.")
+@option("locality", value="<name>", default="", help="The locality in the CA's subject.")
+@option("name-constraint", help="Restrict the CA to signing for -domain, -additional-domain, localhost, and nomad.")
+@option("organization", value="<name>", default="", help="The organization in the CA's subject.")
+@option("organizational-unit", value="<name>", default="", help="The organizational unit in the CA's subject.")
+@option("postal-code", value="<code>", default="", help="The postal code in the CA's subject.")
+@option("province", value="<name>", default="", help="The province in the CA's subject.")
+@option("street-address", value="<address>", default="", help="The street address in the CA's subject.")
 def create_ca(
     *,
     additional_domain: tuple[str, ...],
@@ -98,27 +103,39 @@ def create_ca(
 
 @cert.command(
     "create",
-    ("For the servers of the region global", "raftsim tls cert create -server"),
-    ("For the servers of another region", "raftsim tls cert create -server -region=eu"),
-    ("For the command line", "raftsim tls cert create -cli"),
+    ("Create a server certificate for the global region", "raftsim tls cert create -server"),
+    ("Create a server certificate for another region", "raftsim tls cert create -server -region=eu"),
+    ("Create a CLI certificate", "raftsim tls cert create -cli"),
 )
-@option("additional-dnsname", value="<name>", multiple=True, help="One more name, beside localhost. May be repeated.")
+@option(
+    "additional-dnsname",
+    value="<name>",
+    multiple=True,
+    help="A DNS name to include in addition to localhost. Can be repeated.",
+)
 @option(
     "additional-ipaddress",
     value="<ip>",
     multiple=True,
-    help="One more IP address, beside the 127.0.0.1 of servers and clients. May be repeated.",
+    help=(
+        "An additional IP address to include. Server and client certificates always include 127.0.0.1. Can be repeated."
+    ),
 )
-@option("ca", value="<path>", default=f"{_ANY_DOMAIN}-agent-ca.pem", help="The CA. Default: <domain>-agent-ca.pem.")
-@option("cli", help="Make a certificate for the command line.")
-@option("client", help="Make a certificate for a client.")
-@option("days", value="<days>", type=int, default=365, help="How long it is valid.")
-@option("domain", value="<domain>", default=_DOMAIN, help="The domain of the cluster. Default: nomad.")
+@option(
+    "ca",
+    value="<path>",
+    default=f"{_ANY_DOMAIN}-agent-ca.pem",
+    help="The CA certificate. Default: <domain>-agent-ca.pem.",
+)
+@option("cli", help="Create a CLI certificate.")
+@option("client", help="Create a client certificate.")
+@option("days", value="<days>", type=int, default=365, help="Number of days that the certificate is valid for.")
+@option("domain", value="<domain>", default=_DOMAIN, help="The cluster's domain. Default: nomad.")
 @option(
     "key",
     value="<path>",
     default=f"{_ANY_DOMAIN}-agent-ca-key.pem",
-    help="Its key. Default: <domain>-agent-ca-key.pem.",
+    help="The CA key. Default: <domain>-agent-ca-key.pem.",
 )
 @option(
     "region",
@@ -128,7 +145,7 @@ def create_ca(
     default="global",
     help="The region. Default: global. Overrides the NOMAD_REGION environment variable if set.",
 )
-@option("server", help="Make a certificate for servers.")
+@option("server", help="Create a server certificate.")
 def create_cert(
     *,
     additional_dnsname: tuple[str, ...],
@@ -174,14 +191,14 @@ def create_cert(
     print(f"==> {'CLI' if cli else role.capitalize()} Certificate key saved to {key_path}")
 
 
-@ca.command("info", ("Look at the authority", "raftsim tls ca info nomad-agent-ca.pem"))
+@ca.command("info", ("Inspect the CA", "raftsim tls ca info nomad-agent-ca.pem"))
 @click.argument("path", metavar="<CA file>", type=Path)
 def ca_info(*, path: Path) -> None:
     """Show a CA certificate."""
     _show("CA", path, "describe_ca")
 
 
-@cert.command("info", ("Look at a certificate", "raftsim tls cert info global-server-nomad.pem"))
+@cert.command("info", ("Inspect a certificate", "raftsim tls cert info global-server-nomad.pem"))
 @click.argument("path", metavar="<certificate file>", type=Path)
 def cert_info(*, path: Path) -> None:
     """Show a certificate's names and expiration date."""
@@ -200,7 +217,7 @@ def _show(what: str, path: Path, describe: str) -> None:
 
 def _plain(name: str) -> str:
     if "/" in name or "\0" in name:
-        raise Failure(f"{name!r} cannot be the name of a file: a region or domain is one word")
+        raise Failure(f"invalid file name {name!r}: a region or domain can't contain slashes or null characters")
     return name
 
 

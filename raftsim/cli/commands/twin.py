@@ -31,14 +31,14 @@ MAX_BYTES: Final = 4 << 20
 
 @command(
     "twin",
-    ("Copy a running cluster", "raftsim twin -address=http://10.0.0.1:4646 -out=mine.yaml"),
-    (f"Use saved output of {any_title()}", "raftsim twin peers.txt health.json -out=mine.yaml"),
-    ("The same without a file", "consul operator raft list-peers | raftsim twin -"),
-    ("Check a maintenance on the twin", "raftsim plan mine.yaml -do='remove n2; stop n2'"),
+    ("Model a running cluster", "raftsim twin -address=http://10.0.0.1:4646 -out=mine.yaml"),
+    (f"Use saved output from {any_title()}", "raftsim twin peers.txt health.json -out=mine.yaml"),
+    ("Read the output from a pipe", "consul operator raft list-peers | raftsim twin -"),
+    ("Check a maintenance plan against the model", "raftsim plan mine.yaml -do='remove n2; stop n2'"),
     usage_code=BAD_INPUT,
 )
 @click.argument("file", nargs=-1, type=click.Path())
-@option("out", value="FILE", default="", help="Write to FILE, which must be new, instead of standard output.")
+@option("out", value="FILE", default="", help="Write to FILE instead of standard output. FILE must not already exist.")
 @with_client(several=True)
 def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str) -> None:
     """Model an existing cluster as a scenario file.

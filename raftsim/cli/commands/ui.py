@@ -14,14 +14,14 @@ from raftsim.cli.arguments.go_style_options import command, number_option
 @command(
     "ui",
     ("Take the guided tour of Raft", "raftsim ui"),
-    ("Look at a run that was recorded with -trace", "raftsim ui figure-8.jsonl.gz"),
-    ("Compare two runs, from the first difference", "raftsim ui monday.jsonl.gz tuesday.jsonl.gz"),
-    ("See the incidents in the logs of real servers", "raftsim ui nomad-a.log nomad-b.log"),
-    ("Serve the page on a port of your choice", "raftsim ui -port=8080"),
+    ("View a run recorded with -trace", "raftsim ui figure-8.jsonl.gz"),
+    ("Compare two runs, starting at the first difference", "raftsim ui monday.jsonl.gz tuesday.jsonl.gz"),
+    ("View the incidents in real server logs", "raftsim ui nomad-a.log nomad-b.log"),
+    ("Serve the web UI on a specific port", "raftsim ui -port=8080"),
     usage_code=BAD_INPUT,
 )
 @click.argument("files", metavar="[TRACE [OTHER] | LOG...]", nargs=-1, type=click.Path(allow_dash=True))
-@number_option("port", 0, 65535, value="PORT", default=0, help="The port to listen on. Default: any.")
+@number_option("port", 0, 65535, value="PORT", default=0, help="The port to listen on. Default: any free port.")
 def ui(*, files: tuple[str, ...], port: int) -> None:
     """View a recorded run in the web UI.
 
@@ -46,7 +46,7 @@ def ui(*, files: tuple[str, ...], port: int) -> None:
         document = page(*explain_logs(files))
         files = ()
     if len(files) > 2:
-        click.get_current_context().fail("the page compares two traces, not more")
+        click.get_current_context().fail("the web UI can compare at most two traces")
     for path in files:
         with bad_traces(), TraceReader(path):
             pass  # Opening the trace validates its header. The web UI reads the rest.
@@ -55,7 +55,7 @@ def ui(*, files: tuple[str, ...], port: int) -> None:
     try:
         server = PageServer(port, trace, tour=play, other=other, search=BackgroundCommands(), document=document)
     except OSError as error:
-        raise Failure(f"cannot listen on 127.0.0.1:{port}: {error.strerror}") from None
+        raise Failure(f"can't listen on 127.0.0.1:{port}: {error.strerror}") from None
     with server:
         print(f"==> Open {server.url}\n==> Ctrl-C to stop.", flush=True)
         Event().wait()

@@ -29,13 +29,13 @@ from raftsim.http.nomad_errors import VARIABLE_NOT_FOUND
 TERSE = "terse"
 _FORMS = (HCL, JSON)
 _HCL_EXAMPLE = """\
-# The path of the variable. A path in the command has priority.
+# The variable's path. A path on the command line takes precedence.
 # path = "path/to/variable"
 
-# The namespace, by default "default". The option -namespace has priority.
+# The namespace, which defaults to "default". The -namespace option takes precedence.
 # namespace = "default"
 
-# Only the items are required. In templates, keys without dots are easier to use.
+# Only the items are required. Keys without dots are easier to use in templates.
 items {
   key1 = "value 1"
   key2 = "value 2"
@@ -49,12 +49,15 @@ _JSON_EXAMPLE = {
 
 var = GoGroup(
     "var",
-    help="Put, get, list, lock and purge variables: small sets of keys and values that the cluster replicates.",
+    help=(
+        "Read, write, list, lock, and delete variables, which are small sets of key-value pairs that the cluster "
+        "replicates."
+    ),
     examples=[
         ("Create a variable", "raftsim var put app/config color=blue size=9"),
         ("Read it", "raftsim var get app/config"),
-        ("List the variables below a prefix", "raftsim var list app/"),
-        ("Delete it", "raftsim var purge app/config"),
+        ("List the variables under a prefix", "raftsim var list app/"),
+        ("Delete a variable", "raftsim var purge app/config"),
     ],
 )
 
@@ -62,11 +65,11 @@ var = GoGroup(
 @var.command(
     "get",
     ("Read a variable", "raftsim var get app/config"),
-    ("Read one value of it", "raftsim var get -item=color app/config"),
-    ("Read it in a script", "raftsim var get -json app/config | jq .Items"),
+    ("Read a single item", "raftsim var get -item=color app/config"),
+    ("Read the items in a script", "raftsim var get -json app/config | jq .Items"),
 )
 @click.argument("path", metavar="<path>")
-@option("item", value="<key>", default="", help="Print the value of this key alone, without a newline after it.")
+@option("item", value="<key>", default="", help="Print only this key's value, with no trailing newline.")
 @variable_options.output_options("table", HCL, NONE)
 @with_client("Error retrieving variable", namespace=True)
 def get(client: Client, *, path: str, item: str, out: str | Form) -> None:
@@ -90,13 +93,17 @@ def get(client: Client, *, path: str, item: str, out: str | Form) -> None:
 @var.command(
     "list",
     ("List all variables", "raftsim var list"),
-    ("List those below a prefix, of every namespace", "raftsim var list -namespace='*' app/"),
-    ("List those that a filter lets through", "raftsim var list -filter='Path contains \"db\"'"),
+    ("List the variables under a prefix, in every namespace", "raftsim var list -namespace='*' app/"),
+    ("List the variables that match a filter", "raftsim var list -filter='Path contains \"db\"'"),
 )
 @click.argument("prefix", metavar="[<prefix>]", default="")
-@option("filter", value="<expression>", default="", help="List only those of which this expression is true.")
-@number_option("per-page", 0, value="<n>", default=0, help="List at most so many; 0, the default: all.")
-@option("page-token", value="<token>", default="", help="The next page: the token that the page before ended with.")
+@option("filter", value="<expression>", default="", help="Only list variables that match this expression.")
+@number_option(
+    "per-page", 0, value="<n>", default=0, help="Maximum number of variables to list. Default: 0 (no limit)."
+)
+@option(
+    "page-token", value="<token>", default="", help="Continue from the token printed at the end of the previous page."
+)
 @variable_options.output_options("table", TERSE)
 @with_client("Error retrieving vars", namespace=True)
 def list_variables(
@@ -125,7 +132,7 @@ def list_variables(
         rows = sorted((*_name(entry), variable_output.local_time(entry)) for entry in variables)
         print(format_list([("Namespace", "Path", "Last Updated"), *rows]))
     if next_token:
-        print(f"There is more: continue with -page-token={next_token}", file=sys.stderr)
+        print(f"More results are available. Continue with -page-token={next_token}", file=sys.stderr)
 
 
 def _print_names(variables: list[dict[str, Any]], *, every_namespace: bool) -> None:
@@ -142,10 +149,10 @@ def _name(entry: dict[str, Any]) -> tuple[str, str]:
 @var.command(
     "purge",
     ("Delete a variable", "raftsim var purge app/config"),
-    ("Delete it, unless it has changed since index 12", "raftsim var purge -check-index=12 app/config"),
+    ("Delete it only if it hasn't changed since index 12", "raftsim var purge -check-index=12 app/config"),
 )
 @click.argument("path", metavar="<path>")
-@variable_options.check_index_option("Delete only if this is the variable's modify index.")
+@variable_options.check_index_option("Only delete the variable if its modify index matches this value.")
 @option("json", dest="as_json", help="Output the deleted variable as JSON.")
 @with_client(namespace=True, writes=True)
 def purge(client: Client, *, path: str, check_index: int | None, as_json: bool) -> None:
@@ -163,18 +170,25 @@ def purge(client: Client, *, path: str, check_index: int | None, as_json: bool) 
 
 @var.command(
     "lock",
-    ("Run a worker on one machine at a time", "raftsim var lock jobs/worker ./worker"),
-    ("Without a shell, and found dead sooner", "raftsim var lock -ttl=10s -shell=false jobs/worker ./worker -v"),
+    ("Run a worker on only one host at a time", "raftsim var lock jobs/worker ./worker"),
+    (
+        "Skip the shell, and detect a dead lock holder sooner",
+        "raftsim var lock -ttl=10s -shell=false jobs/worker ./worker -v",
+    ),
     context_settings={"allow_interspersed_args": False},
 )
 @click.argument("path", metavar="<path>")
 @click.argument("command", metavar="<command>...", nargs=-1)
-@option("ttl", value="<duration>", default="15s", help="How long the lock lives without a renewal.")
-@option("delay", value="<duration>", default="15s", help="How long no client can get a lock after its holder lost it.")
-@number_option("max-retry", 0, value="<n>", default=5, help="Give up after so many errors in a row.")
-@option("early-return", help="Succeed at once, without the command, if another client has the lock.")
-@option("shell", default=True, help="Give the command to $SHELL, or to /bin/sh. Default: true.")
-@option("verbose", help="Say when the lock is waited for, and when it is acquired.")
+@option("ttl", value="<duration>", default="15s", help="How long until the lock expires if it isn't renewed.")
+@option(
+    "delay", value="<duration>", default="15s", help="How long the lock stays unavailable after its holder loses it."
+)
+@number_option("max-retry", 0, value="<n>", default=5, help="Give up after this many consecutive errors.")
+@option(
+    "early-return", help="If another client holds the lock, exit successfully right away without running the command."
+)
+@option("shell", default=True, help="Run the command with $SHELL, or /bin/sh if that isn't set. Default: true.")
+@option("verbose", help="Print a message when waiting for the lock and when it's acquired.")
 @with_client("Error acquiring the lock", namespace=True, writes=True)
 def lock(
     client: Client,
@@ -216,26 +230,26 @@ def lock(
 @var.command(
     "put",
     ("Create a variable", "raftsim var put app/config color=blue size=9"),
-    ("Change it, unless it has changed since index 12", "raftsim var put -check-index=12 app/config color=red"),
-    ("Take values from a file and from standard input", "raftsim var put app/tls cert=@cert.pem key=-"),
-    ("Put a saved variable back", "raftsim var put -force @saved.json"),
-    ("Copy a variable, with another color", "raftsim var get a/config | raftsim var put b/config - color=red"),
+    ("Update it only if it hasn't changed since index 12", "raftsim var put -check-index=12 app/config color=red"),
+    ("Read values from a file and from standard input", "raftsim var put app/tls cert=@cert.pem key=-"),
+    ("Restore a saved variable", "raftsim var put -force @saved.json"),
+    ("Copy a variable and change one item", "raftsim var get a/config | raftsim var put b/config - color=red"),
 )
 @click.argument("path", metavar="<path>")
 @click.argument("pairs", metavar="<key>=<value>...", nargs=-1)
 @variable_options.check_index_option(
-    "Write only if this is the variable's modify index; 0 writes only if there is no such variable. Defaults to the "
-    "modify index in the specification, or 0."
+    "Only write the variable if its modify index matches this value. Use 0 to write only if the variable doesn't "
+    "exist. Defaults to the modify index in the specification, or 0."
 )
-@option("force", help="Write without checking the present version.")
+@option("force", help="Write the variable without checking its current version.")
 @option(
     "in",
     dest="form",
     value="|".join(_FORMS),
     type=click.Choice(_FORMS),
-    help="The language of the specification. By default its file name or its content tells it.",
+    help="The format of the specification. By default, it's detected from the file name or contents.",
 )
-@option("verbose", help="Say on standard error what was written.")
+@option("verbose", help="Print a confirmation to standard error.")
 @variable_options.output_options(NONE, HCL, "table")
 @with_client(namespace=True, writes=True)
 def put(
@@ -304,19 +318,19 @@ def _merged(spec: Spec, namespace: str, path: str, given: dict[str, str]) -> Spe
     items = {key: value for key, value in {**spec.items, **given}.items() if value or key not in given}
     merged = Spec(namespace or spec.namespace or "default", path or spec.path.strip(" /"), items, spec.modify_index)
     if not merged.path:
-        raise Failure("The specification has no path: give one before it")
+        raise Failure("The specification has no path. Pass one as the first argument.")
     moved = (merged.namespace, merged.path) != (spec.namespace or "default", spec.path.strip(" /"))
     return Spec(merged.namespace, merged.path, items, 0) if moved else merged
 
 
 @var.command(
     "init",
-    ("Make an example in HCL", "raftsim var init"),
-    ("Make one in JSON, with another name", "raftsim var init -out=json db.json"),
+    ("Create an HCL example", "raftsim var init"),
+    ("Create a JSON example with a different file name", "raftsim var init -out=json db.json"),
 )
 @click.argument("file", metavar="<filename>", default="")
-@option("out", value="|".join(_FORMS), type=click.Choice(_FORMS), default=HCL, help='The language. Default: "hcl".')
-@option("quiet", help="Print nothing.")
+@option("out", value="|".join(_FORMS), type=click.Choice(_FORMS), default=HCL, help='The file format. Default: "hcl".')
+@option("quiet", help="Don't print a confirmation.")
 def init(*, file: str, out: str, quiet: bool) -> None:
     """Create an example variable specification.
 

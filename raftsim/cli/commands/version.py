@@ -11,7 +11,7 @@ from raftsim.cli.printing.tables import show_json
 @command(
     "version",
     ("Print the version", "raftsim version"),
-    ("Print it for a script", "raftsim version -json"),
+    ("Get the version in a script", "raftsim version -json"),
     ignores_arguments=True,
 )
 @option("json", dest="as_json", help="Output the version as JSON.")

@@ -20,15 +20,15 @@ from raftsim.ops.why.diagnose import diagnose
 
 @command(
     "why",
-    ("See all that is not in order", "raftsim why"),
-    ("See why there is no leader", "raftsim why leader"),
-    ("See why the last entries are not committed", "raftsim why commit"),
-    ("See why a server could not be elected", "raftsim why n2"),
-    ("See why the autopilot does not act", "raftsim why autopilot"),
-    ("See what is wrong with a cluster of Consul", "raftsim why -address=http://10.0.0.1:8500"),
+    ("Check the cluster for problems", "raftsim why"),
+    ("Find out why there's no leader", "raftsim why leader"),
+    ("Find out why recent entries aren't committed", "raftsim why commit"),
+    ("Find out why a server can't be elected", "raftsim why n2"),
+    ("Find out why autopilot isn't acting", "raftsim why autopilot"),
+    ("Diagnose a Consul cluster", "raftsim why -address=http://10.0.0.1:8500"),
 )
 @click.argument("subject", metavar="[leader|commit|change|autopilot|NODE]", default="")
-@document_options("Output the server, the subject and the sentences as JSON.")
+@document_options("Output the server, subject, and messages as JSON.")
 @with_client("Error reading the status", several=True)
 def why(clients: Sequence[Client], *, subject: str, form: Form | None) -> None:
     """Diagnose a cluster and suggest a fix.
