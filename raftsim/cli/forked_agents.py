@@ -75,12 +75,12 @@ def _no_system_certificates() -> Iterator[None]:
 
     Servers only trust the certificates in their configuration.
     """
-    before = {name: os.environ.get(name) for name in _CERTIFICATES}
+    saved = {name: os.environ.get(name) for name in _CERTIFICATES}
     os.environ.update(dict.fromkeys(_CERTIFICATES, os.devnull))
     try:
         yield
     finally:
-        for name, value in before.items():
+        for name, value in saved.items():
             if value is None:
                 del os.environ[name]
             else:
@@ -88,11 +88,11 @@ def _no_system_certificates() -> Iterator[None]:
 
 
 def _redirect(log: int) -> None:
-    nothing = os.open(os.devnull, os.O_RDONLY)
-    for source, target in ((nothing, 0), (log, 1), (log, 2)):
+    devnull = os.open(os.devnull, os.O_RDONLY)
+    for source, target in ((devnull, 0), (log, 1), (log, 2)):
         os.dup2(source, target)
     os.close(log)
-    os.close(nothing)
+    os.close(devnull)
 
 
 def _run(arguments: Sequence[str]) -> int:
@@ -109,10 +109,10 @@ def _show(command: Sequence[str]) -> None:
     reads a single string up to the first zero byte. setproctitle relies on the same behavior.
     """
     fields = Path("/proc/self/stat").read_text().rpartition(")")[2].split()
-    start, room = int(fields[_ARG_START]), int(fields[_ARG_END]) - int(fields[_ARG_START])
-    text = os.fsencode(" ".join(command))[: room - 2]
+    start, capacity = int(fields[_ARG_START]), int(fields[_ARG_END]) - int(fields[_ARG_START])
+    text = os.fsencode(" ".join(command))[: capacity - 2]
     if start and text:
-        ctypes.memmove(start, text.ljust(room - 1, b"\0") + b" ", room)
+        ctypes.memmove(start, text.ljust(capacity - 1, b"\0") + b" ", capacity)
 
 
 if __name__ == "__main__":

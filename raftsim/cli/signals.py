@@ -19,19 +19,19 @@ def interruptible() -> Iterator[None]:
     """
     others = [number for number in system.ENDING_SIGNALS if signal.getsignal(number) != signal.SIG_IGN]
     numbers = {signal.SIGINT, signal.SIGTERM, *others}
-    before = {number: signal.signal(number, signal.default_int_handler) for number in numbers}
+    previous_handlers = {number: signal.signal(number, signal.default_int_handler) for number in numbers}
     try:
         yield
     finally:
-        for number, handler in before.items():
+        for number, handler in previous_handlers.items():
             signal.signal(number, handler)
 
 
 def unwind_on_signals() -> None:
     """Raise SystemExit on SIGTERM and SIGHUP, so that the command cleans up its processes and directories."""
 
-    def leave(number: int, _frame: object) -> NoReturn:
+    def exit_on_signal(number: int, _frame: object) -> NoReturn:
         sys.exit(128 + number)
 
     for number in set(system.ENDING_SIGNALS) - {signal.SIGINT}:
-        signal.signal(number, leave)
+        signal.signal(number, exit_on_signal)

@@ -81,23 +81,23 @@ def mutants(
         click.get_current_context().fail("-json and -markdown can't be used together")
     if search:
         use_compiled_form()  # speeds up the control runs
-    chosen = _chosen(id)
+    selected = _chosen(id)
     if only_list:
-        rows = [_entry(mutant) for mutant in chosen]
+        rows = [_entry(mutant) for mutant in selected]
     elif search:
         rows = _hunt(
-            chosen, seeds_of(seeds or "0..4999"), repetitions, seconds_of("storm", storm, MAX_STORM_S), correct, j
+            selected, seeds_of(seeds or "0..4999"), repetitions, seconds_of("storm", storm, MAX_STORM_S), correct, j
         )
     else:
-        rows = _spring(chosen, seeds_of(seeds or "0..2"), j)
+        rows = _spring(selected, seeds_of(seeds or "0..2"), j)
     if as_json:
         show_json(rows)
     elif markdown:
         print("\n".join(_markdown(rows)))
     else:
-        print("\n".join([*map(_story, chosen if id else ()), *_table(rows)]))
+        print("\n".join([*map(_story, selected if id else ()), *_table(rows)]))
     control_rows = 1 if search and correct > 0 else 0
-    if len(rows) < len(chosen) + control_rows:
+    if len(rows) < len(selected) + control_rows:
         return INTERRUPTED
     return FOUND if all(row.get(GOOD, True) for row in rows) else MISSED
 
@@ -120,54 +120,56 @@ def _entry(mutant: Mutant) -> Row:
     }
 
 
-def _spring(chosen: Sequence[Mutant], seeds: range, jobs: int) -> list[Row]:
+def _spring(selected: Sequence[Mutant], seeds: range, jobs: int) -> list[Row]:
     """Run each mutant's reproducer with these seeds."""
     from raftsim.bughunt.mutants.run_with_mutant import trap_fault
 
-    faults = _spread(jobs, {mutant.id: (trap_fault, mutant.id, seeds) for mutant in chosen})
+    problems = _spread(jobs, {mutant.id: (trap_fault, mutant.id, seeds) for mutant in selected})
     return [
         {
             "Mutant": mutant.id,
             "Bug": mutant.number,
             "Judge": mutant.judge,
-            GOOD: not faults[mutant.id],
-            "Trap": faults[mutant.id] or "works",
+            GOOD: not problems[mutant.id],
+            "Trap": problems[mutant.id] or "works",
             "Title": mutant.title,
         }
-        for mutant in chosen
-        if mutant.id in faults
+        for mutant in selected
+        if mutant.id in problems
     ]
 
 
-def _hunt(chosen: Sequence[Mutant], seeds: range, wanted: int, storm_s: float, correct: int, jobs: int) -> list[Row]:
+def _hunt(
+    selected: Sequence[Mutant], seeds: range, repetitions: int, storm_s: float, correct: int, jobs: int
+) -> list[Row]:
     """Measure how quickly each mutant is found.
 
     The last row is for the control runs without a mutant, which must not find anything.
     """
     from raftsim.bughunt.sweep.mutant_hunt import hunt
 
-    tasks = {mutant.id: (hunt, mutant.id, seeds, wanted, storm_s) for mutant in chosen}
+    tasks = {mutant.id: (hunt, mutant.id, seeds, repetitions, storm_s) for mutant in selected}
     if correct:
         tasks[CORRECT] = (hunt, CORRECT, seeds[:correct], correct, storm_s)
     hunts = _spread(jobs, tasks)
-    numbers = {mutant.id: mutant.number for mutant in chosen}
+    numbers = {mutant.id: mutant.number for mutant in selected}
     return [_hunt_row(hunts[id], numbers.get(id, "")) for id in tasks if id in hunts]
 
 
-def _hunt_row(hunted: Hunt, number: str) -> Row:
-    low, high = hunted.interval
+def _hunt_row(result: Hunt, number: str) -> Row:
+    low, high = result.interval
     return {
-        "Mutant": hunted.mutant or "none",
+        "Mutant": result.mutant or "none",
         "Bug": number,
-        GOOD: bool(hunted.finds) == bool(hunted.mutant),
-        "Seeds": hunted.seeds,
-        "Finds": hunted.finds,
-        "First": hunted.first,
-        "Mean": _finite(hunted.mean_seeds),
+        GOOD: bool(result.finds) == bool(result.mutant),
+        "Seeds": result.seeds,
+        "Finds": result.finds,
+        "First": result.first,
+        "Mean": _finite(result.mean_seeds),
         "From": _finite(low),
         "To": _finite(high),
-        "CpuSeconds": _finite(hunted.mean_cpu_s),
-        "Judges": hunted.judges,
+        "CpuSeconds": _finite(result.mean_cpu_s),
+        "Judges": result.judges,
     }
 
 
@@ -185,8 +187,8 @@ def _spread(jobs: int, tasks: Mapping[str, tuple[Any, ...]]) -> dict[str, Any]:
 def _table(rows: Sequence[Row]) -> list[str]:
     lines = [columnize(_cells(rows))]
     if rows and GOOD in rows[0]:
-        good = sum(row[GOOD] for row in rows)
-        lines += ["", f"{'PASS' if good == len(rows) else 'FAIL'}  {good} of {len(rows)}"]
+        passed = sum(row[GOOD] for row in rows)
+        lines += ["", f"{'PASS' if passed == len(rows) else 'FAIL'}  {passed} of {len(rows)}"]
     return lines
 
 

@@ -43,10 +43,10 @@ def list_namespaces(client: Client, *, form: Form | None) -> None:
 @with_client()
 def status(client: Client, *, name: str) -> None:
     """Show a namespace."""
-    found = _read(client, name)
-    limits = found.get("Capabilities") or {}
-    rows = fields(found, "Name", "Description", "Quota")
-    rows += [(title, ",".join(limits.get(key) or [empty])) for title, (key, empty) in _CAPABILITIES.items()]
+    details = _read(client, name)
+    capabilities = details.get("Capabilities") or {}
+    rows = fields(details, "Name", "Description", "Quota")
+    rows += [(title, ",".join(capabilities.get(key) or [empty])) for title, (key, empty) in _CAPABILITIES.items()]
     print(format_kv(rows))
 
 
@@ -67,9 +67,9 @@ def apply(client: Client, *, name: str, description: str | None) -> None:
 
     Other fields are left unchanged.
     """
-    [known] = [entry for entry in records(client.read("/v1/namespaces")) if entry.get("Name") == name] or [{}]
-    text = known.get("Description", "") if description is None else description
-    client.write("PUT", _PATH, {**known, "Name": name, "Description": text})
+    [existing] = [entry for entry in records(client.read("/v1/namespaces")) if entry.get("Name") == name] or [{}]
+    text = existing.get("Description", "") if description is None else description
+    client.write("PUT", _PATH, {**existing, "Name": name, "Description": text})
     print(f'Successfully applied namespace "{name}"!')
 
 

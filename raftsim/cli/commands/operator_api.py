@@ -80,13 +80,13 @@ def api(
         print(curl_command(client, method, target, headers, with_body=body is not None))
         return
 
-    def on_head(answer: HttpResponse) -> None:
+    def on_head(response: HttpResponse) -> None:
         if verbose:
-            _show_heads(method, target, {**client.headers, **headers}, answer)
+            _show_heads(method, target, {**client.headers, **headers}, response)
 
-    reads = method.upper() in _READS
-    for piece in client.raw(method, target, headers, body or b"", reads=reads, on_head=on_head):
-        sys.stdout.buffer.write(piece)
+    is_read = method.upper() in _READS
+    for chunk in client.raw(method, target, headers, body or b"", reads=is_read, on_head=on_head):
+        sys.stdout.buffer.write(chunk)
         sys.stdout.buffer.flush()
 
 
@@ -114,11 +114,11 @@ def _target(client: Client, path: str, expression: str) -> str:
         raise Failure(
             f"{parts.geturl()} doesn't match the server address {client.address}. Use -address to select that server."
         )
-    typed = quote(_LONE_PERCENT.sub("%25", parts.query), safe=_SAFE_IN_QUERY)
-    given = dict(parse_qsl(typed, keep_blank_values=True))
-    common = {name: value for name, value in client.common.items() if value and name not in given}
+    user_query = quote(_LONE_PERCENT.sub("%25", parts.query), safe=_SAFE_IN_QUERY)
+    user_params = dict(parse_qsl(user_query, keep_blank_values=True))
+    common = {name: value for name, value in client.common.items() if value and name not in user_params}
     added = urlencode({**common, **({"filter": expression} if expression else {})})
-    query = "&".join(filter(None, (typed, added)))
+    query = "&".join(filter(None, (user_query, added)))
     return "/" + quote(parts.path.lstrip("/"), safe="/%~") + (f"?{query}" if query else "")
 
 
@@ -135,9 +135,9 @@ def _body() -> bytes | None:
     return body
 
 
-def _show_heads(method: str, target: str, headers: Mapping[str, str], answer: HttpResponse) -> None:
+def _show_heads(method: str, target: str, headers: Mapping[str, str], response: HttpResponse) -> None:
     lines = [f"> {method} {target} HTTP/1.1"]
     lines += [f"> {name}: {'<redacted>' if name in _SECRET else value}" for name, value in headers.items()]
-    lines += ["", f"< HTTP/1.1 {answer.status} {answer.reason}"]
-    lines += [f"< {name}: {value}" for name, value in answer.headers]
+    lines += ["", f"< HTTP/1.1 {response.status} {response.reason}"]
+    lines += [f"< {name}: {value}" for name, value in response.headers]
     print("\n".join([*lines, ""]), file=sys.stderr)

@@ -113,8 +113,8 @@ def set_config(client: Client, **given: Any) -> int:
         except KeyError:
             raise ApiError("the answer is not what Nomad's API says") from None
     changed = {**config, **{key: value for key, value in given.items() if value is not None}}
-    done = client.write("PUT", _CONFIGURATION, changed, cas=index)
-    if done is True:
+    updated = client.write("PUT", _CONFIGURATION, changed, cas=index)
+    if updated is True:
         print("Configuration updated!")
         return 0
     print("Configuration could not be atomically updated, please try again")

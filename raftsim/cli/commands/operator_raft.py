@@ -281,18 +281,18 @@ def compaction(client: Client, *, form: Form | None, **words: str) -> None:
     server and lasts until that server restarts and reloads its configuration. Settings you don't specify keep their
     current values.
     """
-    given = {_KEYS[name]: _number(name, word) for name, word in words.items() if word}
-    with reported("Error changing the policy" if given else "Error reading the policy"):
-        policy = record(client.write("PUT", _COMPACTION, given) if given else client.read(_COMPACTION))
+    changes = {_KEYS[name]: _number(name, value) for name, value in words.items() if value}
+    with reported("Error changing the policy" if changes else "Error reading the policy"):
+        policy = record(client.write("PUT", _COMPACTION, changes) if changes else client.read(_COMPACTION))
     show_answer(
         policy, form, columnize([("Policy", "Value"), *((name, str(policy.get(name, ""))) for name in _KEYS.values())])
     )
 
 
-def _number(name: str, word: str) -> int:
-    if not (word.isascii() and word.isdigit()):
-        raise Failure(f"-{name.replace('_', '-')} must be a whole number, got {word}")
-    return int(word)
+def _number(name: str, text: str) -> int:
+    if not (text.isascii() and text.isdigit()):
+        raise Failure(f"-{name.replace('_', '-')} must be a whole number, got {text}")
+    return int(text)
 
 
 @raft.command(
@@ -315,17 +315,17 @@ def peers_json(client: Client, *, data_dir: str) -> None:
     from raftsim.ops.data_directory import inspected, stored_members
 
     members = stored_members(inspected(Path(data_dir))) if data_dir else _live_members(client)
-    left_out = []
+    omitted = []
     if all(member.id == member.address for member in members):  # Raft protocol 2
         lines = [json.dumps(member.id) for member in members if member.voter]
-        left_out = [member.id for member in members if not member.voter]
+        omitted = [member.id for member in members if not member.voter]
     else:
         lines = [
             json.dumps({"id": member.id, "address": member.address, "non_voter": not member.voter})
             for member in members
         ]
     print("[\n" + ",\n".join(f"  {line}" for line in lines) + "\n]")
-    warn([f"omitted {id} because a list of addresses can't represent non-voters" for id in left_out])
+    warn([f"omitted {id} because a list of addresses can't represent non-voters" for id in omitted])
 
 
 def _live_members(client: Client) -> list[Member]:

@@ -92,14 +92,14 @@ def set_config(
     index = config.get("ModifyIndex", 0)
     if check_index and check_index != index:
         raise Failure(f"Error performing check index set: check-index {check_index} is not the current index {index}")
-    given = {name.replace("_", "-"): value for name, value in switches.items() if value is not None}
+    specified = {name.replace("_", "-"): value for name, value in switches.items() if value is not None}
     changed = {
         **config,
         **({"SchedulerAlgorithm": scheduler_algorithm} if scheduler_algorithm else {}),
-        **{key: given[name] for name, (_, key) in _SWITCHES.items() if name in given},
+        **{key: specified[name] for name, (_, key) in _SWITCHES.items() if name in specified},
         "PreemptionConfig": {
             **preemption,
-            **{key: given[name] for name, (_, key) in _PREEMPTION.items() if name in given},
+            **{key: specified[name] for name, (_, key) in _PREEMPTION.items() if name in specified},
         },
     }
     reply = record(client.write("PUT", _CONFIGURATION, changed, cas=str(index)))

@@ -59,29 +59,29 @@ def save(client: Client, *, file: str, stale: bool, without_secrets: bool) -> No
     name = file or f"nomad-state-{today.tm_year:04}{today.tm_mon:02}{today.tm_mday}-{int(time.time())}.snap"
     if Path(name).exists():
         raise Failure(f"Destination file already exists: {quote(name)}")
-    aside = Path(f"{name}.tmp")
+    temp_path = Path(f"{name}.tmp")
     try:
         with reported("Failed to get snapshot file"):
-            pieces = client.download(PATH, stale="true" if stale else "")
-            first = next(pieces, b"")  # Fetch the first chunk now, so that a failed request doesn't create a file.
-            _write(aside, first, pieces)
+            chunks = client.download(PATH, stale="true" if stale else "")
+            first = next(chunks, b"")  # Fetch the first chunk now, so that a failed request doesn't create a file.
+            _write(temp_path, first, chunks)
         if without_secrets:
-            redact_file(aside)
-        aside.rename(name)
+            redact_file(temp_path)
+        temp_path.rename(name)
     except OSError as error:
-        aside.unlink(missing_ok=True)
+        temp_path.unlink(missing_ok=True)
         raise Failure(f"Failed to create file: {open_error(error)}") from error
     except Failure:
-        aside.unlink(missing_ok=True)
+        temp_path.unlink(missing_ok=True)
         raise
     print(f"State file written to {name}")
 
 
-def _write(path: Path, first: bytes, pieces: Iterable[bytes]) -> None:
+def _write(path: Path, first: bytes, chunks: Iterable[bytes]) -> None:
     path.unlink(missing_ok=True)  # A killed command may have left this file behind, possibly readable by others.
     with owner_only(), path.open("xb") as file:
         file.write(first)
-        file.writelines(pieces)
+        file.writelines(chunks)
         file.flush()
         system.sync(file.fileno())
 
@@ -127,7 +127,7 @@ def inspect(*, file: str, form: Form | None) -> None:
         rows = [{"Count": stat.count, "Name": stat.name, "Sum": stat.size} for stat in kinds]
         form.show({"Meta": meta.document, "Stats": rows})
         return
-    about = [
+    details = [
         ("Created", _created(meta.id)),
         ("ID", meta.id),
         ("Size", _bytes(size)),
@@ -138,7 +138,7 @@ def inspect(*, file: str, form: Form | None) -> None:
     table = [("Type", "Count", "Size"), *((stat.name, str(stat.count), _bytes(stat.size)) for stat in kinds)]
     total = ("Total", str(sum(stat.count for stat in kinds)), _bytes(size))
     lines = columnize([*table, ("", "", ""), total]).splitlines()
-    print(format_kv(about), "", *(line.rstrip() for line in lines), sep="\n")
+    print(format_kv(details), "", *(line.rstrip() for line in lines), sep="\n")
 
 
 @snapshot.command(
@@ -162,12 +162,12 @@ def state(*, file: str, filter: str) -> None:
     from raftsim.server.storage.snapshot_archive import archived_state
 
     keep = _filter(filter)
-    problem = "Failed to read archive file"
-    with opened(file, problem) as archive:
-        meta = checked(archive, problem)
-        with failing(ValueError, problem):
-            whole = document(archived_state(archive), keep)
-    print(json.dumps({**whole, "SnapshotMeta": meta.document}, indent=2, ensure_ascii=False))
+    error_prefix = "Failed to read archive file"
+    with opened(file, error_prefix) as archive:
+        meta = checked(archive, error_prefix)
+        with failing(ValueError, error_prefix):
+            contents = document(archived_state(archive), keep)
+    print(json.dumps({**contents, "SnapshotMeta": meta.document}, indent=2, ensure_ascii=False))
 
 
 def _filter(expression: str) -> Callable[[Mapping[str, Any]], bool]:
@@ -180,11 +180,11 @@ def _filter(expression: str) -> Callable[[Mapping[str, Any]], bool]:
     from raftsim.http.filter_expressions import Fields, parse_filter
 
     with failing(ValueError, f"Invalid filter expression {quote(expression)}"):
-        test = parse_filter(expression, Fields(_TEXTS, _NUMBERS))
+        matches = parse_filter(expression, Fields(_TEXTS, _NUMBERS))
 
-    def keep(thing: Mapping[str, Any]) -> bool:
+    def keep(item: Mapping[str, Any]) -> bool:
         try:
-            return test(thing)
+            return matches(item)
         except KeyError:
             return False
 

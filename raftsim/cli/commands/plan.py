@@ -100,23 +100,23 @@ def plan(
     if out:
         check_writable("out", out)
     refuse_input_as_output([scenario], {"out": out, "report": report})
-    chosen = read_plan(scenario, do)
+    loaded = read_plan(scenario, do)
     with Progress() as progress:
-        play = partial(
+        assess_plan = partial(
             assess,
             seeds=range(seeds),
             workers=j,
             tell=lambda runs: progress.show(f"{runs:,} failures played"),
         )
-        assessment = play(chosen)
+        assessment = assess_plan(loaded)
         safe = assessment.first_problem is None
-        suggestion = None if safe else suggest_order(chosen, play, MOST_ADDED if suggest else 0)
+        suggestion = None if safe else suggest_order(loaded, assess_plan, MOST_ADDED if suggest else 0)
         failure = None if safe else example_scenarios.shortest_failure(assessment)
     file = "" if failure is None else _write(failure, out)
     seed = 0 if failure is None else failure.seed
     if as_json:
-        book = {"runbook": plan_output.plain_runbook(assessment, suggestion)} if runbook else {}
-        show_json({**plan_output.plain(assessment, suggestion), **book, "scenario": file, "seed": seed})
+        runbook_field = {"runbook": plan_output.plain_runbook(assessment, suggestion)} if runbook else {}
+        show_json({**plan_output.plain(assessment, suggestion), **runbook_field, "scenario": file, "seed": seed})
     else:
         print(plan_output.text(assessment, suggestion, detailed=suggest))
         if runbook:

@@ -59,39 +59,39 @@ def record(*, name: str | None, file: str) -> None:
         plan = load_plan(directory)
     if plan.spec.program:
         raise Failure(f"can only record raftsim servers, but this cluster runs {plan.spec.program}", code=BAD_INPUT)
-    story = ScenarioFromLog(plan, moments(directory, plan))
-    if not story.deeds:
+    recording = ScenarioFromLog(plan, moments(directory, plan))
+    if not recording.deeds:
         raise Failure(
             f"nothing to record: no actions have been taken on cluster {directory.name}",
             "try 'raftsim cluster node kill leader' first",
             code=NOTHING,
         )
-    text = _text(story, plan, Path(file).stem if file else directory.name)
+    text = _text(recording, plan, Path(file).stem if file else directory.name)
     if not file:
         print(text, end="")
         return
     write_new(file, text)
-    noun = "actions" if story.deeds > 1 else "action"
-    print(f"Wrote {file} ({story.deeds} {noun}). Run it: raftsim run {shlex.quote(file)}")
+    noun = "actions" if recording.deeds > 1 else "action"
+    print(f"Wrote {file} ({recording.deeds} {noun}). Run it: raftsim run {shlex.quote(file)}")
 
 
-def _text(story: ScenarioFromLog, plan: Plan, name: str) -> str:
+def _text(recording: ScenarioFromLog, plan: Plan, name: str) -> str:
     from raftsim.scenario.interactive.recorded_steps import cluster_of
     from raftsim.scenario.language.yaml_output import write
 
     comment = ["Recorded from a live cluster."]
-    if story.left_out:
+    if recording.left_out:
         comment += [
             "",
             "These actions were omitted because there's no scenario step for them:",
-            *(f"  {line}" for line in story.left_out),
+            *(f"  {line}" for line in recording.left_out),
         ]
     return write(
         {
             "name": re.sub("[^a-z0-9]+", "-", name.lower()).strip("-") or "recorded",
             "cluster": cluster_of(plan.spec),
-            "steps": story.steps,
-            "expect": story.expectations(),
+            "steps": recording.steps,
+            "expect": recording.expectations(),
         },
         comment,
     )

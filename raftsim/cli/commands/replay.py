@@ -40,15 +40,15 @@ def replay(*, file: str, machine: str) -> int:
                 )
             header, report, difference = replay(file, player(mutant), machine)
             names = Names.of(file)
-    except BadScenario as bad:
-        raise Failure("\n".join(bad.lines()), code=BAD_INPUT) from None
+    except BadScenario as error:
+        raise Failure("\n".join(error.lines()), code=BAD_INPUT) from None
     with_mutant = f", mutant {mutant}" if mutant else ""
     title = f"{report.name} (seed {report.seed}{with_mutant})"
     if difference is None:
         print(f"SAME    {title}: {report.verdict}, digest {report.digest}")
         return SAME
     print(f"DIFFERS {title}, starting at this event:")
-    for word, record in (("recorded", difference.left), ("replayed", difference.right)):
-        print(f"{word:9}{'(end of run)' if record is None else event_line(record, names)}")
+    for label, record in (("recorded", difference.left), ("replayed", difference.right)):
+        print(f"{label:9}{'(end of run)' if record is None else event_line(record, names)}")
     print(f"The trace was recorded by raftsim {printable(header.version)}.")
     return DIFFERENT

@@ -54,8 +54,8 @@ def members(client: Client, *, verbose: bool, detailed: bool, form: Form | None)
     if errors:
         print()
         count = "1 error" if len(errors) == 1 else f"{len(errors)} errors"
-        listed = "".join(f"\t* {error}\n" for error in errors)
-        raise Failure(f"Error determining leaders: {count} occurred:\n{listed}")
+        bullets = "".join(f"\t* {error}\n" for error in errors)
+        raise Failure(f"Error determining leaders: {count} occurred:\n{bullets}")
 
 
 @server.command("join", ("Join a cluster through one of its servers", "raftsim server join 127.0.0.1:4657"))

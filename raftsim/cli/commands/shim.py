@@ -44,10 +44,10 @@ def shim(*, directory: Path) -> None:
         directory.mkdir(parents=True, exist_ok=True)
         if path.exists() and "raftsim shim" not in path.read_text(errors="replace")[:200]:
             raise Failure(f"{path} already exists and wasn't created by raftsim")
-        written = path.with_name(f".nomad-{os.getpid()}")
-        written.write_text(_SCRIPT.format(raftsim=command, nomad=NOMAD, version=__version__))
-        written.chmod(0o755)
-        written.replace(path)
+        temp_path = path.with_name(f".nomad-{os.getpid()}")
+        temp_path.write_text(_SCRIPT.format(raftsim=command, nomad=NOMAD, version=__version__))
+        temp_path.chmod(0o755)
+        temp_path.replace(path)
     except OSError as error:
         raise Failure(f"{error.filename or path}: {error.strerror}") from error
     print(path)

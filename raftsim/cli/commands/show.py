@@ -39,14 +39,14 @@ def show(*, scenario: str, seed: int) -> int:
 
     (loaded,) = load_all([scenario], live=False)
     columns = max(_WIDTH[0], min(shutil.get_terminal_size().columns, _WIDTH[1]))
-    picture = text_timeline.TextTimeline(loaded)
-    report = play_simulated(loaded, seed, lambda _: None, (), picture.look)
+    timeline = text_timeline.TextTimeline(loaded)
+    report = play_simulated(loaded, seed, lambda _: None, (), timeline.look)
     print(f"{loaded.name}  ({loaded.file}, seed {seed})")
     if loaded.about:
         print("\n" + fill(loaded.about, columns))
     if loaded.paper:
         print(fill(loaded.paper, columns))
-    print("\n" + "\n".join(picture.lines(columns)) + f"\n\n{text_timeline.LEGEND}\n")
+    print("\n" + "\n".join(timeline.lines(columns)) + f"\n\n{text_timeline.LEGEND}\n")
     print("\n".join(run_output.verdict_lines(report, f"raftsim run {shell_word(loaded.file)} -seed={seed}")))
     if topic := guide_to(Path(loaded.file).stem):
         print(f"Read more: raftsim guide {topic}")

@@ -86,46 +86,46 @@ def shrink(
     scenario_arguments.check_mutant(mutant)
     scenario_arguments.check_machine(machine)
     refuse_input_as_output([subject], {"o": file})
-    chosen = subject_of(subject, storm, mutant, machine)
+    target = subject_of(subject, storm, mutant, machine)
     runs = Budget(budget)
-    if getattr(chosen, "file", "").endswith(PROGRAM):
+    if getattr(target, "file", "").endswith(PROGRAM):
         raise Failure(
             f"{subject}: Python scenarios can't be shrunk because they have no steps to remove", code=BAD_INPUT
         )
     try:
         with Progress() as progress:
-            shrinker, interrupted = shrink_subject(chosen, seed, runs, show=progress.show, hint=progress.hint)
-    except (DoesNotFail, NoScenario) as nothing:
-        raise Failure(f"{subject}: {nothing}", code=NOTHING) from None
+            shrinker, interrupted = shrink_subject(target, seed, runs, show=progress.show, hint=progress.hint)
+    except (DoesNotFail, NoScenario) as error:
+        raise Failure(f"{subject}: {error}", code=NOTHING) from None
     except Spent:
         raise Failure(f"{subject}: -budget={budget} is too small to reproduce the failure", code=NOTHING) from None
-    failing = None if interrupted else shrinker.seeds(SEEDS)
-    result = result_of(shrinker, file or f"{shrinker.best.document['name']}.yaml", failing)
+    failing_seeds = None if interrupted else shrinker.seeds(SEEDS)
+    result = result_of(shrinker, file or f"{shrinker.best.document['name']}.yaml", failing_seeds)
     complete = not (interrupted or runs.spent)
-    plain = {**result.plain(), "runs": runs.done, "complete": complete} if as_json else None
-    _show(result, _summary(result, len(shrinker.start["steps"]), runs, interrupted=interrupted), plain, file)
+    document = {**result.plain(), "runs": runs.done, "complete": complete} if as_json else None
+    _show(result, _summary(result, len(shrinker.start["steps"]), runs, interrupted=interrupted), document, file)
     return INTERRUPTED if interrupted else SHRUNK
 
 
 def _summary(result: Result, steps: int, runs: Budget, *, interrupted: bool) -> str:
     if interrupted:
-        word = "STOPPED"
+        status = "STOPPED"
     elif runs.spent:
-        word = "SPENT"
+        status = "SPENT"
     else:
-        word = "SHRUNK"
+        status = "SHRUNK"
     lines = [
-        f"{word}  from {counted(steps, 'step')} to {result.steps} in {counted(runs.done, 'run')}",
-        f"{'':{len(word)}}  {result.judge}: {result.reason}",
+        f"{status}  from {counted(steps, 'step')} to {result.steps} in {counted(runs.done, 'run')}",
+        f"{'':{len(status)}}  {result.judge}: {result.reason}",
     ]
     if result.failing is not None:
         from raftsim.bughunt.shrink.shrunk_file import SEEDS
 
-        lines.append(f"{'':{len(word)}}  {result.failing} of {SEEDS} seeds fail the same way")
+        lines.append(f"{'':{len(status)}}  {result.failing} of {SEEDS} seeds fail the same way")
     return "\n".join([*lines, f"Replay: {result.replay}"])
 
 
-def _show(result: Result, summary: str, plain: dict[str, Any] | None, file: str) -> None:
+def _show(result: Result, summary: str, document: dict[str, Any] | None, file: str) -> None:
     """Output the scenario and its summary.
 
     The scenario is written to `file` if one is given, and printed otherwise. If `document` isn't None, it's printed as
@@ -136,8 +136,8 @@ def _show(result: Result, summary: str, plain: dict[str, Any] | None, file: str)
             Path(file).write_text(result.text, encoding="utf-8")
         except OSError as error:
             raise Failure(f"-o: can't write {file}: {error.strerror}", code=BAD_INPUT) from None
-    if plain is not None:
-        print(json.dumps(plain))
+    if document is not None:
+        print(json.dumps(document))
     elif file:
         print(summary)
     else:

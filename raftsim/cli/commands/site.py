@@ -45,24 +45,24 @@ def site(*, folder: Path, pyodide: Path | None) -> None:
     from raftsim.web.static_site.pyodide import add_live_cluster
     from raftsim.web.static_site.site_page import site_page
 
-    with Progress() as progress, new_site(folder) as new:
+    with Progress() as progress, new_site(folder) as staging:
         if pyodide is not None:
-            add_live_cluster(new, pyodide, progress.show)
+            add_live_cluster(staging, pyodide, progress.show)
         for name, body in site_page(live=pyodide is not None).items():
-            (new / name).write_bytes(body)
-        _write_runs(new, progress.show)
+            (staging / name).write_bytes(body)
+        _write_runs(staging, progress.show)
     print(f"Wrote a static site to {folder}")
     print(f"To preview it, run: python3 -m http.server 0 -b 127.0.0.1 -d {shlex.quote(str(folder))}")
 
 
-def _write_runs(site: Path, tell: Callable[[str], None]) -> None:
+def _write_runs(site: Path, show_progress: Callable[[str], None]) -> None:
     """Write a compressed trace for every run that the web UI can request."""
     from raftsim.cli.page.play_tour import play
     from raftsim.web.tour_runs import run_names
 
     runs = run_names()
     for number, name in enumerate(runs, 1):
-        tell(f"simulating run {number} of {len(runs)}: {name}")
+        show_progress(f"simulating run {number} of {len(runs)}: {name}")
         trace = site / "tour" / f"{name}.jsonl.gz"
         trace.parent.mkdir(parents=True, exist_ok=True)
         trace.write_bytes(gzip.compress(play(name) or b"", mtime=0))

@@ -39,19 +39,19 @@ def status(client: Client, *, identifier: str) -> None:
 @with_client(namespace=True)
 def absent(client: Client, *, words: tuple[str, ...]) -> None:
     """Handle a Nomad command for objects that don't exist in raftsim."""
-    said = nomad_command(words)
-    assert said is not None, words
-    text, code, only_here = said
-    if only_here:
+    reply = nomad_command(words)
+    assert reply is not None, words
+    text, code, raftsim_only = reply
+    if raftsim_only:
         _require_raftsim(client, words[0])
     if code:
         raise Failure(text)
     print(text)
 
 
-def _require_raftsim(client: Client, wanted: str) -> None:
+def _require_raftsim(client: Client, objects: str) -> None:
     """Raise Failure unless the server is raftsim, because a real Nomad server may have these objects."""
-    with reported(f"Error querying {wanted}"):
+    with reported(f"Error querying {objects}"):
         client.read("/v1/status/leader")
         is_raftsim = client.ask("/v1/raftsim/status").raftsim
     if not is_raftsim:

@@ -132,25 +132,25 @@ def sweep(
         check_report_file(page)
     if junit:
         check_writable("junit", junit)
-    chosen = subject_of(subject, storm, mutant, machine)
-    numbers = seeds_of(seeds)
-    files = saved_state.Folder(Path(folder) if folder else state_folder() / "sweeps" / chosen.name, chosen, numbers)
-    job = SweepJob(chosen, numbers, files, keep=keep, flags=f" -executor={executor}" if executor else "")
-    began = time.perf_counter()
+    target = subject_of(subject, storm, mutant, machine)
+    seed_range = seeds_of(seeds)
+    files = saved_state.Folder(Path(folder) if folder else state_folder() / "sweeps" / target.name, target, seed_range)
+    job = SweepJob(target, seed_range, files, keep=keep, flags=f" -executor={executor}" if executor else "")
+    start = time.perf_counter()
     job.prepare(resume=resume)
     code = _run(job, executor, j, suggests_compile=is_slow)
-    wall_s = time.perf_counter() - began
+    wall_s = time.perf_counter() - start
     if junit:
-        Path(junit).write_text(sweep_output.junit(chosen, job.tally, wall_s), encoding="utf-8")
-    plain = sweep_output.plain(chosen, numbers, job.tally, wall_s)
+        Path(junit).write_text(sweep_output.junit(target, job.tally, wall_s), encoding="utf-8")
+    document = sweep_output.plain(target, seed_range, job.tally, wall_s)
     if as_json:
-        show_json(plain)
+        show_json(document)
     else:
         print("\n".join(summary_lines(job, wall_s)))
     if page:
         from raftsim.bughunt.sweep.sweep_report import write_sweep_report
 
-        write_sweep_report(page, chosen, plain)
+        write_sweep_report(page, target, document)
         if not as_json:
             print(f"Report: {page}")
     return code or _exit_code(job)

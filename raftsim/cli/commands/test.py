@@ -122,35 +122,35 @@ def test(
     if new:
         return _write_template(source)
     refuse_input_as_output([source], {"trace": trace, "junit": junit})
-    for name, written in (("trace", trace), ("junit", junit)):
-        if written:
-            check_writable(name, written)
+    for name, output_path in (("trace", trace), ("junit", junit)):
+        if output_path:
+            check_writable(name, output_path)
     _fix_order_of_sets()
     default_servers = MIXED if lab else Options().servers
     part = only or ""
     options = Options(servers or default_servers, PARTS_OF_LAB.get(part, part))
     is_endless = lab is not None and seeds is None and seed is None
     default_seeds = MAX_SEEDS if is_endless else SEEDS
-    numbers = range(seeds or default_seeds) if seed is None else range(seed, seed + 1)
+    seed_range = range(seeds or default_seeds) if seed is None else range(seed, seed + 1)
     with failing(BadImplementation, code=BAD_INPUT), Progress() as progress:
-        built: tuple[str, ...] = ()
+        lab_command: tuple[str, ...] = ()
         if lab is not None:
             context.with_resource(interruptible())
             progress.show("building (the first build is slower because Go also compiles its standard library)")
-            built = build(lab, Path(context.with_resource(TemporaryDirectory(prefix="raftsim-lab-"))))
-        subject = UserRaft(source, options, is_program=file is None, lab=built)
-        passed = partial(_show_passed, progress) if is_endless else None
-        judgement = judge(subject, numbers, progress.show, j or os.cpu_count() or 1, passed)
+            lab_command = build(lab, Path(context.with_resource(TemporaryDirectory(prefix="raftsim-lab-"))))
+        subject = UserRaft(source, options, is_program=file is None, lab=lab_command)
+        on_passed = partial(_show_passed, progress) if is_endless else None
+        result = judge(subject, seed_range, progress.show, j or os.cpu_count() or 1, on_passed)
     recorded = None
-    if judgement.failure is not None or trace or seed is not None:
+    if result.failure is not None or trace or seed is not None:
         output = sys.stdout if seed is not None and not as_json else None
-        recorded = failure_page.record(judgement, trace, output)
+        recorded = failure_page.record(result, trace, output)
     if junit:
-        Path(junit).write_text(grader_output.junit(judgement), encoding="utf-8")
-    grader_output.show(judgement, recorded, as_json=as_json)
-    if judgement.failure:
+        Path(junit).write_text(grader_output.junit(result), encoding="utf-8")
+    grader_output.show(result, recorded, as_json=as_json)
+    if result.failure:
         return BROKEN
-    return UNDECIDED if judgement.undecided else PASS
+    return UNDECIDED if result.undecided else PASS
 
 
 def _show_passed(progress: Progress, seeds: int) -> None:
@@ -169,8 +169,8 @@ def _fix_order_of_sets() -> None:
     Otherwise, runs of code that iterates over a set wouldn't be reproducible.
     """
     arguments = sys.argv[1:]
-    is_own = arguments[:1] == ["test"] and sys.orig_argv[-len(arguments) :] == arguments
-    if is_own and "PYTHONHASHSEED" not in os.environ:
+    is_cli_process = arguments[:1] == ["test"] and sys.orig_argv[-len(arguments) :] == arguments
+    if is_cli_process and "PYTHONHASHSEED" not in os.environ:
         system.run_instead([sys.executable, *sys.orig_argv[1:]], {**os.environ, "PYTHONHASHSEED": "0"})
 
 
@@ -181,10 +181,10 @@ def _write_template(file: str) -> int:
     template = templates / f"raft{Path(file).suffix}"
     if not template.is_file():
         # The pattern skips the __pycache__ directory that pip adds.
-        known = sorted(path.suffix for path in templates.glob("raft.*"))
-        raise Failure(f"-new: the file extension must be one of {', '.join(known)}, got {file!r}", code=BAD_INPUT)
+        extensions = sorted(path.suffix for path in templates.glob("raft.*"))
+        raise Failure(f"-new: the file extension must be one of {', '.join(extensions)}, got {file!r}", code=BAD_INPUT)
     text = template.read_text(encoding="utf-8").replace("my_raft", Path(file).stem)
     write_new(file, text)
-    judge = next(line for line in text.splitlines() if "-only=elections" in line)
-    print(f"Wrote {file}\nTest it: {judge.lstrip('/').strip()}")
+    test_command = next(line for line in text.splitlines() if "-only=elections" in line)
+    print(f"Wrote {file}\nTest it: {test_command.lstrip('/').strip()}")
     return PASS

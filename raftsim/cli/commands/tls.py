@@ -167,7 +167,7 @@ def create_cert(
     The certificate is issued for <role>.<region>.nomad. With verify_server_hostname, agents only accept servers named
     server.<region>.nomad.
     """
-    roles = [role for role, wanted in (("server", server), ("client", client), ("cli", cli)) if wanted]
+    roles = [role for role, selected in (("server", server), ("client", client), ("cli", cli)) if selected]
     if len(roles) != 1:
         raise Failure("Please provide either -server, -client, or -cli")
 
@@ -205,8 +205,8 @@ def cert_info(*, path: Path) -> None:
     _show("certificate", path, "describe_certificate")
 
 
-def _show(what: str, path: Path, describe: str) -> None:
-    with failing(TlsError, f"Error reading {what} file"):
+def _show(label: str, path: Path, describe: str) -> None:
+    with failing(TlsError, f"Error reading {label} file"):
         pem = read_pem(path)
         issuing()
         from raftsim.network.tls import certificates as describing
@@ -222,6 +222,6 @@ def _plain(name: str) -> str:
 
 
 def _refuse_existing(*files: tuple[str, Path]) -> None:
-    for what, path in files:
+    for label, path in files:
         if path.exists():
-            raise Failure(f"{what} file '{path}' already exists")
+            raise Failure(f"{label} file '{path}' already exists")

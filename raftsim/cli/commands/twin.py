@@ -74,8 +74,8 @@ def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str) -> None:
         print(*summary(cluster), sep="\n", file=sys.stderr)
         return
     write_new(out, text)
-    votes = sum(server.voter is not False for server in cluster.servers)
-    print(f"Wrote {out}: {len(cluster.servers)} servers, {votes} with a vote.", *summary(cluster), sep="\n")
+    voters = sum(server.voter is not False for server in cluster.servers)
+    print(f"Wrote {out}: {len(cluster.servers)} servers, {voters} with a vote.", *summary(cluster), sep="\n")
     print(f"Check a maintenance on it: raftsim plan {shlex.quote(out)} -do='stop {first}; start {first}'")
 
 

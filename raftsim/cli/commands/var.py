@@ -117,8 +117,8 @@ def list_variables(
     next page. -json always prints just the list.
     """
     size = str(per_page or "")
-    answer, next_token = client.page("/v1/vars", prefix=prefix, filter=filter, per_page=size, next_token=page_token)
-    variables = records(answer)
+    response, next_token = client.page("/v1/vars", prefix=prefix, filter=filter, per_page=size, next_token=page_token)
+    variables = records(response)
     if out == JSON:
         Form().show({"Data": variables, "QueryMeta": {"NextToken": next_token}} if per_page else variables)
         return
@@ -220,11 +220,11 @@ def lock(
         click.get_current_context().fail("Must supply a command to run")
     with failing(ValueError, "Invalid -ttl"):
         ttl_s = parse_duration(ttl)
-    words = [os.environ.get("SHELL") or "/bin/sh", "-c", " ".join(command)] if shell else list(command)
-    held = Lock(client, path.strip(" /"), ttl_s, ttl=ttl, delay=delay)
+    argv = [os.environ.get("SHELL") or "/bin/sh", "-c", " ".join(command)] if shell else list(command)
+    variable_lock = Lock(client, path.strip(" /"), ttl_s, ttl=ttl, delay=delay)
     # Flush so that these messages appear before the command's output.
-    say = partial(print, flush=True) if verbose else lambda _: None
-    return run_locked(held, words, max_retry, say, warn=partial(print, file=sys.stderr), waits=not early_return)
+    log = partial(print, flush=True) if verbose else lambda _: None
+    return run_locked(variable_lock, argv, max_retry, log, warn=partial(print, file=sys.stderr), waits=not early_return)
 
 
 @var.command(
@@ -273,23 +273,26 @@ def put(
     empty value removes that item.
     """
     variable_options.require_one_namespace(client)
-    words = [path, *pairs]
-    target = "" if is_spec(path) else words.pop(0).strip(" /")
-    spec = read_spec(words.pop(0), form) if words and is_spec(words[0]) else None
-    if spec is None and not words:
+    arguments = [path, *pairs]
+    target = "" if is_spec(path) else arguments.pop(0).strip(" /")
+    spec = read_spec(arguments.pop(0), form) if arguments and is_spec(arguments[0]) else None
+    if spec is None and not arguments:
         click.get_current_context().fail("Must supply data")
-    written = _merged(
-        spec or Spec("", "", {}, 0), client.namespace, target, variable_options.parse_items(words, removes=bool(spec))
+    merged = _merged(
+        spec or Spec("", "", {}, 0),
+        client.namespace,
+        target,
+        variable_options.parse_items(arguments, removes=bool(spec)),
     )
-    index = written.modify_index if check_index is None else check_index
-    document = {"Namespace": written.namespace, "Path": written.path, "Items": written.items}
+    index = merged.modify_index if check_index is None else check_index
+    document = {"Namespace": merged.namespace, "Path": merged.path, "Items": merged.items}
     query = {} if force else {"cas": str(index)}
     with (
         reported("Error creating variable"),
-        variable_conflict.explained_conflict(client, written.path, None if force else index),
+        variable_conflict.explained_conflict(client, merged.path, None if force else index),
     ):
-        variable = _variable_in(client.write("PUT", f"/v1/var/{written.path}", document, **query))
-    _warn_of_names(written.items)
+        variable = _variable_in(client.write("PUT", f"/v1/var/{merged.path}", document, **query))
+    _warn_of_names(merged.items)
     text = f"Created variable {quote(str(variable.get('Path', '')))} with modify index {variable.get('ModifyIndex', 0)}"
     if out == NONE or verbose:
         print(text, file=sys.stdout if out == NONE else sys.stderr)
@@ -298,11 +301,11 @@ def put(
 
 def _warn_of_names(keys: Iterable[str]) -> None:
     """Warn about keys that Nomad job templates can't access as `.Items.name`."""
-    strange = {key: [quote(char) for char in dict.fromkeys(re.sub(r"\w", "", key))] for key in keys}
+    special_chars = {key: [quote(char) for char in dict.fromkeys(re.sub(r"\w", "", key))] for key in keys}
     warnings = [
         f"* {quote(key)} contains characters [{' '.join(chars)}] that require the 'index' function for direct access"
         " in templates"
-        for key, chars in strange.items()
+        for key, chars in special_chars.items()
         if chars
     ]
     if warnings:
@@ -310,12 +313,12 @@ def _warn_of_names(keys: Iterable[str]) -> None:
         print(f"Variable Warnings:\n{count}:\n", *warnings, "", sep="\n", file=sys.stderr)
 
 
-def _merged(spec: Spec, namespace: str, path: str, given: dict[str, str]) -> Spec:
+def _merged(spec: Spec, namespace: str, path: str, overrides: dict[str, str]) -> Spec:
     """Apply the namespace, path, and items from the command line to a specification.
 
     If this changes the namespace or path, the result is a copy, so its modify index is reset.
     """
-    items = {key: value for key, value in {**spec.items, **given}.items() if value or key not in given}
+    items = {key: value for key, value in {**spec.items, **overrides}.items() if value or key not in overrides}
     merged = Spec(namespace or spec.namespace or "default", path or spec.path.strip(" /"), items, spec.modify_index)
     if not merged.path:
         raise Failure("The specification has no path. Pass one as the first argument.")
@@ -342,10 +345,10 @@ def init(*, file: str, out: str, quiet: bool) -> None:
         print(f"Example variable specification written to {name}")
 
 
-def _variable_in(answer: Any) -> dict[str, Any]:
+def _variable_in(response: Any) -> dict[str, Any]:
     """Return the response as a variable that always has Items.
 
     Raises ApiError if the response isn't a variable.
     """
-    variable = record(answer)
+    variable = record(response)
     return {**variable, "Items": record(variable.get("Items") or {})}
