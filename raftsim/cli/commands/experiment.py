@@ -10,6 +10,7 @@ import click
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
+from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.tables import columnize, show_json
 from raftsim.measure.published.charts import svg, text
