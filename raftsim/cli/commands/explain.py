@@ -58,7 +58,7 @@ def explain(
     with bad_traces():
         if rest[1:] or anonymize or scenario or report or form or not all(argument.isdecimal() for argument in rest):
             with TraceReader(file):  # Open the file first, so that a missing log isn't described as a trace.
-                context.fail(f"{file} is a trace: it takes the number of one event, and no options")
+                context.fail(f"{file} is a trace, so you can only pass one event number and no options")
         event = click.IntRange(min=1).convert(click.INT(rest[0]), None, context) if rest else None
         for line in _story(file) if event is None else _causes(file, event):
             print(line)
@@ -83,9 +83,9 @@ def _of_logs(
     else:
         print(answers.text(logs, incidents))
     if scenario and not steps:
-        raise Failure(
-            f"-scenario: {f'the cause {incidents[0].cause.name} has none' if incidents else 'there is no incident'}"
-        )
+        if not incidents:
+            raise Failure("-scenario: the logs contain no incidents")
+        raise Failure(f"-scenario: no scenario is available for the cause {incidents[0].cause.name}")
 
 
 def _story(file: str) -> Iterator[str]:
@@ -109,7 +109,7 @@ def _causes(file: str, event: int) -> Iterator[str]:
             names.learn(record)
             chain.note(record)
     if event > len(chain):
-        raise Failure(f"{file} has {len(chain)} events; there is no event {event}", code=BAD_INPUT)
+        raise Failure(f"event {event} not found: {file} has only {len(chain)} events", code=BAD_INPUT)
     event_numbers = chain.back_from(event)
     records = pick(file, set(event_numbers))
     for number in event_numbers:

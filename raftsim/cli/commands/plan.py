@@ -106,7 +106,7 @@ def plan(
             assess,
             seeds=range(seeds),
             workers=j,
-            tell=lambda runs: progress.show(f"{runs:,} failures played"),
+            tell=lambda runs: progress.show(f"simulated {runs:,} failures"),
         )
         assessment = assess_plan(loaded)
         safe = assessment.first_problem is None
@@ -143,6 +143,6 @@ def _write(example: Example, out: str) -> str:
             path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(example.text, encoding="utf-8")
     except OSError as error:
-        print(f"The replay could not be saved: {path} cannot be written: {error.strerror}", file=sys.stderr)
+        print(f"Can't save the replay to {path}: {error.strerror}", file=sys.stderr)
         return ""
     return str(path)

@@ -95,7 +95,7 @@ def _read(file: str) -> Observed:
             raise Unreadable(f"is larger than {MAX_BYTES >> 20} MiB")
         return with_measured_delay(read_output(decode(data)))
     except OSError as error:
-        raise Failure(f"{file} cannot be read: {error.strerror}", code=BAD_INPUT) from None
+        raise Failure(f"can't read {file}: {error.strerror}", code=BAD_INPUT) from None
     except Unreadable as error:
         raise Failure(f"{file} {error}", code=BAD_INPUT) from None
 
@@ -111,4 +111,4 @@ def _ask(clients: Sequence[Client]) -> tuple[list[Observed], str]:
         try:
             return [with_measured_delay(part) for part in ask_cluster(servers)], servers.address
         except Unreadable as error:
-            raise Failure(f"The answer of {servers.address} {error}") from None
+            raise Failure(f"The response from {servers.address} {error}") from None
