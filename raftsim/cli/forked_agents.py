@@ -35,7 +35,7 @@ _IMPORTED_LATE: Final = (
     "raftsim.machine.standard",
 )
 # The environment variables that tell OpenSSL where to find CA certificates.
-_CERTIFICATES: Final = ("SSL_CERT_FILE", "SSL_CERT_DIR")
+_CERTIFICATE_VARIABLES: Final = ("SSL_CERT_FILE", "SSL_CERT_DIR")
 _MAX_REQUEST_BYTES: Final = 1 << 16
 _POLL_S: Final = 0.001
 _ARG_START, _ARG_END = 45, 46  # field indexes in /proc/self/stat, counting from the process state field
@@ -75,8 +75,8 @@ def _no_system_certificates() -> Iterator[None]:
 
     Servers only trust the certificates in their configuration.
     """
-    saved = {name: os.environ.get(name) for name in _CERTIFICATES}
-    os.environ.update(dict.fromkeys(_CERTIFICATES, os.devnull))
+    saved = {name: os.environ.get(name) for name in _CERTIFICATE_VARIABLES}
+    os.environ.update(dict.fromkeys(_CERTIFICATE_VARIABLES, os.devnull))
     try:
         yield
     finally:
@@ -98,11 +98,11 @@ def _redirect(log: int) -> None:
 def _run(arguments: Sequence[str]) -> int:
     system.setsid()  # Start a new session so that Ctrl-C in the terminal doesn't stop the server.
     sys.argv[1:] = arguments
-    _show([*RUN_MODULE, "raftsim", *arguments])
+    _set_process_title([*RUN_MODULE, "raftsim", *arguments])
     return main()
 
 
-def _show(command: Sequence[str]) -> None:
+def _set_process_title(command: Sequence[str]) -> None:
     """Set the command line that `ps` shows for this process.
 
     The kernel reads the command line from the process's memory. If the last byte of that area isn't zero, the kernel

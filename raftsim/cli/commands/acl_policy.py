@@ -40,12 +40,12 @@ policy = GoGroup(
 @click.argument("path", metavar="<path>")
 @option("description", value="<text>", default="", help="A human-readable description.")
 @option("job", value="<id>", default="", help="Attach the policy to a Nomad job. raftsim has no jobs.")
-@option("namespace", value="<namespace>", dest="of_job", default="", help="The job's namespace.")
+@option("namespace", value="<namespace>", dest="job_namespace", default="", help="The job's namespace.")
 @option("group", value="<name>", default="", help="Attach the policy to this group in the job.")
 @option("task", value="<name>", default="", help="Attach the policy to this task in the group.")
 @with_client("Error writing policy", writes=True, namespace=None)
 def apply(
-    client: Client, *, name: str, path: str, description: str, of_job: str, job: str, group: str, task: str
+    client: Client, *, name: str, path: str, description: str, job_namespace: str, job: str, group: str, task: str
 ) -> None:
     """Create or replace a policy.
 
@@ -53,12 +53,12 @@ def apply(
     every token that has the policy.
     """
     document: dict[str, Any] = {"Name": name, "Description": description, "Rules": read_text(path, MAX_RULES_BYTES)}
-    scopes = {"namespace": of_job, "job": job, "group": group, "task": task}
+    scopes = {"namespace": job_namespace, "job": job, "group": group, "task": task}
     for (outer, outer_value), (inner, inner_value) in pairwise(scopes.items()):
         if inner_value and not outer_value:
             raise Failure(f"-{outer} is required if -{inner} is set")
-    if of_job:
-        document["JobACL"] = {"Namespace": of_job, "JobID": job, "Group": group, "Task": task}
+    if job_namespace:
+        document["JobACL"] = {"Namespace": job_namespace, "JobID": job, "Group": group, "Task": task}
     try:
         client.write("PUT", _POLICY + name, document)
     except ApiError as error:
@@ -84,7 +84,7 @@ def list_policies(client: Client, *, form: Form | None) -> None:
 @policy.command("self", ("Show the policies of the token in NOMAD_TOKEN", "raftsim acl policy self"))
 @document_options("Output the policies as JSON.")
 @with_client("Error fetching policies")
-def own(client: Client, *, form: Form | None) -> None:
+def show_self(client: Client, *, form: Form | None) -> None:
     """List the current token's policies.
 
     A management token has no policies attached, so -json and -t list every policy instead.

@@ -96,7 +96,7 @@ def update(
         _check_complete(name, policies)
         changed = _document(name, description, policies)
     elif name or description or policies:
-        all_policies = (*_names(old), *policies)
+        all_policies = (*_policy_names(old), *policies)
         changed = _document(name or old.get("Name", ""), description or old.get("Description", ""), all_policies)
     else:
         raise Failure("Please provide at least one flag to update the ACL role")
@@ -132,10 +132,10 @@ def _show(role: dict[str, Any], form: Form | None) -> None:
     show_answer(role, form, format_kv([*rows, *fields(role, "Create Index", "Modify Index")]))
 
 
-def _names(role: dict[str, Any]) -> list[str]:
+def _policy_names(role: dict[str, Any]) -> list[str]:
     with reported("Error reading ACL role"):
         return [str(link.get("Name", "")) for link in records(role.get("Policies"))]
 
 
 def _policies(role: dict[str, Any]) -> str:
-    return ",".join(sorted(_names(role)))
+    return ",".join(sorted(_policy_names(role)))

@@ -146,7 +146,7 @@ def info(client: Client, *, accessor: str, form: Form | None) -> None:
 @token.command("self", ("Show the token you're using", "raftsim acl token self"))
 @document_options("Output the token as JSON.")
 @with_client("Error fetching self token")
-def own(client: Client, *, form: Form | None) -> None:
+def show_self(client: Client, *, form: Form | None) -> None:
     """Show the current token."""
     show_token(record(client.read(f"{_TOKEN}/self")), form)
 
@@ -229,12 +229,12 @@ def show_token(token: dict[str, Any], form: Form | None) -> None:
 
 
 def _row(entry: dict[str, Any]) -> tuple[Any, ...]:
-    expires = _moment(entry.get("ExpirationTime"))
+    expires = _parse_time(entry.get("ExpirationTime"))
     expired = expires is not None and expires <= datetime.now(UTC)
     return (*dict(fields(entry, *_COLUMNS)).values(), go_text(expired))
 
 
-def _moment(text: object) -> datetime | None:
+def _parse_time(text: object) -> datetime | None:
     try:
         return datetime.fromisoformat(str(text))
     except ValueError:
@@ -246,7 +246,7 @@ def _go_time(text: object) -> str:
 
     Returns an empty string if `text` isn't a timestamp.
     """
-    if _moment(text) is None:
+    if _parse_time(text) is None:
         return ""
     date, _, time = str(text).removesuffix("Z").partition("T")
     return f"{date} {time} +0000 UTC"

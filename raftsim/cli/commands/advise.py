@@ -80,7 +80,7 @@ def advise(client: Client, *, trials: int, seed: int, j: int, as_json: bool, lat
         if not latency:
             with Progress() as progress:
                 source = measure_cluster(client, progress.show)
-        requirements = _wanted(source, latency, **options)
+        requirements = _requirements(source, latency, **options)
         with Progress() as progress, processes(j) as executor:
 
             def show(timeout_s: float) -> None:
@@ -88,13 +88,13 @@ def advise(client: Client, *, trials: int, seed: int, j: int, as_json: bool, lat
 
             advice = simulate(requirements, trials, seed, executor, show)
     if as_json:
-        show_json(_plain(advice, source))
+        show_json(_to_json(advice, source))
     else:
         print("\n".join(_lines(advice, source)))
     return 0
 
 
-def _wanted(
+def _requirements(
     source: Measured | None, latency: str, *, write: str, servers: int | None, failed: int, pause: str
 ) -> Wanted:
     one_way = source.latency if source is not None and source.latency is not None else parse_latency(latency)
@@ -130,9 +130,9 @@ def _lines(advice: Advice, source: Measured | None) -> list[str]:
     accuracy = (
         f"For the recommended row, the computed failover time and {advice.trials:,} simulated failovers {agreement}."
     )
-    keys = [f'  "{key}": "{value}"' for key, value in _keys(best).items()]
+    keys = [f'  "{key}": "{value}"' for key, value in _config_values(best).items()]
     recommendation = (
-        f"Recommended: election timeout {_span(best)}, heartbeat every {_ms(best.heartbeat_s)}.\nReason: "
+        f"Recommended: election timeout {_timeout_range(best)}, heartbeat every {_ms(best.heartbeat_s)}.\nReason: "
         f"{advice.reason}."
     )
     return [*lines, "", table, "", recommendation, accuracy, "", '"raftsim": {', *",\n".join(keys).split("\n"), "}"]
@@ -141,7 +141,7 @@ def _lines(advice: Advice, source: Measured | None) -> list[str]:
 def _row(row: Row, best: Row) -> tuple[str, ...]:
     return (
         "*" if row is best else "",
-        _span(row),
+        _timeout_range(row),
         _ms(row.heartbeat_s),
         f"{row.split:.1%}",
         f"{row.simulated_split:.1%}",
@@ -149,7 +149,7 @@ def _row(row: Row, best: Row) -> tuple[str, ...]:
     )
 
 
-def _span(row: Row) -> str:
+def _timeout_range(row: Row) -> str:
     return _range(row.timeout_s, 2 * row.timeout_s)
 
 
@@ -162,7 +162,7 @@ def _ms(seconds: float) -> str:
     return f"{ms:,.0f} ms" if ms >= 100 else f"{ms:.3g} ms"
 
 
-def _keys(row: Row) -> dict[str, str]:
+def _config_values(row: Row) -> dict[str, str]:
     return {
         "election_timeout_min": format_duration(row.timeout_s),
         "election_timeout_max": format_duration(2 * row.timeout_s),
@@ -170,7 +170,7 @@ def _keys(row: Row) -> dict[str, str]:
     }
 
 
-def _plain(advice: Advice, source: Measured | None) -> dict[str, Any]:
+def _to_json(advice: Advice, source: Measured | None) -> dict[str, Any]:
     requirements = advice.wanted
     return {
         "Servers": requirements.servers,
@@ -201,5 +201,5 @@ def _plain(advice: Advice, source: Measured | None) -> dict[str, Any]:
             for row in advice.rows
         ],
         "Reason": advice.reason,
-        "Configuration": {"raftsim": _keys(advice.best)},
+        "Configuration": {"raftsim": _config_values(advice.best)},
     }

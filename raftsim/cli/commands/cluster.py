@@ -78,21 +78,21 @@ def cluster() -> None:
 @option("acl", default=None, help="Enable ACLs, so that requests need a token.")
 @option("machine", value="NAME", help="Run a custom state machine, such as tickets.py:Tickets, on every server.")
 @option("autopilot", default=None, help="Have the leader promote stable servers and remove dead ones.")
-def start(*, name: str | None, **wishes: Any) -> None:
+def start(*, name: str | None, **settings: Any) -> None:
     """Start a cluster, or any of its servers that are down.
 
     The cluster is created the first time you start it, and you can't change its options afterward. The servers listen
     on 127.0.0.1. The first server uses the ports you specify, and each additional server adds 10 to them.
     """
-    if wishes["data_dir"]:
-        wishes["data_dir"] = str(Path(wishes["data_dir"]).absolute())
-    wishes = {key: value for key, value in wishes.items() if value is not None}
-    if "machine" in wishes:
-        wishes["config"] = own_machine(wishes.pop("machine"))
-    if not name and not wishes:
-        name = _drill() or only_cluster()
+    if settings["data_dir"]:
+        settings["data_dir"] = str(Path(settings["data_dir"]).absolute())
+    settings = {key: value for key, value in settings.items() if value is not None}
+    if "machine" in settings:
+        settings["config"] = own_machine(settings.pop("machine"))
+    if not name and not settings:
+        name = _drill_cluster() or only_cluster()
     name = name or DEFAULT_NAME
-    local, is_new = _open_or_create(cluster_dir(name), wishes)
+    local, is_new = _open_or_create(cluster_dir(name), settings)
     try:
         if local.owner():  # The process that owns the cluster is responsible for restarting its servers.
             started = [local.restart(name) for name, node in local.nodes.items() if node.state() == DEAD]
@@ -275,7 +275,7 @@ def heal(*, name: str | None) -> None:
     print(f"Healed all links on {', '.join(_open(name).heal())}")
 
 
-def _drill() -> str | None:
+def _drill_cluster() -> str | None:
     """Return the name of the running drill's cluster, or None unless exactly one drill is running."""
     drills = [name for name in cluster_names() if name.startswith("drill-") and owner_of(cluster_dir(name))]
     return drills[0] if len(drills) == 1 else None

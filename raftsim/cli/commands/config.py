@@ -20,8 +20,8 @@ from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.commands.agent import KEYS as OPTIONS
 from raftsim.cli.commands.agent import agent, sources
 
-_WIDEST = 60  # longer settings are ignored when aligning the column
-_OF_AN_AGENT = [entry for entry in agent.params if entry.name in {"config", "dev", *OPTIONS}]
+_MAX_COLUMN_WIDTH = 60  # longer settings are ignored when aligning the column
+_AGENT_OPTIONS = [entry for entry in agent.params if entry.name in {"config", "dev", *OPTIONS}]
 
 config = GoGroup(
     "config",
@@ -58,7 +58,7 @@ def validate(*, paths: tuple[str, ...]) -> int:
         layers += path_layers
     if problems:
         ignored = [warning for layer in layers for warning in layer.warnings]
-        raise Failure("\n".join([*_marked(ignored), *problems, "Configuration is invalid"]))
+        raise Failure("\n".join([*_format_warnings(ignored), *problems, "Configuration is invalid"]))
     resolved = resolve(layers)
     warnings = resolved.warnings
     try:
@@ -72,21 +72,21 @@ def validate(*, paths: tuple[str, ...]) -> int:
         by_host = "name" not in resolved.said and any(server.name for server in built.servers)
         listed_self(built, anywhere=by_host or any("{{" in str(setting.written) for setting in resolved.said.values()))
     except ConfigError as error:
-        raise Failure("\n".join([*_marked(warnings), str(error), "Configuration is invalid"])) from None
-    for warning in _marked(warnings):
+        raise Failure("\n".join([*_format_warnings(warnings), str(error), "Configuration is invalid"])) from None
+    for warning in _format_warnings(warnings):
         print(warning, file=sys.stderr)
     print("Configuration is valid!")
     return 0
 
 
-def _marked(warnings: Iterable[str]) -> list[str]:
+def _format_warnings(warnings: Iterable[str]) -> list[str]:
     return [f"WARNING: {warning}" for warning in warnings]
 
 
 @config.command(
     "show",
     ("Show which file or option sets each value", "raftsim config show -origin -config=/etc/raftsim.d"),
-    params=_OF_AN_AGENT,
+    params=_AGENT_OPTIONS,
 )
 @option("origin", help="Also show where each value comes from: a file and line, the command line, or the default.")
 @option("json", help="Output the settings as JSON.", dest="as_json")
@@ -115,5 +115,5 @@ def _as_text(values: dict[str, SourcedValue], *, origin: bool) -> str:
     settings = {key: f"{key} = {json.dumps(value.written, default=str)}" for key, value in values.items()}
     if not origin:
         return "\n".join(settings.values())
-    width = max(len(line) for line in settings.values() if len(line) <= _WIDEST)
+    width = max(len(line) for line in settings.values() if len(line) <= _MAX_COLUMN_WIDTH)
     return "\n".join(f"{line:<{width}}  # {values[key].place}" for key, line in settings.items())

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from raftsim.scenario.steps.run_report import Report
 
 
-def demonstrate(file: str | None, spec: ClusterSpec, seed: int | None) -> None:
+def run_virtual_demo(file: str | None, spec: ClusterSpec, seed: int | None) -> None:
     """Simulate the scenario in `file`, or else the cluster in `spec`, until Ctrl-C.
 
     Raises Failure or ClusterError if the simulation can't start.
@@ -64,7 +64,7 @@ def demonstrate(file: str | None, spec: ClusterSpec, seed: int | None) -> None:
             closing(RewindableCluster(scenario, seed, ports, print_line, print_verdict)) as history,
             serve_page(history.follow, history, history.pace, history) as ui_url,
         ):
-            _show(history.present.target, ports, scenario, seed, ui_url)
+            _show_banner(history.present.target, ports, scenario, seed, ui_url)
             while True:
                 ports.serve(history.turn())
     except OSError as error:
@@ -73,7 +73,7 @@ def demonstrate(file: str | None, spec: ClusterSpec, seed: int | None) -> None:
         print_stopping()
 
 
-def _show(servers: PacedTarget, ports: HttpPorts, scenario: Scenario, seed: int, ui_url: str) -> None:
+def _show_banner(servers: PacedTarget, ports: HttpPorts, scenario: Scenario, seed: int, ui_url: str) -> None:
     from raftsim.agent.client_environment import client_environment
 
     names = servers.names

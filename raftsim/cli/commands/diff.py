@@ -14,8 +14,8 @@ from raftsim.trace.sentences import event_line
 from raftsim.trace.server_names import Names
 
 SAME, DIFFERENT = 0, 1
-BEFORE = 3  # number of events to show before the first difference
-CAUSES = 12  # number of causes to show, starting with the most direct
+CONTEXT_EVENTS = 3  # number of events to show before the first difference
+MAX_CAUSES = 12  # number of causes to show, starting with the most direct
 
 
 @command("diff", ("Compare two runs", "raftsim diff monday.jsonl.gz tuesday.jsonl.gz"), usage_code=BAD_INPUT)
@@ -45,7 +45,7 @@ def diff(*, a: str, b: str) -> int:
                 if record.seq >= first:
                     break
                 chain.note(record)
-                before = [*before[1 - BEFORE :], record]
+                before = [*before[1 - CONTEXT_EVENTS :], record]
         print(f"DIFFERS at event {first}. Preceding events in both traces:")
         for record in before:
             print(event_line(record, names[0]))
@@ -66,6 +66,6 @@ def _with_causes(path: str, record: Record, common: Chain) -> list[Record]:
 
     The causes precede the first difference, so they can be read from either file.
     """
-    causes = common.back_from(record.cause)[:CAUSES] if record.cause is not None else []
+    causes = common.back_from(record.cause)[:MAX_CAUSES] if record.cause is not None else []
     records = pick(path, set(causes))
     return [record, *(records[seq] for seq in causes)]

@@ -25,8 +25,8 @@ if TYPE_CHECKING:
     from raftsim.ops.drill.session import Course, Drill
     from raftsim.scenario.model.scenario_model import Scenario
 
-MENDED: Final = 0
-NOT_MENDED: Final = 1
+RECOVERED: Final = 0
+NOT_RECOVERED: Final = 1
 UNREACHABLE: Final = 4
 MAX_LIMIT_S: Final = 24 * 3600.0
 
@@ -71,7 +71,7 @@ def drill(
 
     limit_s = seconds_of("limit", limit, MAX_LIMIT_S)
     seed = randbelow(1 << 32) if seed is None else seed
-    loaded = on_product(_chosen(scenario or drills.DRILLS[seed % len(drills.DRILLS)], on), on)
+    loaded = on_product(_load_drill(scenario or drills.DRILLS[seed % len(drills.DRILLS)], on), on)
     if scenario is None:
         repeat_command = f"raftsim drill {loaded.name} -seed={seed}"
         if on:
@@ -81,17 +81,17 @@ def drill(
     try:
         directory = cluster_dir(f"drill-{http_port or os.getpid()}")
         with drills.drill(loaded, seed, directory, http_port, rpc_port) as running:
-            _introduce(running, limit)
+            _show_instructions(running, limit)
             course = running.wreck()
             running.wait(course, limit_s)
-            return _tell(running, loaded, course, seed, as_json=as_json)
+            return _show_debrief(running, loaded, course, seed, as_json=as_json)
     except drills.NoDrill as error:
-        raise _unsuited(str(error), on) from None
+        raise _invalid_drill(str(error), on) from None
     except ClusterError as error:
         raise Failure(str(error), code=UNREACHABLE) from None
 
 
-def _chosen(scenario: str, on: str) -> Scenario:
+def _load_drill(scenario: str, on: str) -> Scenario:
     """Load the scenario with this name or path.
 
     Raises Failure, listing the available drills, if the scenario doesn't exist.
@@ -102,18 +102,18 @@ def _chosen(scenario: str, on: str) -> Scenario:
     try:
         find(scenario)
     except BadScenario as error:
-        raise _unsuited(f"{scenario}: {error.told()}", on) from None
+        raise _invalid_drill(f"{scenario}: {error.told()}", on) from None
     (loaded,) = load_all([scenario], live=False)
     return loaded
 
 
-def _unsuited(reason: str, on: str) -> Failure:
+def _invalid_drill(reason: str, on: str) -> Failure:
     from raftsim.ops.drill.session import suited
 
     return Failure(f"{reason}\nAvailable drills: {', '.join(suited(on))}", code=BAD_INPUT)
 
 
-def _introduce(running: Drill, limit: str) -> None:
+def _show_instructions(running: Drill, limit: str) -> None:
     from raftsim.cli.printing.cluster_output import export_line
     from raftsim.local_cluster.state_folder import cluster_names
     from raftsim.ops.drill.session import first_address
@@ -134,7 +134,7 @@ def _introduce(running: Drill, limit: str) -> None:
     print("\n".join(lines), file=sys.stderr, flush=True)
 
 
-def _tell(running: Drill, scenario: Scenario, course: Course, seed: int, *, as_json: bool) -> int:
+def _show_debrief(running: Drill, scenario: Scenario, course: Course, seed: int, *, as_json: bool) -> int:
     from raftsim.base.manual import guide_to
     from raftsim.local_cluster.history import moments
     from raftsim.ops.drill.debrief import debrief, summary_lines
@@ -155,4 +155,4 @@ def _tell(running: Drill, scenario: Scenario, course: Course, seed: int, *, as_j
         print("\n".join(summary_lines(result)))
         if topic := guide_to(scenario.name):
             print(f"\nRead more: raftsim guide {topic}")
-    return NOT_MENDED if course.mended is None else MENDED
+    return NOT_RECOVERED if course.mended is None else RECOVERED

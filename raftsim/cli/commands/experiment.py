@@ -51,7 +51,7 @@ def experiment(*, name: str, trials: int | None, seed: int, j: int, draw: bool, 
     if svg:
         _write(Path(svg), report)
     if as_json:
-        show_json(_plain(report))
+        show_json(_to_json(report))
     else:
         print("\n".join(_lines(report, draw=draw)))
     return WITHIN if report.holds else OUTSIDE
@@ -108,7 +108,7 @@ def _number(value: float, unit: str) -> str:
     return f"{value:,.0f} {unit}" if value >= 10 or value == round(value) else f"{value:.2f} {unit}"
 
 
-def _plain(report: Report) -> dict[str, Any]:
+def _to_json(report: Report) -> dict[str, Any]:
     return {
         "Experiment": report.experiment,
         "Trials": report.trials,

@@ -50,7 +50,7 @@ def explain(
     you pass -scenario and there's no scenario for the cause.
     """
     if are_logs(files):
-        _of_logs(files, anonymize=anonymize, scenario=scenario, report=report, form=form)
+        _explain_logs(files, anonymize=anonymize, scenario=scenario, report=report, form=form)
         return
 
     context = click.get_current_context()
@@ -60,11 +60,11 @@ def explain(
             with TraceReader(file):  # Open the file first, so that a missing log isn't described as a trace.
                 context.fail(f"{file} is a trace, so you can only pass one event number and no options")
         event = click.IntRange(min=1).convert(click.INT(rest[0]), None, context) if rest else None
-        for line in _story(file) if event is None else _causes(file, event):
+        for line in _key_events(file) if event is None else _causes(file, event):
             print(line)
 
 
-def _of_logs(
+def _explain_logs(
     files: Sequence[str], *, anonymize: bool, scenario: str | None, report: str | None, form: Form | None
 ) -> None:
     from raftsim.ops.logs import answers, timeline_page
@@ -88,7 +88,7 @@ def _of_logs(
         raise Failure(f"-scenario: no scenario is available for the cause {incidents[0].cause.name}")
 
 
-def _story(file: str) -> Iterator[str]:
+def _key_events(file: str) -> Iterator[str]:
     with TraceReader(file) as trace:
         names = Names(trace.header.servers)
         # Read the whole trace first: a configuration can mention a new server before that server sends its first

@@ -29,7 +29,7 @@ _FORMATS: Final = {
     "porcupine": "raftsim.trace.export.porcupine_history:porcupine",
     "etcd-tla": "raftsim.trace.export.etcd_tla:lines",
 }
-_OF_CLIENTS: Final = ("edn", "elle", "porcupine")
+_HISTORY_FORMATS: Final = ("edn", "elle", "porcupine")
 
 
 @command(
@@ -86,7 +86,7 @@ def _convert(form: str, file: str, key: str, text: IO[str], names: Names | None)
     text.truncate()
     with TraceReader(file) as trace:
         known = {"", *trace.header.servers}
-        knows_all = names is not None or form in _OF_CLIENTS
+        knows_all = names is not None or form in _HISTORY_FORMATS
         records = iter(trace) if knows_all else takewhile(lambda record: record.node in known, trace)
         text.writelines(f"{line}\n" for line in _lines(form, records, names or Names(trace.header.servers), key))
         return hasattr(trace, "ending")
@@ -98,7 +98,7 @@ def _lines(form: str, trace: Iterator[Record], names: Names, key: str) -> Iterat
     Exporters for the client history take a command decoder instead of the server names.
     """
     exporter = resolve_name(_FORMATS[form])
-    if form not in _OF_CLIENTS:
+    if form not in _HISTORY_FORMATS:
         return exporter(trace, names)  # type: ignore[no-any-return]
 
     return exporter(trace, decode_command, *([key] if key else []))  # type: ignore[no-any-return]

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from raftsim.measure.fidelity import Comparison
     from raftsim.measure.product_fidelity import Course
 
-ALIKE: Final = 1.5  # the largest ratio of medians that still counts as a match
+MAX_RATIO: Final = 1.5  # the largest ratio of medians that still counts as a match
 INCONCLUSIVE: Final = 3
 FIGURES: Final = {"outage_s": "Outage", "elections": "Elections", "messages": "Messages per response"}
 
@@ -75,11 +75,11 @@ def fidelity(
             with failing(NotCompared, code=INCONCLUSIVE):
                 comparisons.append(compare(scenario, range(seed, seed + runs), slack, progress.show))
     if as_json:
-        show_json([_plain(comparison) for comparison in comparisons])
+        show_json([_to_json(comparison) for comparison in comparisons])
     else:
         headings = [heading for title in FIGURES.values() for heading in (title, "live", "ratio")]
         print(columnize([("Scenario", "Runs", *headings), *map(_row, comparisons)]))
-    return int(any(comparison.ratio("outage_s") > ALIKE for comparison in comparisons))
+    return int(any(comparison.ratio("outage_s") > MAX_RATIO for comparison in comparisons))
 
 
 def _row(comparison: Comparison) -> tuple[str, ...]:
@@ -91,7 +91,7 @@ def _row(comparison: Comparison) -> tuple[str, ...]:
     return tuple(cells)
 
 
-def _plain(comparison: Comparison) -> dict[str, Any]:
+def _to_json(comparison: Comparison) -> dict[str, Any]:
     document = asdict(comparison)
     failures = document.pop("failures")
     return document | {"ratios": {figure: comparison.ratio(figure) for figure in FIGURES}, "failures": failures}
@@ -137,7 +137,7 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
         print(
             "\n".join([columnize([("Scenario", "On", "Mode", "Passed", "Leaders", "Downtime", "Lost"), *rows]), *notes])
         )
-    return INCONCLUSIVE if not ratios else int(has_failed or max(ratios) > ALIKE)
+    return INCONCLUSIVE if not ratios else int(has_failed or max(ratios) > MAX_RATIO)
 
 
 def _pause_s(runs: Sequence[Course]) -> float:

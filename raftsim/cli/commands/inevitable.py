@@ -22,10 +22,10 @@ if TYPE_CHECKING:
     from raftsim.bughunt.shrink.inevitable import Moment, Search
     from raftsim.scenario.model.scenario_model import Scenario
 
-FOUND, NOTHING = 0, 3
+FOUND, NO_FAILURE = 0, 3
 _INDENT: Final = " " * 18
-_NEVER: Final = f"{_INDENT}Every continuation failed, even from the very start."
-_EVENTS: Final = 8  # maximum number of simultaneous events to show
+_NEVER_AVOIDABLE: Final = f"{_INDENT}Every continuation failed, even from the very start."
+_MAX_EVENTS: Final = 8  # maximum number of simultaneous events to show
 
 
 @command(
@@ -64,21 +64,21 @@ def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
         raise Failure(
             f"{scenario}: Python scenarios aren't supported because they have no steps to skip", code=BAD_INPUT
         )
-    with failing(DoesNotFail, scenario, code=NOTHING), Progress() as progress:
+    with failing(DoesNotFail, scenario, code=NO_FAILURE), Progress() as progress:
         play = package(mutant).module("bughunt.shrink.other_future").play
         search = Search(text_from_here(loaded.text, loaded.file), seed, play, progress.show)
         moments = search.run()
     if as_json:
-        print(json.dumps(_plain(search, moments)))
+        print(json.dumps(_to_json(search, moments)))
     else:
         with_mutant = f", mutant {mutant}" if mutant else ""
         print(f"{loaded.name} (seed {seed}{with_mutant}): {search.failed.reason}")
-        print("\n".join(_told(loaded, seed, mutant, *moments) if moments else [_NEVER]))
+        print("\n".join(_describe(loaded, seed, mutant, *moments) if moments else [_NEVER_AVOIDABLE]))
         print(f"Based on {search.runs} runs. This isn't a proof: the search may have missed an unlikely way to pass.")
     return FOUND
 
 
-def _plain(search: Search, moments: tuple[Moment, Moment] | None) -> dict[str, object]:
+def _to_json(search: Search, moments: tuple[Moment, Moment] | None) -> dict[str, object]:
     last, doomed = moments or (None, None)
     return {
         "schema": "raftsim.inevitable/1",
@@ -91,7 +91,7 @@ def _plain(search: Search, moments: tuple[Moment, Moment] | None) -> dict[str, o
     }
 
 
-def _told(scenario: Scenario, seed: int, mutant: str, last: Moment, doomed: Moment) -> Iterator[str]:
+def _describe(scenario: Scenario, seed: int, mutant: str, last: Moment, doomed: Moment) -> Iterator[str]:
     """Yield the events between the two points, and how the run could still have passed from the first."""
     from raftsim.bughunt.mutants.run_with_mutant import player
     from raftsim.bughunt.shrink.inevitable import NOTHING_MORE
@@ -113,7 +113,7 @@ def _told(scenario: Scenario, seed: int, mutant: str, last: Moment, doomed: Mome
     )
     yield before
     yield f"{_INDENT}The run can still pass from here {condition}."
-    yield from after[:_EVENTS]
-    if len(after) > _EVENTS:
-        yield f"{_INDENT}… and {len(after) - _EVENTS} more at the same time"
+    yield from after[:_MAX_EVENTS]
+    if len(after) > _MAX_EVENTS:
+        yield f"{_INDENT}… and {len(after) - _MAX_EVENTS} more at the same time"
     yield f"{_INDENT}From this point on, every continuation failed."

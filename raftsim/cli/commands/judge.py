@@ -55,14 +55,14 @@ def judge(*, file: str, as_json: bool) -> int:
         for operation in result["operations"]:
             print(f"{operation['called_s']:9.3f}s  {printable(operation['says'])}")
         if invariants is not None:
-            print(_in_words(invariants))
+            print(_describe_invariants(invariants))
     code = EXIT_CODES[result["verdict"]]
     if invariants and invariants["broken"]:
         return VIOLATED
     return code or (UNCHECKED if invariants and invariants["unchecked"] else PASS)
 
 
-def _in_words(invariants: Rules) -> str:
+def _describe_invariants(invariants: Rules) -> str:
     violation = invariants["broken"]
     if violation:
         return f"Invariant violated at {violation['time']:.3f} s: {violation['rule']}. {printable(violation['says'])}."

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 FOUND: Final = 0
 MISSED: Final = 1
 INTERRUPTED: Final = 130
-CORRECT: Final = ""  # the mutant ID used for runs of the unmodified code
+NO_MUTANT: Final = ""  # the mutant ID used for runs of the unmodified code
 GOOD: Final = "Good"  # the column that records whether the result was the expected one
 Row = dict[str, Any]
 
@@ -81,28 +81,28 @@ def mutants(
         click.get_current_context().fail("-json and -markdown can't be used together")
     if search:
         use_compiled_form()  # speeds up the control runs
-    selected = _chosen(id)
+    selected = _select(id)
     if only_list:
         rows = [_entry(mutant) for mutant in selected]
     elif search:
-        rows = _hunt(
+        rows = _search(
             selected, seeds_of(seeds or "0..4999"), repetitions, seconds_of("storm", storm, MAX_STORM_S), correct, j
         )
     else:
-        rows = _spring(selected, seeds_of(seeds or "0..2"), j)
+        rows = _run_reproducers(selected, seeds_of(seeds or "0..2"), j)
     if as_json:
         show_json(rows)
     elif markdown:
         print("\n".join(_markdown(rows)))
     else:
-        print("\n".join([*map(_story, selected if id else ()), *_table(rows)]))
+        print("\n".join([*map(_describe, selected if id else ()), *_table(rows)]))
     control_rows = 1 if search and correct > 0 else 0
     if len(rows) < len(selected) + control_rows:
         return INTERRUPTED
     return FOUND if all(row.get(GOOD, True) for row in rows) else MISSED
 
 
-def _chosen(ids: Sequence[str]) -> list[Mutant]:
+def _select(ids: Sequence[str]) -> list[Mutant]:
     from raftsim.bughunt.mutants.catalogue import CATALOGUE
 
     for id in ids:
@@ -120,11 +120,11 @@ def _entry(mutant: Mutant) -> Row:
     }
 
 
-def _spring(selected: Sequence[Mutant], seeds: range, jobs: int) -> list[Row]:
+def _run_reproducers(selected: Sequence[Mutant], seeds: range, jobs: int) -> list[Row]:
     """Run each mutant's reproducer with these seeds."""
     from raftsim.bughunt.mutants.run_with_mutant import trap_fault
 
-    problems = _spread(jobs, {mutant.id: (trap_fault, mutant.id, seeds) for mutant in selected})
+    problems = _run_parallel(jobs, {mutant.id: (trap_fault, mutant.id, seeds) for mutant in selected})
     return [
         {
             "Mutant": mutant.id,
@@ -139,7 +139,7 @@ def _spring(selected: Sequence[Mutant], seeds: range, jobs: int) -> list[Row]:
     ]
 
 
-def _hunt(
+def _search(
     selected: Sequence[Mutant], seeds: range, repetitions: int, storm_s: float, correct: int, jobs: int
 ) -> list[Row]:
     """Measure how quickly each mutant is found.
@@ -150,13 +150,13 @@ def _hunt(
 
     tasks = {mutant.id: (hunt, mutant.id, seeds, repetitions, storm_s) for mutant in selected}
     if correct:
-        tasks[CORRECT] = (hunt, CORRECT, seeds[:correct], correct, storm_s)
-    hunts = _spread(jobs, tasks)
+        tasks[NO_MUTANT] = (hunt, NO_MUTANT, seeds[:correct], correct, storm_s)
+    hunts = _run_parallel(jobs, tasks)
     numbers = {mutant.id: mutant.number for mutant in selected}
-    return [_hunt_row(hunts[id], numbers.get(id, "")) for id in tasks if id in hunts]
+    return [_search_row(hunts[id], numbers.get(id, "")) for id in tasks if id in hunts]
 
 
-def _hunt_row(result: Hunt, number: str) -> Row:
+def _search_row(result: Hunt, number: str) -> Row:
     low, high = result.interval
     return {
         "Mutant": result.mutant or "none",
@@ -177,7 +177,7 @@ def _finite(number: float) -> float | None:
     return round(number, 3) if isfinite(number) else None
 
 
-def _spread(jobs: int, tasks: Mapping[str, tuple[Any, ...]]) -> dict[str, Any]:
+def _run_parallel(jobs: int, tasks: Mapping[str, tuple[Any, ...]]) -> dict[str, Any]:
     from raftsim.bughunt.sweep.process_pool import run_tasks
 
     with Progress() as progress:
@@ -214,6 +214,6 @@ def _cell(value: object) -> str:
     return f"{value:,}" if isinstance(value, int | float) else str(value)
 
 
-def _story(mutant: Mutant) -> str:
+def _describe(mutant: Mutant) -> str:
     title = f"{mutant.id} ({mutant.number}): {mutant.title}"
     return f"{title}\n\n{help_text.prose(mutant.story)}\n\n  Source: {mutant.source}\n"

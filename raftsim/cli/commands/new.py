@@ -11,7 +11,7 @@ from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command
 
-_TEXT: Final = """\
+_TEMPLATE: Final = """\
 # Describe what happens in this scenario and which failure it tests for.
 name: {name}
 about: >
@@ -66,6 +66,6 @@ def new(*, name: str) -> None:
     if not NAME.fullmatch(name):
         raise Failure(f"a scenario name can only contain a-z, 0-9, and '-', got {name!r}", code=BAD_INPUT)
     path = Path(FOLDER if Path(FOLDER).is_dir() else "", f"{name}.yaml")
-    write_new(path, _TEXT.format(name=name))
+    write_new(path, _TEMPLATE.format(name=name))
     print(f"Wrote {path}")
     print(f"Run it: raftsim run {path}")

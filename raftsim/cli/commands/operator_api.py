@@ -21,8 +21,8 @@ from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.curl_command import curl_command
 
 MAX_BODY_BYTES: Final = 64 << 20
-_READS: Final = {"GET", "HEAD", "OPTIONS"}
-_SECRET: Final = (TOKEN, "Authorization")  # headers that -verbose redacts
+_READ_METHODS: Final = {"GET", "HEAD", "OPTIONS"}
+_SECRET_HEADERS: Final = (TOKEN, "Authorization")  # headers that -verbose redacts
 _LONE_PERCENT: Final = re.compile("%(?![0-9A-Fa-f]{2})")
 _SAFE_IN_QUERY: Final = "%!$&'()*+,;=:@/?~"  # includes % so that existing escapes aren't encoded twice
 
@@ -82,9 +82,9 @@ def api(
 
     def on_head(response: HttpResponse) -> None:
         if verbose:
-            _show_heads(method, target, {**client.headers, **headers}, response)
+            _show_headers(method, target, {**client.headers, **headers}, response)
 
-    is_read = method.upper() in _READS
+    is_read = method.upper() in _READ_METHODS
     for chunk in client.raw(method, target, headers, body or b"", reads=is_read, on_head=on_head):
         sys.stdout.buffer.write(chunk)
         sys.stdout.buffer.flush()
@@ -135,9 +135,9 @@ def _body() -> bytes | None:
     return body
 
 
-def _show_heads(method: str, target: str, headers: Mapping[str, str], response: HttpResponse) -> None:
+def _show_headers(method: str, target: str, headers: Mapping[str, str], response: HttpResponse) -> None:
     lines = [f"> {method} {target} HTTP/1.1"]
-    lines += [f"> {name}: {'<redacted>' if name in _SECRET else value}" for name, value in headers.items()]
+    lines += [f"> {name}: {'<redacted>' if name in _SECRET_HEADERS else value}" for name, value in headers.items()]
     lines += ["", f"< HTTP/1.1 {response.status} {response.reason}"]
     lines += [f"< {name}: {value}" for name, value in response.headers]
     print("\n".join([*lines, ""]), file=sys.stderr)

@@ -100,7 +100,7 @@ def get_config(client: Client, *, stale: bool, form: Form | None) -> None:
 @option("disable-upgrade-migration", dest="DisableUpgradeMigration", default=None, help="Stored, but has no effect.")
 @option("enable-custom-upgrades", dest="EnableCustomUpgrades", default=None, help="Stored, but has no effect.")
 @with_client("Error setting Autopilot configuration", writes=True)
-def set_config(client: Client, **given: Any) -> int:
+def set_config(client: Client, **settings: Any) -> int:
     """Update the autopilot configuration.
 
     Settings you don't specify keep their current values. The command fails if another client updates the configuration
@@ -112,7 +112,7 @@ def set_config(client: Client, **given: Any) -> int:
             index = str(config["ModifyIndex"])
         except KeyError:
             raise ApiError("the answer is not what Nomad's API says") from None
-    changed = {**config, **{key: value for key, value in given.items() if value is not None}}
+    changed = {**config, **{key: value for key, value in settings.items() if value is not None}}
     updated = client.write("PUT", _CONFIGURATION, changed, cas=index)
     if updated is True:
         print("Configuration updated!")

@@ -56,7 +56,7 @@ def _peer_options(verb: str) -> Callable[[F], F]:
     return lambda command: by_id(by_address(command))
 
 
-def _one_peer(id: str, address: str, error: str, peer: str) -> tuple[str, str]:
+def _peer_selector(id: str, address: str, error: str, peer: str) -> tuple[str, str]:
     """Return which option was specified ("id" or "address") and its value.
 
     Raises Failure unless exactly one of them was specified.
@@ -110,7 +110,7 @@ def remove_peer(client: Client, *, peer_id: str, peer_address: str, form: Form |
     the cluster can tolerate another failure. This requires a leader, which means that a majority of the voters must be
     up.
     """
-    key, value = _one_peer(peer_id, peer_address, "Error removing peer", "the peer to remove")
+    key, value = _peer_selector(peer_id, peer_address, "Error removing peer", "the peer to remove")
     if peer_id:
         client.write("DELETE", _PEER, id=peer_id)
     else:
@@ -168,7 +168,7 @@ def add_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
     """
     if not peer_address and not peer_id:
         raise Failure("Error adding peer: an address is required for the peer to add")
-    client.write("PUT", _MEMBERS, {"changes": [_wish("non-voter", peer_id, peer_address)]})
+    client.write("PUT", _MEMBERS, {"changes": [_member_change("non-voter", peer_id, peer_address)]})
     print(f"Added peer {quote(peer_address or peer_id)} as a non-voter")
 
 
@@ -181,7 +181,7 @@ def promote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
     Until the server has caught up, the leader rejects the promotion and reports how far behind it is. A lagging voter
     could prevent the cluster from committing anything.
     """
-    _change_one(client, "voter", peer_id, peer_address, problem="Error promoting peer", done="Promoted")
+    _change_peer(client, "voter", peer_id, peer_address, error_prefix="Error promoting peer", verb="Promoted")
 
 
 @raft.command("demote-peer", ("Demote a voter", "raftsim operator raft demote-peer -peer-id=127.0.0.1:4677"))
@@ -192,7 +192,7 @@ def demote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
 
     The server remains a member and still receives every log entry.
     """
-    _change_one(client, "non-voter", peer_id, peer_address, problem="Error demoting peer", done="Demoted")
+    _change_peer(client, "non-voter", peer_id, peer_address, error_prefix="Error demoting peer", verb="Demoted")
 
 
 @raft.command(
@@ -212,20 +212,20 @@ def replace_peers(client: Client, *, old: tuple[str, ...], new: tuple[str, ...])
     if not old and not new:
         raise Failure("Error replacing peers: specify the peers to replace with -old and -new")
     servers = records(record(client.read(_MEMBERS)).get("servers"))
-    removals = [_wish("remove", _id_of(servers, name)) for name in old]
-    promotions = [_wish("voter", _id_of(servers, name)) for name in new]
+    removals = [_member_change("remove", _id_of(servers, name)) for name in old]
+    promotions = [_member_change("voter", _id_of(servers, name)) for name in new]
     client.write("PUT", _MEMBERS, {"changes": [*promotions, *removals]})
     print(f"Removed: {', '.join(old) or 'none'}. Promoted: {', '.join(new) or 'none'}")
 
 
-def _change_one(client: Client, op: str, id: str, address: str, *, problem: str, done: str) -> None:
-    key, value = _one_peer(id, address, problem, "the peer")
-    with reported(problem):
-        client.write("PUT", _MEMBERS, {"changes": [_wish(op, id, address)]})
-    print(f"{done} peer with {key} {quote(value)}")
+def _change_peer(client: Client, op: str, id: str, address: str, *, error_prefix: str, verb: str) -> None:
+    key, value = _peer_selector(id, address, error_prefix, "the peer")
+    with reported(error_prefix):
+        client.write("PUT", _MEMBERS, {"changes": [_member_change(op, id, address)]})
+    print(f"{verb} peer with {key} {quote(value)}")
 
 
-def _wish(op: str, id: str = "", address: str = "") -> dict[str, str]:
+def _member_change(op: str, id: str = "", address: str = "") -> dict[str, str]:
     return {key: value for key, value in (("op", op), ("id", id), ("address", address)) if value}
 
 
@@ -253,7 +253,7 @@ def transfer_leadership(client: Client, *, peer_id: str, peer_address: str, form
     If this takes longer than an election timeout, the leader resumes normal operation and the command fails. The error
     tells you if the target might still take over.
     """
-    key, value = _one_peer(peer_id, peer_address, "Error transferring leadership to peer", "the destination peer")
+    key, value = _peer_selector(peer_id, peer_address, "Error transferring leadership to peer", "the destination peer")
     reply = client.write("PUT", "/v1/operator/raft/transfer-leadership", **{key: value})
     show_answer(reply, form, f"Transferred leadership to peer with {key} {quote(value)}")
 
@@ -274,14 +274,14 @@ def transfer_leadership(client: Client, *, peer_id: str, peer_address: str, form
 @option("trailing-bytes", value="<n>", default="", help="Limit the trailing entries to this many bytes.")
 @document_options("Output the policy as JSON.")
 @with_client(writes=True)
-def compaction(client: Client, *, form: Form | None, **words: str) -> None:
+def compaction(client: Client, *, form: Form | None, **values: str) -> None:
     """Show or change a server's log compaction policy.
 
     The policy controls when the server takes snapshots and how much of its log it keeps. A change applies to a single
     server and lasts until that server restarts and reloads its configuration. Settings you don't specify keep their
     current values.
     """
-    changes = {_KEYS[name]: _number(name, value) for name, value in words.items() if value}
+    changes = {_KEYS[name]: _number(name, value) for name, value in values.items() if value}
     with reported("Error changing the policy" if changes else "Error reading the policy"):
         policy = record(client.write("PUT", _COMPACTION, changes) if changes else client.read(_COMPACTION))
     show_answer(

@@ -25,8 +25,8 @@ from raftsim.ops.snapshot_files import checked, open_error, opened, redact_file
 PATH: Final = "/v1/operator/snapshot"
 _UNITS: Final = ("B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB")
 # The fields that a filter can refer to. An object that lacks the field doesn't match.
-_TEXTS: Final = ("Accessor", "Description", "Name", "Namespace", "Path", "Policies", "Type")
-_NUMBERS: Final = ("CreateIndex", "CreateTime", "ID", "ModifyIndex", "ModifyTime")
+_STRING_FIELDS: Final = ("Accessor", "Description", "Name", "Namespace", "Path", "Policies", "Type")
+_NUMERIC_FIELDS: Final = ("CreateIndex", "CreateTime", "ID", "ModifyIndex", "ModifyTime")
 
 snapshot = GoGroup(
     "snapshot",
@@ -180,7 +180,7 @@ def _filter(expression: str) -> Callable[[Mapping[str, Any]], bool]:
     from raftsim.http.filter_expressions import Fields, parse_filter
 
     with failing(ValueError, f"Invalid filter expression {quote(expression)}"):
-        matches = parse_filter(expression, Fields(_TEXTS, _NUMBERS))
+        matches = parse_filter(expression, Fields(_STRING_FIELDS, _NUMERIC_FIELDS))
 
     def keep(item: Mapping[str, Any]) -> bool:
         try:

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 SAFE, UNSAFE = 0, 1
 SEEDS: Final = 3
-MOST_ADDED: Final = 2  # the most servers that a suggested plan can add
+MAX_ADDED_SERVERS: Final = 2  # the most servers that a suggested plan can add
 MAX_SEEDS: Final = 1000
 
 
@@ -110,7 +110,7 @@ def plan(
         )
         assessment = assess_plan(loaded)
         safe = assessment.first_problem is None
-        suggestion = None if safe else suggest_order(loaded, assess_plan, MOST_ADDED if suggest else 0)
+        suggestion = None if safe else suggest_order(loaded, assess_plan, MAX_ADDED_SERVERS if suggest else 0)
         failure = None if safe else example_scenarios.shortest_failure(assessment)
     file = "" if failure is None else _write(failure, out)
     seed = 0 if failure is None else failure.seed

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from raftsim.local_cluster.cluster_spec import Plan
     from raftsim.ops.record_cluster import ScenarioFromLog
 
-NOTHING, UNREACHABLE = 3, 4
+NO_ACTIONS, UNREACHABLE = 3, 4
 
 
 @command(
@@ -64,7 +64,7 @@ def record(*, name: str | None, file: str) -> None:
         raise Failure(
             f"nothing to record: no actions have been taken on cluster {directory.name}",
             "try 'raftsim cluster node kill leader' first",
-            code=NOTHING,
+            code=NO_ACTIONS,
         )
     text = _text(recording, plan, Path(file).stem if file else directory.name)
     if not file:

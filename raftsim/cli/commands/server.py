@@ -47,7 +47,9 @@ def members(client: Client, *, verbose: bool, detailed: bool, form: Form | None)
     tagged.sort(key=lambda pair: (_text(pair[1], "region"), _text(pair[1], "dc"), _text(pair[0], "Name")))
     leaders, errors = _leaders(client, sorted({_text(tags, "region") for _, tags in tagged}))
     if form:
-        form.show([{**member, "Tags": {**tags, "Leader": _leads(member, tags, leaders)}} for member, tags in tagged])
+        form.show(
+            [{**member, "Tags": {**tags, "Leader": _leader_cell(member, tags, leaders)}} for member, tags in tagged]
+        )
         return
     rows = [_row(member, tags, leaders, verbose=verbose or detailed) for member, tags in tagged]
     print(columnize([_heading(verbose=verbose or detailed), *rows]))
@@ -111,7 +113,7 @@ def _heading(*, verbose: bool) -> tuple[str, ...]:
     return (*_HEADING[:_PROTOCOL], "Protocol", *_HEADING[_PROTOCOL:], "Tags")
 
 
-def _leads(member: dict[str, Any], tags: dict[str, Any], leaders: dict[str, Any]) -> str:
+def _leader_cell(member: dict[str, Any], tags: dict[str, Any], leaders: dict[str, Any]) -> str:
     host = _text(member, "Addr")
     address = f"[{host}]:{_text(tags, 'port')}" if ":" in host else f"{host}:{_text(tags, 'port')}"
     return "true" if leaders.get(_text(tags, "region")) == address else "false"
@@ -119,7 +121,7 @@ def _leads(member: dict[str, Any], tags: dict[str, Any], leaders: dict[str, Any]
 
 def _row(member: dict[str, Any], tags: dict[str, Any], leaders: dict[str, Any], *, verbose: bool) -> tuple[str, ...]:
     cells = [_text(member, name) for name in ("Name", "Addr", "Port", "Status")]
-    cells.append(_leads(member, tags, leaders))
+    cells.append(_leader_cell(member, tags, leaders))
     if verbose:
         cells.append(_text(member, "ProtocolCur"))
     cells += [_text(tags, name) for name in ("raft_vsn", "build", "dc", "region")]

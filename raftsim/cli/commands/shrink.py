@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from raftsim.bughunt.shrink.shrunk_file import Result
 
 SHRUNK: Final = 0
-NOTHING: Final = 3
+NO_RESULT: Final = 3
 INTERRUPTED: Final = 130
 MAX_RUNS: Final = 1_000_000
 
@@ -96,9 +96,9 @@ def shrink(
         with Progress() as progress:
             shrinker, interrupted = shrink_subject(target, seed, runs, show=progress.show, hint=progress.hint)
     except (DoesNotFail, NoScenario) as error:
-        raise Failure(f"{subject}: {error}", code=NOTHING) from None
+        raise Failure(f"{subject}: {error}", code=NO_RESULT) from None
     except Spent:
-        raise Failure(f"{subject}: -budget={budget} is too small to reproduce the failure", code=NOTHING) from None
+        raise Failure(f"{subject}: -budget={budget} is too small to reproduce the failure", code=NO_RESULT) from None
     failing_seeds = None if interrupted else shrinker.seeds(SEEDS)
     result = result_of(shrinker, file or f"{shrinker.best.document['name']}.yaml", failing_seeds)
     complete = not (interrupted or runs.spent)

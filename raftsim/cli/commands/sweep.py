@@ -26,10 +26,10 @@ if TYPE_CHECKING:
 PASS: Final = 0
 VIOLATED: Final = 1
 VACUOUS: Final = 3
-BROKEN: Final = 4
+WORKERS_FAILED: Final = 4
 INTERRUPTED: Final = 130
-LONG_S: Final = 60.0  # how long a sweep runs before it suggests `raftsim compile`
-COMPILE: Final = "run 'raftsim compile' to make simulations several times faster"
+COMPILE_HINT_AFTER_S: Final = 60.0  # how long a sweep runs before it suggests `raftsim compile`
+COMPILE_HINT: Final = "run 'raftsim compile' to make simulations several times faster"
 KEEP: Final = ("failures", "all", "none")
 
 
@@ -170,8 +170,8 @@ def _run(job: SweepJob, executor: str, workers: int, *, suggests_compile: bool) 
         nonlocal suggests_compile
         failures = counted(job.tally.count(FAILED), "failure")
         progress.show(f"{len(job.tally.done):,} of {len(job.seeds):,} seeds, {failures}, {job.seeds_per_s:.1f} seeds/s")
-        if suggests_compile and job.elapsed_s > LONG_S:
-            progress.hint(COMPILE)
+        if suggests_compile and job.elapsed_s > COMPILE_HINT_AFTER_S:
+            progress.hint(COMPILE_HINT)
             suggests_compile = False
 
     code = 0
@@ -182,7 +182,7 @@ def _run(job: SweepJob, executor: str, workers: int, *, suggests_compile: bool) 
         code = INTERRUPTED
     except BrokenExecutor as error:
         print(f"the workers failed: {error}", file=sys.stderr)
-        code = BROKEN
+        code = WORKERS_FAILED
     job.save()
     return code
 

@@ -21,15 +21,15 @@ from raftsim.cli.signals import interruptible
 from raftsim.scenario.run_options import MAX_SEED
 
 PASS: Final = 0
-BROKEN: Final = 1
+VIOLATED: Final = 1
 UNDECIDED: Final = 3
 MAX_SEEDS: Final = 1_000_000
 MAX_SERVERS: Final = 9
 SEEDS: Final = 200
-FIRST_VERDICT: Final = 10  # number of passing seeds after which an open-ended test prints an interim result
+INTERIM_RESULT_SEEDS: Final = 10  # number of passing seeds after which an open-ended test prints an interim result
 PARTS: Final = ("elections", "replication", "persistence", "snapshots")
 # The Raft lab was lab 2 through 2023, and has been lab 3 since then.
-PARTS_OF_LAB: Final = {lab + letter: part for lab in "23" for letter, part in zip("ABCD", PARTS, strict=True)}
+LAB_PARTS: Final = {lab + letter: part for lab in "23" for letter, part in zip("ABCD", PARTS, strict=True)}
 
 
 @command(
@@ -68,7 +68,7 @@ PARTS_OF_LAB: Final = {lab + letter: part for lab in "23" for letter, part in zi
 @option(
     "only",
     value="PART",
-    type=click.Choice((*PARTS, *PARTS_OF_LAB)),
+    type=click.Choice((*PARTS, *LAB_PARTS)),
     help=(
         "Test only one part: 'elections' (no commands), 'replication' (no crashes), 'persistence' (commands and "
         "crashes), or 'snapshots' (adds log compaction). You can also use the MIT lab's names, 3A to 3D or 2A to 2D."
@@ -125,10 +125,10 @@ def test(
     for name, output_path in (("trace", trace), ("junit", junit)):
         if output_path:
             check_writable(name, output_path)
-    _fix_order_of_sets()
+    _pin_hash_seed()
     default_servers = MIXED if lab else Options().servers
     part = only or ""
-    options = Options(servers or default_servers, PARTS_OF_LAB.get(part, part))
+    options = Options(servers or default_servers, LAB_PARTS.get(part, part))
     is_endless = lab is not None and seeds is None and seed is None
     default_seeds = MAX_SEEDS if is_endless else SEEDS
     seed_range = range(seeds or default_seeds) if seed is None else range(seed, seed + 1)
@@ -149,12 +149,12 @@ def test(
         Path(junit).write_text(grader_output.junit(result), encoding="utf-8")
     grader_output.show(result, recorded, as_json=as_json)
     if result.failure:
-        return BROKEN
+        return VIOLATED
     return UNDECIDED if result.undecided else PASS
 
 
 def _show_passed(progress: Progress, seeds: int) -> None:
-    if seeds == FIRST_VERDICT:
+    if seeds == INTERIM_RESULT_SEEDS:
         # This message is longer than the progress line, so it overwrites that line completely.
         print(
             f"\rNo bugs found in {seeds} seeds. Rare bugs can take hundreds, so testing continues until Ctrl-C.",
@@ -163,7 +163,7 @@ def _show_passed(progress: Progress, seeds: int) -> None:
     progress.show(f"no bugs found in {counted(seeds, 'seed')}")
 
 
-def _fix_order_of_sets() -> None:
+def _pin_hash_seed() -> None:
     """Re-execute this process with a fixed hash seed.
 
     Otherwise, runs of code that iterates over a set wouldn't be reproducible.

@@ -91,8 +91,8 @@ def create_ca(
     if additional_domain and not name_constraint:
         raise Failure("Please provide the -name-constraint flag to use additional domains")
 
-    certificate_path, key_path = (Path(_plain(name)) for name in ca_files(domain))
-    _refuse_existing(("CA certificate", certificate_path), ("CA key", key_path))
+    certificate_path, key_path = (Path(_checked_filename(name)) for name in ca_files(domain))
+    _reject_existing(("CA certificate", certificate_path), ("CA key", key_path))
     permitted = [domain, "localhost", _DOMAIN, *additional_domain] if name_constraint else []
     with failing(TlsError):
         issued = issuing().create_ca(common_name=common_name, days=days, permitted=permitted, subject=subject)
@@ -172,8 +172,8 @@ def create_cert(
         raise Failure("Please provide either -server, -client, or -cli")
 
     role = roles[0]
-    certificate_path, key_path = (Path(_plain(name)) for name in certificate_files(role, region, domain))
-    _refuse_existing(("Certificate", certificate_path), ("Key", key_path))
+    certificate_path, key_path = (Path(_checked_filename(name)) for name in certificate_files(role, region, domain))
+    _reject_existing(("Certificate", certificate_path), ("Key", key_path))
     ca, key = (path.replace(_ANY_DOMAIN, domain) for path in (ca, key))
     with failing(TlsError, "Error reading CA"):
         ca_pem = read_pem(Path(ca))
@@ -215,13 +215,13 @@ def _show(label: str, path: Path, describe: str) -> None:
     print(columnize(rows))
 
 
-def _plain(name: str) -> str:
+def _checked_filename(name: str) -> str:
     if "/" in name or "\0" in name:
         raise Failure(f"invalid file name {name!r}: a region or domain can't contain slashes or null characters")
     return name
 
 
-def _refuse_existing(*files: tuple[str, Path]) -> None:
+def _reject_existing(*files: tuple[str, Path]) -> None:
     for label, path in files:
         if path.exists():
             raise Failure(f"{label} file '{path}' already exists")

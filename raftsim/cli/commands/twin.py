@@ -64,7 +64,7 @@ def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str) -> None:
         outputs = [_read(name) for name in file]
         source = ", ".join(file)
     else:
-        outputs, source = _ask(clients)
+        outputs, source = _query(clients)
     with failing(Unreadable, source, code=BAD_INPUT):
         cluster = merge(outputs)
         text = twin_of(cluster, _name(out), source)
@@ -100,7 +100,7 @@ def _read(file: str) -> Observed:
         raise Failure(f"{file} {error}", code=BAD_INPUT) from None
 
 
-def _ask(clients: Sequence[Client]) -> tuple[list[Observed], str]:
+def _query(clients: Sequence[Client]) -> tuple[list[Observed], str]:
     """Query the servers, and return what they report about the cluster along with their addresses.
 
     Raises Failure if the cluster can't be read.

@@ -76,7 +76,7 @@ def get(client: Client, *, path: str, item: str, out: str | Form) -> None:
     """Read a variable."""
     variable_options.require_one_namespace(client)
     try:
-        variable = _variable_in(client.read(f"/v1/var/{path.strip(' /')}"))
+        variable = _as_variable(client.read(f"/v1/var/{path.strip(' /')}"))
     except ApiError as error:
         if error.status == variable_conflict.NOT_FOUND and error.body == VARIABLE_NOT_FOUND:
             raise Failure("Variable not found") from error
@@ -291,15 +291,15 @@ def put(
         reported("Error creating variable"),
         variable_conflict.explained_conflict(client, merged.path, None if force else index),
     ):
-        variable = _variable_in(client.write("PUT", f"/v1/var/{merged.path}", document, **query))
-    _warn_of_names(merged.items)
+        variable = _as_variable(client.write("PUT", f"/v1/var/{merged.path}", document, **query))
+    _warn_about_keys(merged.items)
     text = f"Created variable {quote(str(variable.get('Path', '')))} with modify index {variable.get('ModifyIndex', 0)}"
     if out == NONE or verbose:
         print(text, file=sys.stdout if out == NONE else sys.stderr)
     variable_output.show_variable(variable, out)
 
 
-def _warn_of_names(keys: Iterable[str]) -> None:
+def _warn_about_keys(keys: Iterable[str]) -> None:
     """Warn about keys that Nomad job templates can't access as `.Items.name`."""
     special_chars = {key: [quote(char) for char in dict.fromkeys(re.sub(r"\w", "", key))] for key in keys}
     warnings = [
@@ -345,7 +345,7 @@ def init(*, file: str, out: str, quiet: bool) -> None:
         print(f"Example variable specification written to {name}")
 
 
-def _variable_in(response: Any) -> dict[str, Any]:
+def _as_variable(response: Any) -> dict[str, Any]:
     """Return the response as a variable that always has Items.
 
     Raises ApiError if the response isn't a variable.
