@@ -72,7 +72,7 @@ def test_commands_find_it(folder: Path, capsys: pytest.CaptureFixture[str], comm
         ("run leader-crash -machine=tickets.py:X", "raftsim.machine: tickets.py has no factory called X"),
         ("run leader-crash -machine=tickets.py:Silent", "has no sample_requests, so clients know no command for it"),
         ("sweep swarm -machine=tickets.py:Silent", "has no sample_requests, so clients know no command for it"),
-        ("explore -machine=tickets.py:Tickets -crashes=1", "-crashes is for the exploration of servers"),
+        ("explore -machine=tickets.py:Tickets -crashes=1", "-crashes only applies to exploring servers"),
         ("explore -machine=tickets.py:Picky", "refuses one of its sample_requests: InvalidRequest: only 'sell'"),
         ("cluster start -machine=tickets.py:X", "raftsim.machine: tickets.py has no factory called X"),
         (

@@ -105,4 +105,4 @@ def test_a_bug_whose_traceback_cannot_be_saved(
     (tmp_path / "file").touch()
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path / "file"))
     assert main(["boom"]) == 70
-    assert "could not be saved" in capsys.readouterr().err
+    assert "Can't save the details" in capsys.readouterr().err

@@ -52,7 +52,7 @@ def test_a_damaged_build_is_reported_and_not_used(tmp_path: Path) -> None:
     environment = {**os.environ, "RAFTSIM_HOME": str(tmp_path)}
     done = subprocess.run([sys.executable, "-c", DAMAGED], capture_output=True, text=True, env=environment, check=True)
     assert done.stdout == "False\n"
-    assert "'raftsim compile' builds it again" in done.stderr
+    assert "Run 'raftsim compile' to rebuild it" in done.stderr
     command = [sys.executable, "-m", "raftsim", "compile"]
     again = subprocess.run(command, capture_output=True, text=True, env=environment | {"CC": "nocc"}, check=False)
     assert (again.returncode, again.stdout) == (1, "")  # it tries to

@@ -43,4 +43,4 @@ def test_a_build_of_another_environment_is_named_and_left_out(tmp_path: Path, co
         check=False,
     )
     assert "Traceback" not in done.stderr
-    assert "The compiled form cannot be loaded" in done.stderr
+    assert "Can't load the compiled build" in done.stderr

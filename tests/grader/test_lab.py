@@ -149,7 +149,7 @@ def test_seeds_go_on_until_a_signal_and_leave_no_folder(tmp_path, monkeypatch, n
     pipe = subprocess.PIPE
     with subprocess.Popen(command, stdout=pipe, stderr=pipe, text=True, preexec_fn=_heed_ctrl_c) as process:  # noqa: PLW1509
         try:
-            assert "No bug found in 10 seeds" in next(line for line in process.stderr if line.strip())
+            assert "No bugs found in 10 seeds" in next(line for line in process.stderr if line.strip())
         finally:
             process.send_signal(number)
         assert process.stdout.read().startswith("PASS")

@@ -132,7 +132,7 @@ def test_record_a_live_cluster(
     finally:
         cluster.destroy()
     out, err = capsys.readouterr()
-    assert "Wrote outage.yaml: 4 actions. Run it: raftsim run outage.yaml\n" in out
+    assert "Wrote outage.yaml (4 actions). Run it: raftsim run outage.yaml\n" in out
     assert err.endswith('File "outage.yaml" already exists\n')
     verbs = [line.strip(" -") for line in (tmp_path / "outage.yaml").read_text().splitlines()]
     deeds = [line for line in verbs if line.startswith(("crash", "remove", "isolate", "heal"))]

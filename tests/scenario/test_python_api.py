@@ -158,7 +158,7 @@ def test_programs_cannot_be_shrunk_or_changed_by_set(tmp_path: Path, capsys: pyt
     file = tmp_path / "my.py"
     file.write_text(PROGRAM)
     assert main(["shrink", str(file), "-seed=1"]) == 2
-    assert "a program has no steps that could be left out" in capsys.readouterr().err
+    assert "Python scenarios can't be shrunk" in capsys.readouterr().err
     assert main(["run", str(file), "-set=cluster.nodes=3"]) == 2
     assert "Edit its HEAD dictionary instead" in capsys.readouterr().err
     file.write_text("def scenario(c):\n    assert not c\n")

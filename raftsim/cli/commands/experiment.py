@@ -78,13 +78,8 @@ def _lines(report: Report, *, draw: bool) -> list[str]:
     outside = sum(not figure.holds for figure in report.figures)
     checked = sum(figure.within is not None for figure in report.figures)
     status = "WITHIN" if report.holds else "OUTSIDE"
-    return [
-        *lines,
-        (
-            f"{status}  {checked - outside} of {checked} results within tolerance, {counted(report.trials, 'trial')} per "
-            "series"
-        ),
-    ]
+    trials = counted(report.trials, "trial")
+    return [*lines, f"{status}  {checked - outside} of {checked} results within tolerance, {trials} per series"]
 
 
 def _row(figure: Figure) -> tuple[str, ...]:

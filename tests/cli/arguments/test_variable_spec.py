@@ -82,7 +82,7 @@ def test_a_specification_on_standard_input(stub: Stub) -> None:
         (["-"], "\nitem {}", 'Failed to parse variable data: standard input: line 2: invalid key "item": use one of'),
         (["-"], "items {", 'Failed to parse variable data: standard input: not HCL: line 1: "{" is never closed'),
         (["-"], 'items { a = ["1"] }', 'Failed to parse variable data: standard input: the value of "a" is no text'),
-        (["-"], 'items { a = "1" }', "The specification has no path: give one before it"),
+        (["-"], 'items { a = "1" }', "The specification has no path. Pass one as the first argument."),
         (["@/nowhere/x.hcl"], "", "Error opening file: /nowhere/x.hcl: No such file or directory"),
     ],
 )
@@ -128,7 +128,7 @@ def test_a_list_of_names_and_pages(stub: Stub) -> None:
     other = {**VARIABLE, "Namespace": "team", "Path": "z"}
     stub.on("GET", "/v1/vars", [VARIABLE, other], **{"X-Nomad-Nexttoken": "team.zz"})
     ended = run("var", "list", "-out=terse", NOMAD_ADDR=stub.address)
-    assert ended == (0, "app/config\nz\n", "There is more: continue with -page-token=team.zz\n")
+    assert ended == (0, "app/config\nz\n", "More results are available. Continue with -page-token=team.zz\n")
     assert run("var", "list", "-out=terse", "-namespace=*", NOMAD_ADDR=stub.address).out == (
         "default  app/config\nteam     z\n"
     )

@@ -116,7 +116,7 @@ def test_create_a_token_with_known_ids(stub: Stub, tmp_path: Path) -> None:
     assert [sent(stub)[key] for key in ("AccessorID", "SecretID")] == [ID, "the-secret"]
     for one in (f"-accessor={ID}", str(secret)):
         assert run("acl", "token", "create", "-policy=a", one, NOMAD_ADDR=stub.address).err == (
-            "Error creating token: -accessor and a path with the secret belong together\n"
+            "Error creating token: -accessor and the path to the secret must be used together\n"
         )
 
 

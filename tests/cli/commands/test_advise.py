@@ -28,8 +28,10 @@ def test_the_table_has_one_recommended_row_and_its_keys_can_be_copied(capsys: py
     keys = json.loads("{" + printed[printed.index('"raftsim"') :] + "}")["raftsim"]
     found = [check_value("test", f"raftsim.{key}", value) for key, value in keys.items()]
     assert found == pytest.approx([float(number) / 1000 for number in best])
-    assert f"Recommended: {best[0]} ms to {best[1]} ms, heartbeats every {best[2]} ms: the shortest" in printed
-    assert "3 servers, 1 failed; one way 10 ms to 20 ms, on average 15 ms; a write 0 ms" in printed
+    assert (
+        f"election timeout {best[0]} ms to {best[1]} ms, heartbeat every {best[2]} ms.\nReason: the shortest" in printed
+    )
+    assert "3 servers, 1 failed, one-way latency 10 ms to 20 ms (mean 15 ms), write latency 0 ms" in printed
 
 
 @pytest.mark.slow
@@ -95,19 +97,19 @@ def test_errors_of_the_measurement(
 @pytest.mark.parametrize(
     ("words", "told"),
     [
-        (["-latency=0ms"], "No advice: a latency must be more than nothing"),
-        (["-latency=fast"], "No advice: the latency is not a duration such as 500ms or 1m30s: 'fast'"),
-        (["-latency=1ms", "-write=2s"], "No advice: a write of more than 1 s is no write to plan for"),
-        (["-latency=1ms", "-pause=soon"], "No advice: the pause is not a duration such as 500ms or 1m30s: 'soon'"),
-        (["-latency=1ms", "-servers=1"], "No advice: advice is for 2 to 25 servers, not for 1"),
-        (["-latency=1ms", "-failed=2"], "No advice: with 2 of 3 servers failed, nobody can be elected"),
+        (["-latency=0ms"], "a latency must be more than nothing"),
+        (["-latency=fast"], "the latency is not a duration such as 500ms or 1m30s: 'fast'"),
+        (["-latency=1ms", "-write=2s"], "a write of more than 1 s is no write to plan for"),
+        (["-latency=1ms", "-pause=soon"], "the pause is not a duration such as 500ms or 1m30s: 'soon'"),
+        (["-latency=1ms", "-servers=1"], "advice is for 2 to 25 servers, not for 1"),
+        (["-latency=1ms", "-failed=2"], "with 2 of 3 servers failed, nobody can be elected"),
     ],
 )
 def test_invalid_values_are_refused_in_one_sentence(
     words: list[str], told: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["advise", *words]) == 2
-    assert capsys.readouterr() == ("", f"{told}\n")
+    assert capsys.readouterr() == ("", f"Can't recommend timeouts: {told}\n")
 
 
 @pytest.mark.parametrize("words", [["-trials=1"], ["-servers=many"], ["-j=0"], ["now"]])

@@ -81,7 +81,7 @@ def test_the_life_of_a_cluster(home: Path) -> None:
 
     ok("node", "kill", "n3")
     assert ok("start").startswith("==> Cluster default: 1 of 3 servers started")
-    assert "was made otherwise (-nodes)" in refused("start", "-nodes=5")
+    assert "already exists with different options (-nodes)" in refused("start", "-nodes=5")
 
     pids = [node["pid"] for node in nodes()]
     assert ok("stop") == "Stopped cluster default\n"
@@ -110,7 +110,7 @@ def test_a_first_start_that_fails_leaves_no_cluster(home: Path) -> None:
 def test_data_of_the_users_own_stays(tmp_path: Path) -> None:
     data = tmp_path / "data"
     ok("start", "-nodes=1", "-http-port=0", "-rpc-port=0", f"-data-dir={data}")
-    assert ok("destroy") == f"Destroyed cluster default (the data in {data} is kept)\n"
+    assert ok("destroy") == f"Destroyed cluster default (kept the data in {data})\n"
     assert (data / "n1" / "server" / "raft" / "identity.json").exists()
 
 

@@ -201,7 +201,7 @@ def test_an_empty_option_is_not_given(good: Path, capsys: pytest.CaptureFixture[
 def test_only_the_agent_needs_the_interfaces(good: Path, line: str, capsys: pytest.CaptureFixture[str]) -> None:
     good.write_text(f"{GOOD}{line}\nraftsim: {{servers: [address: '10.9.9.9:4647']}}\n")
     assert main(["config", "validate", str(good)]) == 0
-    assert capsys.readouterr().err.endswith("(valid on another machine)\n")
+    assert capsys.readouterr().err.endswith("(may be valid on another host)\n")
     assert main(["config", "show", f"-config={good}"]) == 0
     with pytest.raises(ConfigError, match=r"good\.yaml:6: .*Get"):
         load([good], {}, dev=False)

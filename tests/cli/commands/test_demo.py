@@ -188,11 +188,14 @@ def test_a_scenario_in_virtual_time() -> None:
 @pytest.mark.parametrize(
     ("args", "expected"),
     [
-        (("-seed=1",), "-seed is of virtual time: it needs -time=virtual"),
-        (("-time=virtual", "-tls"), "-tls is of real servers, which -time=virtual does not start"),
-        (("-time=virtual", "-scenario=x", "-nodes=5"), "-nodes is said by the scenario itself"),
+        (("-seed=1",), "-seed requires -time=virtual"),
+        (("-time=virtual", "-tls"), "-tls only applies to live servers, so it can't be used with -time=virtual"),
+        (
+            ("-time=virtual", "-scenario=x", "-nodes=5"),
+            "-nodes is set by the scenario, so it can't be used with -scenario",
+        ),
         (("-time=virtual", "-nodes=0"), "a cluster has 1 to 25 nodes, not 0"),
-        (("-time=virtual", "-nodes=10"), "a simulated cluster has 1 to 9 nodes, not 10"),
+        (("-time=virtual", "-nodes=10"), "a simulated cluster must have 1 to 9 servers, got 10"),
     ],
 )
 def test_options_of_the_two_times(args: tuple[str, ...], expected: str) -> None:

@@ -22,10 +22,10 @@ def test_two_traces(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[st
     other.write_text("".join(lines))
     capsys.readouterr()
     assert main(["diff", crash, str(same)]) == 0
-    assert re.fullmatch(r"SAME    all [\d,]+ events are the same\n", capsys.readouterr().out)
+    assert re.fullmatch(r"SAME    all [\d,]+ events match\n", capsys.readouterr().out)
     assert main(["diff", crash, str(other)]) == 1
     found = capsys.readouterr().out.splitlines()
-    assert found[0] == f"DIFFERS in event {number}. Before it, in both:"
+    assert found[0] == f"DIFFERS at event {number}. Preceding events in both traces:"
     assert [int(line.split()[1]) for line in found[1:4]] == [number - 3, number - 2, number - 1]
     half = found.index(f"In {other} (seed 5):")
     assert found[4] == f"In {crash} (seed 5):"
@@ -41,4 +41,4 @@ def test_one_trace_that_ends_before_the_other(crash: str, tmp_path: Path, capsys
     ending = json.loads(end) | {"events": len(lines) - 2}
     shorter.write_bytes(b"".join(lines[:-1]) + json.dumps(ending).encode() + b"\n")
     assert main(["diff", crash, str(shorter)]) == 1
-    assert capsys.readouterr().out.splitlines()[-1] == "the trace has ended"
+    assert capsys.readouterr().out.splitlines()[-1] == "(end of trace)"

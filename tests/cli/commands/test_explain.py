@@ -53,7 +53,7 @@ def test_the_causes_of_an_event(crash: str, capsys: pytest.CaptureFixture[str]) 
 
 def test_an_unknown_event(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["explain", crash, "9999999"]) == 2
-    assert "there is no event 9999999" in capsys.readouterr().err
+    assert "event 9999999 not found" in capsys.readouterr().err
     assert main(["explain", crash, "0"]) == 2
     assert "0 is not in the range" in capsys.readouterr().err
 

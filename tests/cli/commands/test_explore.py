@@ -27,7 +27,7 @@ def test_the_command_writes_plays_and_says_where_it_leads(
     assert main(["explore", *options, f"-scenario={file}"]) == 1
     printed, err = capsys.readouterr()
     assert f"VIOLATED  {invariant}: " in printed
-    assert err.startswith(f"{file} was written. Played: invariant commit quorum, ")
+    assert err.startswith(f"Wrote {file} and ran it: invariant commit quorum, ")
     assert load(str(file)).violates == invariant
     assert main(["run", str(file), "-seed=3"]) == 1
     assert "FAIL" in capsys.readouterr().out
@@ -36,7 +36,7 @@ def test_the_command_writes_plays_and_says_where_it_leads(
 def test_without_a_violation_nothing_is_written(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "found.yaml"
     assert main(["explore", "-terms=1", "-entries=0", "-reachable", f"-scenario={file}"]) == 0
-    assert "always          a leader can still be elected" in capsys.readouterr().out
+    assert "always             a leader can still be elected" in capsys.readouterr().out
     assert not file.exists()
 
 
@@ -45,7 +45,7 @@ def test_a_file_that_cannot_be_written_is_one_sentence(
 ) -> None:
     vote_forgotten(monkeypatch)
     assert main(["explore", "-terms=1", "-entries=0", f"-scenario={tmp_path}"]) == 1
-    assert capsys.readouterr().err == f"{tmp_path}: error: cannot be written: Is a directory\n"
+    assert capsys.readouterr().err == f"{tmp_path}: error: can't write the file: Is a directory\n"
 
 
 def test_what_cannot_be_told_is_one_sentence(
@@ -54,5 +54,5 @@ def test_what_cannot_be_told_is_one_sentence(
     monkeypatch.setattr(Raft, "lead", lambda *_: 1 // 0)
     assert main(["explore", "-nodes=1", "-terms=1", "-entries=0", f"-scenario={tmp_path}/x.yaml"]) == 1
     message = "a cluster of one server elects itself at once: its timers cannot be told in a scenario"
-    assert capsys.readouterr().err == f"No scenario was written: {message}.\n"
+    assert capsys.readouterr().err == f"Can't write a scenario: {message}.\n"
     assert not list(tmp_path.iterdir())

@@ -42,7 +42,7 @@ def test_an_export_goes_to_the_terminal_or_to_a_file(
 
 def test_an_unknown_format(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["export", "pdf", crash]) == 2
-    assert f'There is no format "pdf". There are: {", ".join(FORMATS)}' in capsys.readouterr().err
+    assert f'Unknown format "pdf". Supported formats: {", ".join(FORMATS)}' in capsys.readouterr().err
 
 
 @pytest.mark.slow

@@ -109,17 +109,17 @@ def shown(words: str, capsys: pytest.CaptureFixture[str]) -> str:
     """The title of the page or section that `raftsim guide` opens, or its list of pages."""
     assert main(["guide", *words.split()]) == 0
     out = capsys.readouterr().out
-    return out if out.startswith("Pages with") else out.partition("\n")[0]
+    return out if out.startswith("Pages matching") else out.partition("\n")[0]
 
 
 def test_a_part_of_a_name_is_enough(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["guide", "lost-quorum"]) == 0
     out = capsys.readouterr().out
     assert out.startswith("Survive a lost quorum\n=")
-    assert out.endswith("\nRehearse it: raftsim run lost-quorum -watch\n")
+    assert out.endswith("\nTry it: raftsim run lost-quorum -watch\n")
     for topic, error in (
-        ("scenario-langauge", "no page has 'scenario-langauge' (did you mean scenario-language?)\n"),
-        ("xyz", "no page has 'xyz'; see: raftsim guide\n"),
+        ("scenario-langauge", "no pages match 'scenario-langauge' (did you mean scenario-language?)\n"),
+        ("xyz", "no pages match 'xyz'. Run 'raftsim guide' to list all pages.\n"),
     ):
         assert main(["guide", topic]) == 1
         assert capsys.readouterr().err == error

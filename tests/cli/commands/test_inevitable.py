@@ -29,10 +29,10 @@ def test_a_failure_by_a_step_is_avoidable_until_that_step(tmp_path: Path, capsys
     told = [line[17:].lstrip(" 0123456789") for line in capsys.readouterr().out.splitlines()]
     assert told[1:-1] == [
         "all cut links work again",
-        "The run could still pass from here: without further steps.",
+        "The run can still pass from here if the remaining steps are skipped.",
         "n1 is killed",
         "n1 is down; its disk has all writes up to write 3",
-        "From here on every run failed.",
+        "From this point on, every continuation failed.",
     ]
     assert main(["inevitable", str(file), "-seed=3", "-json"]) == 0
     found = json.loads(capsys.readouterr().out)
@@ -46,7 +46,7 @@ def test_a_failure_by_a_step_is_avoidable_until_that_step(tmp_path: Path, capsys
     [
         (["leader-crash"], 2, "Missing option -seed"),
         (["leader-crash", "-seed=1"], 3, "leader-crash: nothing is violated with seed 1"),
-        (["program.py", "-seed=1"], 2, "program.py: a program has no steps that could be left out"),
+        (["program.py", "-seed=1"], 2, "program.py: Python scenarios aren't supported"),
     ],
 )
 def test_bad_input_of_the_inevitable_command(

@@ -20,7 +20,7 @@ def test_judge(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -
     capsys.readouterr()
     assert main(["judge", stale]) == 1
     *lines, rules = capsys.readouterr().out.splitlines()
-    assert re.match(r"Broken at \d\.\d+ s: read index\. ", rules)
+    assert re.match(r"Invariant violated at \d\.\d+ s: read index\. ", rules)
     assert [re.sub(r" +\d\.\d+s  ", "", line) for line in lines] == [
         "Not linearizable. No order explains these 2 operations:",
         "client 1 writes default/scenario/put-1/key-0: 1-0",

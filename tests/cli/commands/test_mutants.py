@@ -91,8 +91,8 @@ def test_a_search_that_is_interrupted_tells_what_is_done(
         ("sweep swarm -storm=1", "-storm: not a duration"),
         ("sweep swarm -storm=2h", "-storm: must be at most 1h, got 2h"),
         ("sweep figure-8 -storm=1s", "-storm is of the swarm"),
-        ("mutants -list -search", "leave out -search"),
-        ("mutants -list -json -markdown", "one form at a time"),
+        ("mutants -list -search", "-list and -search can't be used together"),
+        ("mutants -list -json -markdown", "-json and -markdown can't be used together"),
     ],
 )
 def test_bad_options(line: str, message: str) -> None:
@@ -108,5 +108,5 @@ def test_a_trace_of_a_mutant_that_nobody_knows(tmp_path: Path) -> None:
     trace.write_text(trace.read_text().replace(f'"mutant":"{ID}"', '"mutant":"x\\u001b"'))
     done = run("replay", str(trace))
     assert (done.code, done.out) == (2, "")
-    assert "is not known to this version" in done.err
+    assert "this version of raftsim has no mutant named" in done.err
     assert "\x1b" not in done.err

@@ -165,9 +165,12 @@ def test_verbose_prints_the_headers(stub: Stub) -> None:
     [
         ([], "A path or URL is required"),
         (["a", "b"], "operator api accepts exactly 1 argument, but 2 arguments were found"),
-        (["-H=x", "a"], "Invalid header: it has the form 'Name: value'"),
-        (["-H=X-Nomad-Token: s\x01", "a"], "Invalid header 'X-Nomad-Token': its value has a character that HTTP does"),
-        (["http://elsewhere:1/v1/x"], "http://elsewhere:1/v1/x is not of {address}: name its server with -address"),
+        (["-H=x", "a"], "Invalid header: expected the form 'Name: value'"),
+        (["-H=X-Nomad-Token: s\x01", "a"], "Invalid header 'X-Nomad-Token': the value contains a character that HTTP"),
+        (
+            ["http://elsewhere:1/v1/x"],
+            "http://elsewhere:1/v1/x doesn't match the server address {address}. Use -address",
+        ),
         (["-X=G\nT", "/x"], "Error querying: the request cannot be sent: "),
     ],
 )

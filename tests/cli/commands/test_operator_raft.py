@@ -307,7 +307,7 @@ def test_several_are_replaced_in_one_step(stub: Stub) -> None:
     words = ("replace-peers", "-old=n2", "-old=n3.global", f"-new={ADDRESS}")
     assert run(*PREFIX, *words, NOMAD_ADDR=stub.address) == (
         0,
-        f"Removed: n2, n3.global. Voters now: {ADDRESS}\n",
+        f"Removed: n2, n3.global. Promoted: {ADDRESS}\n",
         "",
     )
     assert json.loads(stub.requests[-1].body) == {
@@ -325,7 +325,7 @@ def test_several_are_replaced_in_one_step(stub: Stub) -> None:
         (("add-peer",), "Error adding peer: an address is required for the peer to add\n"),
         (("promote-peer",), "Error promoting peer: an address or id is required for the peer\n"),
         (("demote-peer", "-peer-id=a", "-peer-address=b"), "Error demoting peer: cannot give both an address and id\n"),
-        (("replace-peers",), "Error replacing peers: nothing to do; give -old and -new\n"),
+        (("replace-peers",), "Error replacing peers: specify the peers to replace with -old and -new\n"),
     ],
 )
 def test_invalid_arguments_are_not_sent(stub: Stub, words: tuple[str, ...], told: str) -> None:
@@ -335,7 +335,7 @@ def test_invalid_arguments_are_not_sent(stub: Stub, words: tuple[str, ...], told
 
 def test_only_members_can_be_replaced(stub: Stub) -> None:
     stub.on("GET", MEMBERS_PATH, {"servers": SERVERS})
-    told = 'Error replacing peers: no member, or more than one, is called "n9"\n'
+    told = 'Error replacing peers: "n9" doesn\'t match exactly one member\n'
     assert run(*PREFIX, "replace-peers", "-old=n9", NOMAD_ADDR=stub.address) == (1, "", told)
 
 

@@ -262,7 +262,7 @@ def test_peers_with_ids_and_non_voters(tmp_path: Path, shown: Any) -> None:
 def test_a_non_voter_that_a_list_of_addresses_cannot_name(tmp_path: Path, shown: Any) -> None:
     members = Config((A,), learners=(B,), servers=(Server(A, A), Server(B, B)))
     fill(tmp_path, [Entry(1, CONFIG, members)])
-    warning = f"Warning: {B} has no vote, which a list of addresses cannot say; it is left out\n"
+    warning = f"Warning: omitted {B} because a list of addresses can't represent non-voters\n"
     assert shown("peers-json", f"-data-dir={tmp_path}") == (0, f'[\n  "{A}"\n]\n', warning)
 
 

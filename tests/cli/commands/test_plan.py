@@ -197,7 +197,7 @@ def test_the_verdict_is_printed_without_a_state_folder(
     out, error = capsys.readouterr()
     assert out.startswith("Right after step 1 (stop n1) nothing else may fail")
     assert "Replay" not in out
-    assert f"The replay could not be saved: {mine}/none/plans/mine-not-safe.yaml cannot be written: Not a dir" in error
+    assert f"Can't save the replay to {mine}/none/plans/mine-not-safe.yaml: Not a dir" in error
 
 
 @pytest.mark.parametrize("option", ["-out=week.yaml", "-report=week.html"])

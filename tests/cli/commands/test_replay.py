@@ -29,10 +29,10 @@ def test_replay_shows_the_first_different_event(
     monkeypatch.setattr(sim_target, "World", lambda *args, **given: World(*args, **(given | {"network": slower})))
     assert main(["replay", crash]) == 1
     lines = capsys.readouterr().out.splitlines()
-    assert lines[0] == "DIFFERS leader-crash (seed 5): the first event that is not the same"
+    assert lines[0] == "DIFFERS leader-crash (seed 5), starting at this event:"
     assert re.match(r"recorded +0\.5\d\ds +\d+  n\d ", lines[1])
     assert re.match(r"now +0\.5\d\ds +\d+  n\d ", lines[2])
-    assert lines[3].startswith("The trace was made by raftsim ")
+    assert lines[3].startswith("The trace was recorded by raftsim ")
 
 
 @pytest.mark.slow
@@ -44,10 +44,10 @@ def test_replay_of_a_run_of_another_length(
     ending = json.loads(end) | {"events": len(lines) - 2}
     shorter.write_bytes(b"".join(lines[:-1]) + json.dumps(ending).encode() + b"\n")
     assert main(["replay", str(shorter)]) == 1
-    assert "recorded the run has ended" in capsys.readouterr().out
+    assert "recorded (end of run)" in capsys.readouterr().out
     monkeypatch.setattr(run_with_mutant, "player", lambda _: lambda *args: play_simulated(*args[:3]))
     assert main(["replay", crash]) == 1
-    assert "now      the run has ended" in capsys.readouterr().out
+    assert "replayed (end of run)" in capsys.readouterr().out
 
 
 def test_replay_of_an_incomplete_trace(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

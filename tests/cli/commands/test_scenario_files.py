@@ -12,7 +12,7 @@ def test_a_new_scenario_passes(folder: Path, capsys: pytest.CaptureFixture[str])
     assert main(["new", "my-outage"]) == 0
     assert capsys.readouterr().out == "Wrote my-outage.yaml\nRun it: raftsim run my-outage.yaml\n"
     assert main(["check", "my-outage.yaml"]) == 0
-    assert capsys.readouterr().out == "my-outage.yaml: ok, 7 steps, virtual time and -live\n"
+    assert capsys.readouterr().out == "my-outage.yaml: ok, 7 steps, runs in virtual time or with -live\n"
     assert main(["run", *["my-outage.yaml"] * 2, "-seed=1"]) == 0
     capsys.readouterr()
     text = (folder / "my-outage.yaml").read_text()
@@ -36,7 +36,7 @@ def test_check_reports_every_mistake_with_its_place(folder: Path, capsys: pytest
     assert out.startswith("bridge: ok, ")
     places = [line.partition(" error: ")[0] for line in err.splitlines()]
     assert places[:3] == ["one.yaml:3:5:", "one.yaml:4:10:", "two.yaml:3:1:"]
-    assert places[3:] == ["3 errors, 'raftsim guide scenario-language' has every word"]
+    assert places[3:] == ["3 errors, see 'raftsim guide scenario-language' for the syntax"]
 
 
 def test_a_scenario_is_drawn(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -59,6 +59,6 @@ def test_a_scenario_is_drawn(folder: Path, capsys: pytest.CaptureFixture[str]) -
 def test_a_run_that_ended_before_it_began_is_drawn_too(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "short.py").write_text("def scenario(c):\n    c.fly()\n")
     assert main(["check", "short.py"]) == 0
-    assert capsys.readouterr().out == "short.py: ok, a program, virtual time and -live\n"
+    assert capsys.readouterr().out == "short.py: ok, Python program, runs in virtual time or with -live\n"
     assert main(["show", "short.py"]) == 3
     assert "\nINVALID  short.py:2: " in capsys.readouterr().out

@@ -37,7 +37,7 @@ def test_it_replaces_itself_and_nothing_else(nomad: str, tmp_path: Path) -> None
     assert run("shim", str(folder)).code == 0
     assert [path.name for path in folder.iterdir()] == ["nomad"]
     Path(nomad).write_text("#!/bin/sh\necho real\n")
-    assert run("shim", str(folder)) == (1, "", f"{nomad} is there, and is not of raftsim\n")
+    assert run("shim", str(folder)) == (1, "", f"{nomad} already exists and wasn't created by raftsim\n")
     assert "real" in Path(nomad).read_text()
     (tmp_path / "file").touch()
     assert run("shim", str(tmp_path / "file")) == (1, "", f"{tmp_path}/file: File exists\n")

@@ -11,7 +11,8 @@ import pytest
 from raftsim.bughunt.shrink import play_candidate as playing
 from raftsim.bughunt.shrink.play_candidate import Played
 from raftsim.cli.main import main
-from raftsim.scenario.language.load import load, parse
+from raftsim.scenario.language.load import load
+from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import read
 from raftsim.scenario.runner import play_simulated
 from tests.cli.terminal import run
@@ -49,9 +50,9 @@ def test_the_file_that_is_written_fails_by_the_same_judge(file: Path, capsys: py
     out, err = capsys.readouterr()
     assert not err
     lines = out.splitlines()
-    assert lines[0].startswith("SHRUNK  7 steps to 3, in ")
+    assert lines[0].startswith("SHRUNK  from 7 steps to 3 in ")
     assert lines[1].startswith("        expectation: expect {leader: one} does not hold. State: ")
-    assert lines[2] == "        20 of 20 seeds fail so"
+    assert lines[2] == "        20 of 20 seeds fail the same way"
     assert lines[3] == "Replay: raftsim run small.yaml -seed=3"
     small = load("small.yaml")
     assert small.name == "too-much-shrunk"
@@ -64,7 +65,7 @@ def test_the_file_that_is_written_fails_by_the_same_judge(file: Path, capsys: py
     assert main(["shrink", "small.yaml", "-seed=3"]) == 0
     again, summary = capsys.readouterr()
     assert "name: too-much-shrunk\n" in again
-    assert summary.startswith("SHRUNK  3 steps to 3, in ")
+    assert summary.startswith("SHRUNK  from 3 steps to 3 in ")
 
 
 def test_as_json(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -102,7 +103,7 @@ def test_the_best_result_is_written_when_the_budget_is_spent_or_at_ctrl_c(
     file: Path, monkeypatch: Patch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["shrink", file.name, "-seed=3", "-budget=2", "-o", "some.yaml"]) == 0
-    assert capsys.readouterr().out.startswith("SPENT  7 steps to ")
+    assert capsys.readouterr().out.startswith("SPENT  from 7 steps to ")
 
     left, play = 4, playing.play
 
@@ -116,8 +117,8 @@ def test_the_best_result_is_written_when_the_budget_is_spent_or_at_ctrl_c(
     monkeypatch.setattr(playing, "play", interrupted)
     assert main(["shrink", file.name, "-seed=3", "-o", "some.yaml"]) == 130
     out = capsys.readouterr().out
-    assert out.startswith("STOPPED  7 steps to ")
-    assert "seeds fail so" not in out + Path("some.yaml").read_text()
+    assert out.startswith("STOPPED  from 7 steps to ")
+    assert "seeds fail" not in out + Path("some.yaml").read_text()
     assert main(["run", "some.yaml", "-seed=3"]) == 1
 
 
@@ -147,7 +148,7 @@ def test_the_shrink_command_of_a_sweep_works(tmp_path: Path, monkeypatch: Patch)
         (
             ["too-much.yaml", "-seed=1", "-budget=1", "-o", "no/such/folder"],
             2,
-            "-o: no/such/folder cannot be written: ",
+            "-o: can't write no/such/folder: ",
         ),
         (["too-much.yaml", "-seed=1", "-storm=5s"], 2, "-storm is of the swarm"),
         (["swarm", "-seed=1", "-mutant=no-such"], 2, "there is no mutant 'no-such'"),

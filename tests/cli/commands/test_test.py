@@ -33,7 +33,7 @@ def test_a_template_can_be_judged(name, program, arguments, tmp_path, monkeypatc
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
     assert main(["test", "-new", name]) == 0
-    assert f"Wrote {name}\nJudge it: " in capsys.readouterr().out
+    assert f"Wrote {name}\nTest it: " in capsys.readouterr().out
     assert main(["test", *arguments, "-only=elections", "-seed=0"]) == 1
     assert "no server has set a timer at its start" in capsys.readouterr().out
 
@@ -43,7 +43,7 @@ def test_a_template_replaces_no_file(tmp_path, capsys) -> None:
     mine.write_text("# done")
     assert main(["test", "-new", str(mine)]) == 2
     assert main(["test", "-new", str(tmp_path / "mine.rs")]) == 2
-    assert "must end in .go, .js, .py" in capsys.readouterr().err
+    assert "must be one of .go, .js, .py" in capsys.readouterr().err
     assert mine.read_text() == "# done"
 
 

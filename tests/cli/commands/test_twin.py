@@ -78,7 +78,7 @@ def test_errors_of_a_server(stub: Stub, capsys: Capture) -> None:
     )
     stub.on("GET", CONFIGURATION, ["a"])
     assert main(["twin", f"-address={stub.address}"]) == 1
-    assert f"The answer of {stub.address} is no output that raftsim knows" in capsys.readouterr().err
+    assert f"The response from {stub.address} is no output that raftsim knows" in capsys.readouterr().err
 
 
 def test_saved_files_are_read_without_any_request(stub: Stub, tmp_path: Path, capsys: Capture) -> None:
@@ -100,9 +100,12 @@ def test_standard_input(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> Non
 def test_an_unreadable_file_is_named_with_the_cause(tmp_path: Path, capsys: Capture) -> None:
     image, gone = tmp_path / "image.png", tmp_path / "gone"
     image.write_bytes(b"\x89PNG\xff")
-    for file, cause in ((image, "is not UTF-8 text"), (gone, "cannot be read: No such file or directory")):
+    for file, message in (
+        (image, f"{image} is not UTF-8 text"),
+        (gone, f"can't read {gone}: No such file or directory"),
+    ):
         assert main(["twin", str(file)]) == 2
-        assert capsys.readouterr().err == f"{file} {cause}\n"
+        assert capsys.readouterr().err == f"{message}\n"
 
 
 def test_a_text_that_is_no_scenario_is_not_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

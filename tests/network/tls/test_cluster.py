@@ -100,7 +100,7 @@ def test_commands_and_demo(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
         printed = raftsim("cluster", "env").stdout
         assert printed.split() == words
         again = raftsim("cluster", "start", f"-name=demo-{http}", "-tls=false")
-        assert "exists and was made otherwise (-tls)" in again.stderr
+        assert "already exists with different options (-tls)" in again.stderr
 
 
 def test_without_the_library_the_extra_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

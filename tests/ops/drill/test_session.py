@@ -18,8 +18,14 @@ from raftsim.cli.main import main
 from raftsim.local_cluster.history import moments
 from raftsim.ops.drill import session as drills
 from raftsim.ops.drill.debrief import debrief
-from raftsim.ops.drill.session import DRILLS, MARK, Drill, NoDrill, cut_before_repair, is_healthy
-from raftsim.scenario.language.load import load, parse
+from raftsim.ops.drill.session import DRILLS
+from raftsim.ops.drill.session import MARK
+from raftsim.ops.drill.session import Drill
+from raftsim.ops.drill.session import NoDrill
+from raftsim.ops.drill.session import cut_before_repair
+from raftsim.ops.drill.session import is_healthy
+from raftsim.scenario.language.load import load
+from raftsim.scenario.language.load import parse
 from raftsim.scenario.library import names
 from tests.cli.terminal import run
 
@@ -42,7 +48,7 @@ def test_a_scenario_without_faults_is_rejected(capsys: pytest.CaptureFixture[str
     assert main(["drill", "clean-election"]) == 2
     reason, others = capsys.readouterr().err.splitlines()
     assert reason.endswith("clean-election.yaml has no faults that you could repair manually")
-    assert others.startswith("These can be drilled: bit-rot, ")
+    assert others.startswith("Available drills: bit-rot, ")
     assert "clean-election" not in others
     assert main(["drill", "lost-quorom"]) == 2
     reason, again = capsys.readouterr().err.splitlines()
@@ -152,7 +158,7 @@ def test_an_aborted_drill_leaves_no_process_or_file(tmp_path: Path) -> None:
         try:
             assert process.stderr is not None
             chosen = process.stderr.readline()
-            assert chosen == "==> The drill is lost-quorum. Again: raftsim drill lost-quorum -seed=0\n"
+            assert chosen == "==> Selected drill: lost-quorum. To repeat it, run: raftsim drill lost-quorum -seed=0\n"
             for line in process.stderr:
                 if "Ctrl-C" in line:
                     break
