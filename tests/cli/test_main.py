@@ -1,4 +1,4 @@
-"""The end of a command: exit codes, streams, and no traceback after any error."""
+"""How commands exit: exit codes, output streams, and no traceback for any error."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def test_ctrl_c_prints_nothing(stub: Stub, command: str, path: str) -> None:
 
 @pytest.mark.parametrize("size", [1, 3_000_000])
 @pytest.mark.parametrize("command", [("var", "list"), ("operator", "api", "/v1/vars")], ids=" ".join)
-def test_a_closed_pipe_is_no_error(stub: Stub, command: tuple[str, ...], size: int) -> None:
+def test_closed_pipe_is_not_an_error(stub: Stub, command: tuple[str, ...], size: int) -> None:
     stub.on("GET", "/v1/vars", [{"Path": "x" * size}])
     stub.hold = "/v1/vars"
     with subprocess.Popen(
@@ -55,7 +55,7 @@ def test_a_closed_pipe_is_no_error(stub: Stub, command: tuple[str, ...], size: i
 
 @pytest.mark.parametrize("unbuffered", ["", "1"])
 @pytest.mark.skipif(not os.path.exists("/dev/full"), reason="needs /dev/full")
-def test_a_full_disk_is_one_line(unbuffered: str) -> None:
+def test_full_disk_gives_a_one_line_error(unbuffered: str) -> None:
     with open("/dev/full", "w") as full:
         done = subprocess.run(
             [*COMMAND, "version"],
@@ -68,7 +68,7 @@ def test_a_full_disk_is_one_line(unbuffered: str) -> None:
     assert (done.returncode, done.stderr) == (1, "raftsim: [Errno 28] No space left on device\n")
 
 
-def test_closed_streams_are_no_error() -> None:
+def test_closed_streams_are_not_an_error() -> None:
     shell = ["sh", "-c", '"$@" >&- 2>&-', "sh", *COMMAND, "version"]
     assert subprocess.run(shell, env=environment(), timeout=TIMEOUT_S, check=False).returncode == 0
 

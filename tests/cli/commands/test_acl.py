@@ -1,4 +1,4 @@
-"""`raftsim acl` against a scripted server: the texts, the streams, the exit codes."""
+"""`raftsim acl` against a scripted server: messages, output streams, and exit codes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`raftsim advise`: its output, requests and errors. test_timeout_table.py checks the advice itself."""
+"""Output, requests, and errors of `raftsim advise`. test_timeout_table.py checks the advice itself."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def test_the_table_has_one_recommended_row_and_its_keys_can_be_copied(capsys: py
 
 
 @pytest.mark.slow
-def test_json_is_the_same_however_many_processes_work(capsys: pytest.CaptureFixture[str]) -> None:
+def test_json_does_not_depend_on_the_process_count(capsys: pytest.CaptureFixture[str]) -> None:
     words = ["advise", "-latency=10ms", "-write=1ms..3ms", "-servers=5", "-failed=2", "-trials=60", "-json"]
     assert main([*words, "-j=1"]) == 0
     first = capsys.readouterr().out
@@ -68,7 +68,7 @@ def test_options_replace_measured_values(stub: Stub, capsys: pytest.CaptureFixtu
     assert (found["Servers"], found["Write"], found["Pause"]) == (5, {"Min": 0.007, "Max": 0.007}, 0.01)
 
 
-def test_with_a_latency_no_server_is_asked(stub: Stub) -> None:
+def test_no_server_is_queried_when_latency_is_given(stub: Stub) -> None:
     assert main(["advise", f"-address={stub.address}", "-latency=1ms", *FEW]) == 0
     assert stub.requests == []
 
@@ -82,7 +82,7 @@ def test_with_a_latency_no_server_is_asked(stub: Stub) -> None:
         ([], "not what Nomad's API says"),
     ],
 )
-def test_errors_of_the_measurement(
+def test_measurement_errors(
     stub: Stub, answer: object, told: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("raftsim.measure.cluster_latencies.PATIENCE_S", -1.0)
@@ -105,14 +105,12 @@ def test_errors_of_the_measurement(
         (["-latency=1ms", "-failed=2"], "with 2 of 3 servers failed, nobody can be elected"),
     ],
 )
-def test_invalid_values_are_refused_in_one_sentence(
-    words: list[str], told: str, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_invalid_values_get_a_one_line_error(words: list[str], told: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["advise", *words]) == 2
     assert capsys.readouterr() == ("", f"Can't recommend timeouts: {told}\n")
 
 
 @pytest.mark.parametrize("words", [["-trials=1"], ["-servers=many"], ["-j=0"], ["now"]])
-def test_bad_options_are_refused(words: list[str], capsys: pytest.CaptureFixture[str]) -> None:
+def test_bad_options_are_rejected(words: list[str], capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["advise", "-latency=1ms", *words]) == 2
     assert capsys.readouterr().err

@@ -1,4 +1,4 @@
-"""Tests of `raftsim cluster`, and of other commands that change a cluster, with real servers."""
+"""`raftsim cluster` and other commands that change a cluster, tested against live servers."""
 
 import json
 import os
@@ -43,7 +43,7 @@ def leader() -> str | None:
 
 
 @pytest.mark.slow
-def test_the_life_of_a_cluster(home: Path) -> None:
+def test_cluster_lifecycle(home: Path) -> None:
     http, rpc = free_base_ports(3)
     started = ok("start", f"-http-port={http}", f"-rpc-port={rpc}").splitlines()
     assert started[0].startswith("==> Cluster default: 3 of 3 servers started, state in ")
@@ -96,7 +96,7 @@ def test_the_life_of_a_cluster(home: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_first_start_that_fails_leaves_no_cluster(home: Path) -> None:
+def test_failed_first_start_leaves_no_cluster(home: Path) -> None:
     http, rpc = free_base_ports(1)
     ok("start", "-name=one", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}", "-raft-protocol=3")
     assert get(f"127.0.0.1:{http}", "/v1/operator/raft/configuration")[0] == 200
@@ -107,14 +107,14 @@ def test_a_first_start_that_fails_leaves_no_cluster(home: Path) -> None:
 
 
 @pytest.mark.slow
-def test_data_of_the_users_own_stays(tmp_path: Path) -> None:
+def test_destroy_keeps_a_custom_data_directory(tmp_path: Path) -> None:
     data = tmp_path / "data"
     ok("start", "-nodes=1", "-http-port=0", "-rpc-port=0", f"-data-dir={data}")
     assert ok("destroy") == f"Destroyed cluster default (kept the data in {data})\n"
     assert (data / "n1" / "server" / "raft" / "identity.json").exists()
 
 
-def test_a_name_that_is_none() -> None:
+def test_invalid_cluster_name() -> None:
     assert refused("start", "-name=../x").startswith("not a cluster name: '../x'")
 
 
@@ -123,7 +123,7 @@ def test_a_name_that_is_none() -> None:
 
 @pytest.mark.slow
 def test_a_running_cluster_is_measured(home: Path) -> None:
-    """Any server can be asked. The leader's measurements are plausible for one machine, and the advice is valid."""
+    """Any server can be queried. The leader's measurements are plausible for a single host, and the advice is valid."""
     del home
     ok("start", "-http-port=0", "-rpc-port=0")
     follower = next(node["http_address"] for node in nodes() if node["name"] != leader())
@@ -157,7 +157,7 @@ def status(address: str) -> dict[str, Any]:
 
 
 def members(address: str) -> dict[str, bool]:
-    """The members by name, and whether they vote."""
+    """Return whether each member is a voter, keyed by name."""
     code, body = get(address, "/v1/raftsim/members")
     return {server["name"]: server["voter"] for server in json.loads(body)["servers"]} if code == 200 else {}
 
@@ -168,7 +168,7 @@ def why(address: str, *words: str) -> str:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("raft_protocol", [2, 3])
-def test_a_fourth_server_is_added_promoted_demoted_and_takes_a_place(home: Path, raft_protocol: int) -> None:
+def test_add_promote_demote_and_replace_with_a_fourth_server(home: Path, raft_protocol: int) -> None:
     del home
     address = start(raft_protocol)
     started = ok("node", "add").splitlines()
@@ -200,7 +200,7 @@ def test_a_fourth_server_is_added_promoted_demoted_and_takes_a_place(home: Path,
 
 
 @pytest.mark.slow
-def test_a_server_that_lost_its_disk_is_told_apart_and_comes_back(home: Path) -> None:
+def test_wiped_server_is_detected_and_rejoins(home: Path) -> None:
     address = start(2)
     variable = raftsim("var", "put", "app/db", "user=alice", env={"NOMAD_ADDR": f"http://{address}"})
     assert variable.returncode == 0
@@ -223,7 +223,7 @@ def test_a_server_that_lost_its_disk_is_told_apart_and_comes_back(home: Path) ->
 
 
 @pytest.mark.slow
-def test_with_two_of_three_disks_lost_nobody_leads_and_the_operator_is_told_why(home: Path) -> None:
+def test_why_explains_the_outage_after_losing_two_of_three_disks(home: Path) -> None:
     del home
     start(2)
     for name in ("n2", "n3"):
@@ -237,7 +237,7 @@ def test_with_two_of_three_disks_lost_nobody_leads_and_the_operator_is_told_why(
 
 
 @pytest.mark.slow
-def test_what_cannot_be_wiped(home: Path) -> None:
+def test_invalid_wipes_are_rejected(home: Path) -> None:
     del home
     start(2)
     ok("node", "wipe", "n3")
@@ -246,7 +246,7 @@ def test_what_cannot_be_wiped(home: Path) -> None:
 
 
 @pytest.mark.slow
-def test_why_names_the_full_disk_and_commands_that_work() -> None:
+def test_why_reports_a_full_disk_and_suggests_working_commands() -> None:
     address = start(2)
     full = next(node for node in nodes() if node["http_address"] != address)
     LocalCluster.open(existing_cluster(None)).nodes[full["name"]].change_faults({"disk": {"room": 0}}, NO_CREDENTIALS)
@@ -283,7 +283,7 @@ def statuses(address: str) -> dict[str, str]:
 
 
 def configured(address: str) -> dict[str, str]:
-    """The addresses in the configuration, by name."""
+    """Return the addresses in the Raft configuration, keyed by name."""
     found = asked(address, "/v1/operator/raft/configuration")
     return {server["Node"]: server["Address"] for server in found["Servers"]} if found else {}
 
@@ -324,7 +324,7 @@ def test_a_dead_server_is_forced_to_leave_and_a_leader_leaves(home: Path) -> Non
 
 
 @pytest.mark.slow
-def test_a_server_that_moves_keeps_its_identity(home: Path) -> None:
+def test_readdressed_server_keeps_its_identity(home: Path) -> None:
     del home
     address = leader_of_new_cluster(3)
     follower = a_follower()

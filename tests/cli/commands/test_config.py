@@ -1,4 +1,4 @@
-"""`raftsim config`: its messages about files, and its exit codes."""
+"""Messages and exit codes of `raftsim config`."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def good(tmp_path: Path) -> Path:
     return file
 
 
-def test_a_good_configuration(good: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_valid_configuration(good: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["config", "validate", str(good)]) == 0
     assert capsys.readouterr() == ("Configuration is valid!\n", "")
 
@@ -94,7 +94,7 @@ def test_settings_as_json(good: Path, capsys: pytest.CaptureFixture[str]) -> Non
 SECRETS = {"server.encrypt": "fk2Zh1cQ4kPvJtq0VQm8PQ==", "raftsim.owner": "5ec2e7" * 10 + "5ec2"}
 
 
-def test_secrets_are_shown_nowhere(good: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_secrets_are_never_shown(good: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert SECRETS.keys() == {key for key, entry in KEYS.items() if entry.secret}
     file = tmp_path / "secret.json"
     for key, secret in SECRETS.items():
@@ -122,7 +122,7 @@ def test_secrets_are_shown_nowhere(good: Path, tmp_path: Path, capsys: pytest.Ca
         'server {\n retry_join = ["provider=aws secret_access_key=topsecret"]\n}',
     ],
 )
-def test_errors_repeat_no_secret(text: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_errors_do_not_leak_secrets(text: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "wrong.hcl"
     file.write_text(text)
     assert main(["config", "validate", str(file)]) == 1
@@ -145,9 +145,7 @@ SERVER = 'data_dir = "data"\nname = "n1"\nserver {\n  enabled = true\n  bootstra
 
 @pytest.mark.parametrize("address", ["0.0.0.0", "0.0.0.0:4647", "::", "[::]:4647"])
 @pytest.mark.parametrize("key", ["rpc", "http"])
-def test_an_advertised_address_that_no_machine_has(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str], key: str, address: str
-) -> None:
+def test_unusable_advertise_address(tmp_path: Path, capsys: pytest.CaptureFixture[str], key: str, address: str) -> None:
     file = tmp_path / "any.hcl"
     for expect in (3, 1):  # a server that begins alone may stay alone
         file.write_text(f'advertise {{\n  {key} = "{address}"\n}}\n' + SERVER % expect)
@@ -170,7 +168,7 @@ def test_an_advertised_address_that_no_machine_has(
         ('raftsim {\n  servers = [{name = "n2", address = "10.0.0.1:4647"}]\n}', 1, "is not among them"),
     ],
 )
-def test_settings_with_which_a_server_stays_alone(
+def test_settings_that_leave_a_server_without_peers(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], more: str, code: int, mistake: str
 ) -> None:
     file = tmp_path / "n1.hcl"
@@ -181,7 +179,7 @@ def test_settings_with_which_a_server_stays_alone(
     assert bool(told) == bool(mistake)
 
 
-def test_an_empty_option_is_not_given(good: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_empty_option_is_ignored(good: Path, capsys: pytest.CaptureFixture[str]) -> None:
     good.write_text(GOOD + "  retry_join: ['10.0.0.1', '']\nregion: eu\n")
     assert main(["config", "show", f"-config={good}"]) == 0
     shown = capsys.readouterr().out
@@ -216,7 +214,7 @@ def test_only_the_agent_needs_the_interfaces(good: Path, line: str, capsys: pyte
         ('{{ GetAllInterfaces | include "name" "none0" | include "network" "ten" | attr "address" }}', "'ten'"),
     ],
 )
-def test_a_mistake_beside_an_absent_interface(
+def test_error_is_reported_despite_a_missing_interface(
     good: Path, value: str, problem: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     good.write_text(f"{GOOD}advertise: {{rpc: '{value}'}}\n")

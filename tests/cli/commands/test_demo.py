@@ -1,4 +1,4 @@
-"""Tests of `raftsim demo`: its output, and that it leaves no process and no file."""
+"""`raftsim demo` prints the expected output and leaves no processes or files behind."""
 
 import json
 import os
@@ -72,7 +72,7 @@ def test_the_first_five_minutes(home: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_demo_that_is_killed_leaves_no_server_running(home: Path) -> None:
+def test_killed_demo_leaves_no_server_running(home: Path) -> None:
     with running("demo", *ANY_PORTS) as demo:
         demo.wait_for("Ctrl-C to stop")
         # Another process asked for this restart. The new process must still end with the demo.
@@ -87,7 +87,7 @@ def test_a_demo_that_is_killed_leaves_no_server_running(home: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_demo_takes_the_place_of_one_that_was_killed(home: Path) -> None:
+def test_new_demo_replaces_a_killed_one(home: Path) -> None:
     http, rpc = free_base_ports(3)
     for number, code in ((signal.SIGKILL, -signal.SIGKILL), (signal.SIGINT, 0)):
         with running("demo", f"-http-port={http}", f"-rpc-port={rpc}") as demo:
@@ -107,7 +107,7 @@ def test_a_demo_takes_the_place_of_one_that_was_killed(home: Path) -> None:
         ("==> Leader elected", signal.SIGTERM),
     ],
 )
-def test_the_end_during_the_start_leaves_nothing(home: Path, moment: str, number: signal.Signals) -> None:
+def test_interrupt_during_startup_cleans_up(home: Path, moment: str, number: signal.Signals) -> None:
     with running("demo", *ANY_PORTS) as demo:
         demo.wait_for(moment)
         assert demo.end(number) == 0
@@ -131,7 +131,7 @@ def test_a_second_ctrl_c_does_not_wait(home: Path) -> None:
 
 
 @pytest.mark.slow
-def test_data_is_kept_where_asked_and_found_again(tmp_path: Path, home: Path) -> None:
+def test_data_directory_is_kept_and_reused(tmp_path: Path, home: Path) -> None:
     http, rpc = free_base_ports(1)
     data = tmp_path / "data"
     for term in (1, 2):
@@ -145,7 +145,7 @@ def test_data_is_kept_where_asked_and_found_again(tmp_path: Path, home: Path) ->
 
 
 @pytest.mark.slow
-def test_a_port_in_use_is_one_clear_line_and_nothing_stays(home: Path) -> None:
+def test_port_in_use_gives_a_clear_error_and_cleans_up(home: Path) -> None:
     http, rpc = free_base_ports(3)
     with socket.create_server(("127.0.0.1", rpc + 20)):
         result = raftsim("demo", f"-http-port={http}", f"-rpc-port={rpc}")
@@ -158,7 +158,7 @@ def test_a_port_in_use_is_one_clear_line_and_nothing_stays(home: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_demo_on_the_ports_of_another_says_so() -> None:
+def test_port_conflict_with_another_demo_is_reported() -> None:
     http, rpc = free_base_ports(1)
     with running("demo", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}") as demo:
         demo.wait_for("Ctrl-C to stop")
@@ -198,7 +198,7 @@ def test_a_scenario_in_virtual_time() -> None:
         (("-time=virtual", "-nodes=10"), "a simulated cluster must have 1 to 9 servers, got 10"),
     ],
 )
-def test_options_of_the_two_times(args: tuple[str, ...], expected: str) -> None:
+def test_options_for_real_and_virtual_time(args: tuple[str, ...], expected: str) -> None:
     result = raftsim("demo", *args)
     assert (result.returncode, result.stderr.splitlines()[0]) == (1, expected)
 
@@ -216,7 +216,7 @@ def test_options_of_the_two_times(args: tuple[str, ...], expected: str) -> None:
         ),
     ],
 )
-def test_a_demo_that_cannot_be_says_why(home: Path, args: tuple[str, ...], expected: str) -> None:
+def test_invalid_demo_is_explained(home: Path, args: tuple[str, ...], expected: str) -> None:
     result = raftsim("demo", *args)
     assert (result.returncode, result.stderr) == (1, expected)
     assert not list(home.glob("clusters/*"))
@@ -231,7 +231,7 @@ def test_a_demo_that_cannot_be_says_why(home: Path, args: tuple[str, ...], expec
         (os.fsdecode(b"M\xfcller"), r"the name of /.*/M\\udcfcller/clusters/demo-\d+ is not UTF-8"),
     ],
 )
-def test_a_state_folder_that_cannot_be_used_is_one_line(home: str, reason: str, tmp_path: Path) -> None:
+def test_unusable_state_directory_gives_a_one_line_error(home: str, reason: str, tmp_path: Path) -> None:
     result = raftsim("demo", *ANY_PORTS, env=os.environ | {"RAFTSIM_HOME": str(tmp_path / home)})
     assert result.returncode == 1
     assert re.fullmatch(rf"{reason}\. RAFTSIM_HOME chooses another folder\n", result.stderr)

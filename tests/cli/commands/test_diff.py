@@ -35,7 +35,7 @@ def test_two_traces(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[st
     assert half > 8
 
 
-def test_one_trace_that_ends_before_the_other(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_one_trace_ends_before_the_other(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     *lines, end = gzip.decompress(Path(crash).read_bytes()).splitlines(keepends=True)
     shorter = tmp_path / "shorter.jsonl"
     ending = json.loads(end) | {"events": len(lines) - 2}

@@ -1,4 +1,4 @@
-"""`raftsim explain` tells a trace, the causes of one event, and the logs of real servers."""
+"""`raftsim explain` describes traces, the causes of an event, and real server logs."""
 
 import gzip
 import json
@@ -16,7 +16,7 @@ from tests.ops.logs.logs import RECORDED, at, written
 from tests.web.asking import TIMEOUT_S, ask
 
 
-def test_the_story(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_key_events(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["explain", crash]) == 0
     first, *lines, last = capsys.readouterr().out.splitlines()
     assert first == f"{CRASH} (seed 5)"
@@ -76,7 +76,7 @@ def test_standard_input():
     assert "`etcdutl snapshot restore FILE " in done.stdout
 
 
-def test_a_quiet_log_is_an_answer_and_another_file_is_an_error(tmp_path, capsys):
+def test_quiet_log_is_accepted_but_other_files_are_not(tmp_path, capsys):
     quiet, other = written(tmp_path, {"quiet": [at(0, "snapshot complete")], "other": ["Dear reader"]})
     assert main(["explain", quiet]) == 0
     assert capsys.readouterr().out == "No election and no fault that raftsim knows, in 1 line.\n"
@@ -88,19 +88,19 @@ def test_a_quiet_log_is_an_answer_and_another_file_is_an_error(tmp_path, capsys)
 
 
 @pytest.mark.parametrize("command", ["why", "run"])
-def test_other_commands_name_the_right_one(command, capsys):
+def test_other_commands_suggest_explain(command, capsys):
     assert main([command, FROZEN]) == 2
     assert f"raftsim explain {FROZEN}" in capsys.readouterr().err
 
 
-def test_a_bad_scenario_that_quotes_a_log_is_no_log(tmp_path, capsys):
+def test_invalid_scenario_quoting_a_log_is_not_treated_as_a_log(tmp_path, capsys):
     (tmp_path / "bad.yaml").write_text(f"# {at(0, 'No cluster leader')}\nname: bad\n")
     assert main(["run", str(tmp_path / "bad.yaml")]) == 2
     assert "raftsim explain" not in capsys.readouterr().err
 
 
 @pytest.mark.slow
-def test_ui_serves_the_page():
+def test_ui_serves_the_timeline():
     with subprocess.Popen([*COMMAND, "ui", FROZEN], stdout=subprocess.PIPE, text=True) as server:
         try:
             address = server.stdout.readline().split()[-1]

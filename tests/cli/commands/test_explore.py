@@ -1,4 +1,4 @@
-"""`raftsim explore` writes the path to a violation as a scenario, or says why it cannot."""
+"""`raftsim explore` saves the path to a violation as a scenario, or explains why it can't."""
 
 from pathlib import Path
 from typing import Any
@@ -13,7 +13,7 @@ from tests.bughunt.explore.planted import PLANTED, Plant, vote_forgotten
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED[:1])
-def test_the_command_writes_plays_and_says_where_it_leads(
+def test_scenario_is_written_run_and_reported(
     plant: Plant,
     bounds: dict[str, Any],
     invariant: str,
@@ -40,7 +40,7 @@ def test_without_a_violation_nothing_is_written(tmp_path: Path, capsys: pytest.C
     assert not file.exists()
 
 
-def test_a_file_that_cannot_be_written_is_one_sentence(
+def test_unwritable_file_gives_a_one_line_error(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     vote_forgotten(monkeypatch)
@@ -48,7 +48,7 @@ def test_a_file_that_cannot_be_written_is_one_sentence(
     assert capsys.readouterr().err == f"{tmp_path}: error: can't write the file: Is a directory\n"
 
 
-def test_what_cannot_be_told_is_one_sentence(
+def test_inexpressible_path_gives_a_one_line_error(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(Raft, "lead", lambda *_: 1 // 0)

@@ -1,4 +1,4 @@
-"""`raftsim export`: its formats, and where it writes them."""
+"""Formats and output destinations of `raftsim export`."""
 
 import json
 import re
@@ -14,7 +14,7 @@ from raftsim.trace.server_names import Names
 FORMATS = ("shiviz", "perfetto", "edn", "elle", "porcupine", "etcd-tla")
 
 
-def test_one_variable_is_a_register_of_knossos(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_one_variable_is_exported_as_a_knossos_register(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["export", "edn", crash, "-key=default/scenario/put-1/key-0"]) == 0
     lines = [re.sub(r", :time \d+", "", line) for line in capsys.readouterr().out.splitlines()]
     assert lines[:2] == [
@@ -46,9 +46,7 @@ def test_an_unknown_format(crash: str, capsys: pytest.CaptureFixture[str]) -> No
 
 
 @pytest.mark.slow
-def test_a_server_that_is_added_has_its_name_from_the_beginning(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_added_server_is_named_from_the_start(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     trace = str(tmp_path / "trace.jsonl")
     steps = [{"until": {"leader": "one"}}, {"join": {"ids": ["n4"]}}, {"until": {"converged": True}}]
     (tmp_path / "grow.yaml").write_text(json.dumps({"name": "grow", "steps": steps}))

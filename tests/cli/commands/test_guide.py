@@ -1,4 +1,4 @@
-"""`raftsim guide`: the pages of docs/, read in a terminal."""
+"""`raftsim guide` shows the pages in docs/ in a terminal."""
 
 from __future__ import annotations
 
@@ -106,13 +106,13 @@ def test_every_topic_can_be_read(topic: str, capsys: pytest.CaptureFixture[str])
 
 
 def shown(words: str, capsys: pytest.CaptureFixture[str]) -> str:
-    """The title of the page or section that `raftsim guide` opens, or its list of pages."""
+    """Return the title of the page or section that `raftsim guide` opens, or its list of matching pages."""
     assert main(["guide", *words.split()]) == 0
     out = capsys.readouterr().out
     return out if out.startswith("Pages matching") else out.partition("\n")[0]
 
 
-def test_a_part_of_a_name_is_enough(capsys: pytest.CaptureFixture[str]) -> None:
+def test_partial_name_is_enough(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["guide", "lost-quorum"]) == 0
     out = capsys.readouterr().out
     assert out.startswith("Survive a lost quorum\n=")
@@ -147,7 +147,7 @@ def test_a_part_of_a_name_is_enough(capsys: pytest.CaptureFixture[str]) -> None:
         ("linearizability", "Read a trace, judge a history"),
     ],
 )
-def test_the_words_of_a_question_open_its_page(words: str, title: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_search_terms_open_the_matching_page(words: str, title: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert shown(words, capsys) == title
 
 
@@ -163,16 +163,16 @@ def test_the_words_of_a_question_open_its_page(words: str, title: str, capsys: p
         ("report-data", "Report data"),
     ],
 )
-def test_a_link_of_a_release_opens_the_section_that_moved(words, title, capsys) -> None:
+def test_link_from_an_old_release_opens_the_moved_section(words, title, capsys) -> None:
     assert shown(words, capsys) == title
 
 
-def test_words_of_several_pages_list_them(capsys: pytest.CaptureFixture[str]) -> None:
+def test_multiple_matches_are_listed(capsys: pytest.CaptureFixture[str]) -> None:
     assert "\n  test-your-client " in shown("hypothesis", capsys)
 
 
 @pytest.mark.parametrize("topic", OLD_TOPICS.split())
-def test_the_topics_of_the_releases_lead_to_one_page(topic: str) -> None:
+def test_topics_from_old_releases_open_a_single_page(topic: str) -> None:
     assert len(manual.search(topic)) == 1
 
 
@@ -184,8 +184,8 @@ def test_a_section_is_shown_alone(capsys: pytest.CaptureFixture[str]) -> None:
         assert "General options" not in out
 
 
-def test_guides_and_scenarios_name_each_other(capsys: pytest.CaptureFixture[str]) -> None:
-    """A page with a test names scenarios that come with raftsim. tests/docs runs the commands of the page."""
+def test_guides_and_scenarios_refer_to_each_other(capsys: pytest.CaptureFixture[str]) -> None:
+    """Pages that include a test refer to bundled scenarios. tests/docs runs the commands on each page."""
     linked = {topic: manual.scenarios_of(path) for topic, path in TOPICS.items()}
     assert {name for found in linked.values() for name in found} <= set(names())
     with_a_test = [topic for topic, path in TOPICS.items() if "\n## As a test\n" in path.read_text()]
@@ -194,7 +194,7 @@ def test_guides_and_scenarios_name_each_other(capsys: pytest.CaptureFixture[str]
     assert capsys.readouterr().out.endswith("\nRead more: raftsim guide change-membership\n")
 
 
-def test_hints_name_topics_that_exist() -> None:
+def test_hints_refer_to_existing_topics() -> None:
     sources = Path(raftsim.__path__[0]).rglob("*.py")
     named = {name for path in sources for name in re.findall(r"raftsim guide ([a-z][a-z-]+)", path.read_text())}
     assert "lost-quorum" in named

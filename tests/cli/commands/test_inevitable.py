@@ -1,4 +1,4 @@
-"""`raftsim inevitable`: its answer, and bad input."""
+"""Results and input errors of `raftsim inevitable`."""
 
 import json
 from pathlib import Path
@@ -22,7 +22,7 @@ expect:
 """
 
 
-def test_a_failure_by_a_step_is_avoidable_until_that_step(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_failure_is_avoidable_until_the_step_that_causes_it(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "too-soon.yaml"
     file.write_text(TOO_SOON)
     assert main(["inevitable", str(file), "-seed=3"]) == 0
@@ -49,9 +49,7 @@ def test_a_failure_by_a_step_is_avoidable_until_that_step(tmp_path: Path, capsys
         (["program.py", "-seed=1"], 2, "program.py: Python scenarios aren't supported"),
     ],
 )
-def test_bad_input_of_the_inevitable_command(
-    args: list[str], code: int, message: str, folder: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_bad_input(args: list[str], code: int, message: str, folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "program.py").write_text("def scenario(c): ...\n")
     assert main(["inevitable", *args]) == code
     assert message in capsys.readouterr().err

@@ -1,4 +1,4 @@
-"""`raftsim judge` with traces, with exported histories, and with other files."""
+"""`raftsim judge` with traces, exported histories, and other files."""
 
 import gzip
 import re
@@ -54,7 +54,7 @@ def test_judge_reads_the_histories_that_export_writes(
         ("\n", ": the file is empty"),
     ],
 )
-def test_judge_names_a_file_that_is_no_history(
+def test_judge_rejects_a_file_that_is_not_a_history(
     text: str, message: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file = tmp_path / "history"

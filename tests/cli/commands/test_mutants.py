@@ -1,4 +1,4 @@
-"""`raftsim mutants`, and `-mutant` of the commands that play."""
+"""`raftsim mutants`, and the `-mutant` option of commands that run simulations."""
 
 import json
 from collections.abc import Iterator
@@ -21,7 +21,7 @@ def test_all_are_listed_without_being_run() -> None:
 
 
 @pytest.mark.slow
-def test_a_trap_is_run_and_its_story_told() -> None:
+def test_mutant_is_described_and_its_reproducer_runs() -> None:
     done = run("mutants", ID)
     assert done.code == 0
     assert done.out.startswith(f"{ID} (B24): an entry of an older term committed by counting\n")
@@ -30,7 +30,7 @@ def test_a_trap_is_run_and_its_story_told() -> None:
 
 
 @pytest.mark.slow
-def test_a_search_finds_it_and_nothing_else() -> None:
+def test_search_finds_only_the_mutant() -> None:
     done = run("mutants", "any-log-gets-the-vote", "-search", "-storm=5s", "-repetitions=3", "-correct=4", "-json")
     assert done.code == 0
     found, correct = json.loads(done.out)
@@ -39,14 +39,14 @@ def test_a_search_finds_it_and_nothing_else() -> None:
     assert (correct["Mutant"], correct["Seeds"], correct["Finds"], correct["Mean"]) == ("none", 4, 0, None)
 
 
-def test_what_a_search_does_not_find_is_said() -> None:
+def test_search_reports_missed_mutants() -> None:
     done = run("mutants", "any-log-gets-the-vote", "-search", "-storm=100ms", "-seeds=1..2", "-correct=0", "-markdown")
     assert done.code == 1
     assert done.out.splitlines()[2].startswith("| any-log-gets-the-vote | B07 | 2 | 0 | - | - | ")
 
 
 @pytest.mark.slow
-def test_a_scenario_with_a_planted_bug_fails_and_so_does_its_replay(tmp_path: Path) -> None:
+def test_scenario_with_a_mutant_fails_and_so_does_its_replay(tmp_path: Path) -> None:
     trace = str(tmp_path / "trace.gz")
     done = run("run", "figure-8", "-seed=3", f"-mutant={ID}", f"-trace={trace}")
     assert done.code == 1
@@ -57,7 +57,7 @@ def test_a_scenario_with_a_planted_bug_fails_and_so_does_its_replay(tmp_path: Pa
 
 
 @pytest.mark.slow
-def test_a_sweep_with_a_planted_bug_says_how_to_see_it_again(tmp_path: Path) -> None:
+def test_sweep_with_a_mutant_prints_a_replay_command(tmp_path: Path) -> None:
     swarm = ("sweep", "swarm", "-storm=5s", "-mutant=any-log-gets-the-vote")
     done = run(*swarm, "-seeds=0..7", "-j=1", f"-dir={tmp_path}")
     assert done.code == 1
@@ -68,7 +68,7 @@ def test_a_sweep_with_a_planted_bug_says_how_to_see_it_again(tmp_path: Path) -> 
     assert "up-to-date votes" in again.out
 
 
-def test_a_search_that_is_interrupted_tells_what_is_done(
+def test_interrupted_search_prints_partial_results(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def interrupted(futures: dict[Future[Any], str]) -> Iterator[Future[Any]]:
@@ -102,7 +102,7 @@ def test_bad_options(line: str, message: str) -> None:
 
 
 @pytest.mark.slow
-def test_a_trace_of_a_mutant_that_nobody_knows(tmp_path: Path) -> None:
+def test_trace_with_an_unknown_mutant(tmp_path: Path) -> None:
     trace = tmp_path / "trace.jsonl"
     run("run", "figure-8", "-seed=3", f"-mutant={ID}", f"-trace={trace}")
     trace.write_text(trace.read_text().replace(f'"mutant":"{ID}"', '"mutant":"x\\u001b"'))

@@ -1,4 +1,4 @@
-"""`raftsim operator api` sends any request."""
+"""`raftsim operator api` sends arbitrary requests."""
 
 from __future__ import annotations
 
@@ -51,12 +51,12 @@ def test_region_namespace_token_filter_and_headers_are_sent(stub: Stub) -> None:
     }
 
 
-def test_a_whole_url_of_the_same_server(stub: Stub) -> None:
+def test_full_url_for_the_same_server(stub: Stub) -> None:
     stub.on("GET", "/v1/x", "found")
     assert run("operator", "api", "-X=GET", f"{stub.address}/v1/x", NOMAD_ADDR=stub.address).out == "found"
 
 
-def test_a_change_is_not_sent_to_another_server_than_raftsim(stub: Stub) -> None:
+def test_writes_are_only_sent_to_raftsim_servers(stub: Stub) -> None:
     stub.raftsim = False
     stub.on("PUT", "/v1/x", "done")
     code, out, err = run("operator", "api", "-X=PUT", "/v1/x", NOMAD_ADDR=stub.address)
@@ -76,7 +76,7 @@ def test_a_change_is_not_sent_to_another_server_than_raftsim(stub: Stub) -> None
         ("/ö x", "/%C3%B6%20x"),
     ],
 )
-def test_a_query_may_be_typed_as_text(stub: Stub, typed: str, sent: str) -> None:
+def test_query_does_not_need_to_be_encoded(stub: Stub, typed: str, sent: str) -> None:
     stub.on("GET", f"/v1/x{sent}", "found")
     assert run("operator", "api", "-X=GET", f"/v1/x{typed}", NOMAD_ADDR=stub.address).out == "found"
 
@@ -119,7 +119,7 @@ def test_the_curl_command_sends_the_same_request(stub: Stub, options: list[str],
 
 
 @pytest.mark.parametrize("login", ["ann:hidden", "ann:hid/den"])
-def test_no_error_shows_a_login(login: str) -> None:
+def test_errors_do_not_leak_credentials(login: str) -> None:
     with reserved_ports(1) as [closed]:
         address = f"http://{login}@127.0.0.1:{closed}"
         code, out, err = run("operator", "api", "-X=GET", f"{address}/v1/x", NOMAD_ADDR=address)
@@ -129,7 +129,7 @@ def test_no_error_shows_a_login(login: str) -> None:
     assert "den" not in err
 
 
-def test_an_empty_address_is_none(stub: Stub) -> None:
+def test_empty_address_is_treated_as_unset(stub: Stub) -> None:
     for variable, address in (stub.address, stub.address), ("", "http://127.0.0.1:4646"):
         code, out, _ = run("operator", "api", "-dryrun", "-address=", "/v1/x", NOMAD_ADDR=variable)
         assert (code, out.split()[-1]) == (0, f"{address}/v1/x")

@@ -1,4 +1,4 @@
-"""`raftsim operator raft` against a scripted server: the texts, the streams, the exit codes."""
+"""`raftsim operator raft` against a scripted server: messages, output streams, and exit codes."""
 
 from __future__ import annotations
 
@@ -106,7 +106,7 @@ def test_options_override_the_environment(stub: Stub) -> None:
         ("bob:x", "ann:%73ecret@", "Basic YW5uOnNlY3JldA=="),
     ],
 )
-def test_a_proxy_gets_its_login(stub: Stub, login: str, in_address: str, expected: str) -> None:
+def test_proxy_receives_credentials(stub: Stub, login: str, in_address: str, expected: str) -> None:
     stub.on("GET", CONFIGURATION, REPLY)
     address = stub.address.replace("//", f"//{in_address}")
     run("operator", "raft", "list-peers", "-no-color", "-namespace=x", NOMAD_ADDR=f"{address}\r", NOMAD_HTTP_AUTH=login)
@@ -140,7 +140,7 @@ def _answer_once(listener: socket.socket, body: str) -> str:
     return request
 
 
-def test_an_empty_configuration_is_a_header(stub: Stub) -> None:
+def test_empty_configuration_prints_only_the_header(stub: Stub) -> None:
     stub.on("GET", CONFIGURATION, {"Index": 0, "Servers": None})
     code, out, _ = run("operator", "raft", "list-peers", NOMAD_ADDR=stub.address)
     assert (code, out) == (0, "Node  ID  Address  State  Voter  RaftProtocol\n")
@@ -183,7 +183,7 @@ def test_a_peer_is_removed(stub: Stub, flags: list[str], target: str, text: str)
 
 
 def test_a_removal_by_address_in_raft_protocol_3(stub: Stub) -> None:
-    """The server wants the id, so the command looks for it."""
+    """The server requires the ID, so the command looks it up."""
     stub.on("DELETE", f"{PEER}?address=127.0.0.1%3A4647", "not supported in the current raft protocol version", 400)
     stub.on("GET", CONFIGURATION, {"Index": 1, "Servers": [{"ID": "a-b", "Address": "127.0.0.1:4647"}]})
     stub.on("DELETE", f"{PEER}?id=a-b")
@@ -202,7 +202,7 @@ def test_a_removal_as_json(stub: Stub) -> None:
     assert json.loads(out) == {"Removed": {"ID": "x"}}
 
 
-def test_a_removal_that_fails(stub: Stub) -> None:
+def test_failed_removal(stub: Stub) -> None:
     stub.on("DELETE", PEER, 'id "x" was not found in the Raft configuration', 500)
     assert run("operator", "raft", "remove-peer", "-peer-id=x", NOMAD_ADDR=stub.address) == (
         1,
@@ -219,7 +219,7 @@ def test_a_removal_that_fails(stub: Stub) -> None:
         (["-peer-id=a", "-peer-address=b"], "cannot give both an address and id"),
     ],
 )
-def test_a_peer_must_be_named_once(stub: Stub, flags: list[str], error: str) -> None:
+def test_exactly_one_peer_option_is_required(stub: Stub, flags: list[str], error: str) -> None:
     expected = (1, "", f"Error removing peer: {error}\n")
     assert run("operator", "raft", "remove-peer", *flags, NOMAD_ADDR=stub.address) == expected
     assert not stub.requests
@@ -247,7 +247,7 @@ def test_a_real_nomad_is_changed_when_that_is_allowed(stub: Stub) -> None:
 
 
 @pytest.mark.slow
-def test_a_hint_is_for_a_terminal_only(stub: Stub) -> None:
+def test_hints_are_only_shown_in_a_terminal(stub: Stub) -> None:
     stub.on("DELETE", PEER, "No cluster leader", 500)
     args = ("operator", "raft", "remove-peer", "-peer-id=x")
     error = "Error removing peer: Unexpected response code: 500 (No cluster leader)\n"
@@ -339,7 +339,7 @@ def test_only_members_can_be_replaced(stub: Stub) -> None:
     assert run(*PREFIX, "replace-peers", "-old=n9", NOMAD_ADDR=stub.address) == (1, "", told)
 
 
-def test_a_lagging_server_is_refused_with_the_reason(stub: Stub) -> None:
+def test_lagging_server_is_rejected_with_a_reason(stub: Stub) -> None:
     why = f"refused, nothing was done: {ADDRESS} is 30 entries behind, and its last contact was 0.010 s ago"
     stub.on("PUT", MEMBERS_PATH, why, status=500)
     told = f"Error promoting peer: Unexpected response code: 500 ({why})\n"
@@ -371,7 +371,7 @@ def test_without_options_the_policy_is_shown(stub: Stub) -> None:
     assert stub.asked == [("GET", COMPACTION_PATH)]
 
 
-def test_given_options_are_changed(stub: Stub) -> None:
+def test_specified_options_are_changed(stub: Stub) -> None:
     stub.on("PUT", COMPACTION_PATH, POLICY)
     code, out, err = run(*COMMAND, "-threshold-entries=100", "-trailing-entries=0", "-json", NOMAD_ADDR=stub.address)
     assert (code, json.loads(out), err) == (0, POLICY, "")
@@ -386,7 +386,7 @@ def test_invalid_numbers_are_not_sent(stub: Stub, word: str) -> None:
     assert stub.requests == []
 
 
-def test_an_error_of_the_server(stub: Stub) -> None:
+def test_server_error(stub: Stub) -> None:
     stub.on("PUT", COMPACTION_PATH, "trailing_entries must be between 0 and 9", status=400)
     told = "Error changing the policy: Unexpected response code: 400 (trailing_entries must be between 0 and 9)\n"
     assert run(*COMMAND, "-trailing-entries=99", NOMAD_ADDR=stub.address) == (1, "", told)

@@ -47,7 +47,7 @@ WEB = {"CreateIndex": 6, "CreateTime": 10, "ModifyIndex": 6, "ModifyTime": 10, "
 
 
 def fill(path: Path, entries: Sequence[Entry] = LOG, first: Config | None = None) -> Path:
-    """A data directory with the server directory in it. Returns the server directory."""
+    """Create a data directory and return the server directory inside it."""
     server = path / "server"
     data = DataDir.open(server, cluster_id="c1", server_id=A)
     data.bootstrap(bootstrapped(first or of(A, B, C)))
@@ -74,7 +74,7 @@ def shown(capsys: pytest.CaptureFixture[str]) -> Any:
 # info
 
 
-def test_info_of_the_data_the_server_and_the_raft_directory(tmp_path: Path, shown: Any) -> None:
+def test_info_accepts_the_data_server_or_raft_directory(tmp_path: Path, shown: Any) -> None:
     server = fill(tmp_path)
     text = f"path:        {server}/raft/wal\nlength:      7\nfirst index: 1\nlast index:  7\n"
     for path in (tmp_path, server, server / "raft"):
@@ -92,7 +92,7 @@ def test_a_directory_without_raft_data(tmp_path: Path, shown: Any, name: str) ->
 
 
 @pytest.mark.parametrize("name", ["info", "logs", "state"])
-def test_damage_is_an_error_and_nothing_is_changed(tmp_path: Path, shown: Any, name: str) -> None:
+def test_corruption_is_an_error_and_nothing_is_changed(tmp_path: Path, shown: Any, name: str) -> None:
     server = fill(tmp_path)
     (segment,) = (server / "raft" / "wal").glob("*.wal")
     content = bytearray(segment.read_bytes())
@@ -107,7 +107,7 @@ def test_damage_is_an_error_and_nothing_is_changed(tmp_path: Path, shown: Any, n
 # logs
 
 
-def test_logs_are_one_json_object_a_line(tmp_path: Path, shown: Any) -> None:
+def test_logs_are_one_json_object_per_line(tmp_path: Path, shown: Any) -> None:
     fill(tmp_path)
     code, out, err = shown("logs", tmp_path)
     assert (code, err) == (0, "")
@@ -124,20 +124,20 @@ def test_logs_are_one_json_object_a_line(tmp_path: Path, shown: Any) -> None:
     assert len(lines) == 7
 
 
-def test_a_change_of_the_autopilot_is_in_the_logs_and_no_part_of_the_variables(tmp_path: Path, shown: Any) -> None:
+def test_autopilot_change_is_in_the_logs_but_not_the_variables(tmp_path: Path, shown: Any) -> None:
     fill(tmp_path, [*LOG[:3], command(set_command(AutopilotConfig(min_quorum=3), 1))])
     last = json.loads(shown("logs", tmp_path)[1].splitlines()[-1])
     assert (last["CommandType"], last["Body"]["min_quorum"], last["Body"]["CheckIndex"]) == ("autopilot", 3, 1)
     assert json.loads(shown("state", tmp_path)[1])["Variables"] == [{**BOB, "Items": {"user": "bob"}}]
 
 
-def test_a_change_of_the_scheduler_is_in_the_logs(tmp_path: Path, shown: Any) -> None:
+def test_scheduler_change_is_in_the_logs(tmp_path: Path, shown: Any) -> None:
     fill(tmp_path, [*LOG[:3], command(SCHEDULER.command(SchedulerConfig("spread"), None))])
     last = json.loads(shown("logs", tmp_path)[1].splitlines()[-1])
     assert (last["CommandType"], last["Body"]["algorithm"], last["Body"]["CheckIndex"]) == ("scheduler", "spread", None)
 
 
-def test_state_begins_with_a_snapshot_that_holds_a_change_of_the_autopilot(tmp_path: Path, shown: Any) -> None:
+def test_state_starts_from_a_snapshot_with_an_autopilot_change(tmp_path: Path, shown: Any) -> None:
     machine = WithAutopilot(standard_machine())
     machine.apply(2, set_command(AutopilotConfig(min_quorum=3), None))
     save(fill(tmp_path), 2, machine.snapshot())
@@ -192,7 +192,7 @@ def test_state_at_the_end_and_at_an_earlier_index(tmp_path: Path, shown: Any) ->
 
 
 @pytest.mark.parametrize("sessions", [True, False])
-def test_state_begins_with_a_snapshot(tmp_path: Path, shown: Any, *, sessions: bool) -> None:
+def test_state_starts_from_a_snapshot(tmp_path: Path, shown: Any, *, sessions: bool) -> None:
     server = fill(tmp_path)
     variables = Variables()
     machine = Sessions(variables)
@@ -259,7 +259,7 @@ def test_peers_with_ids_and_non_voters(tmp_path: Path, shown: Any) -> None:
     ]
 
 
-def test_a_non_voter_that_a_list_of_addresses_cannot_name(tmp_path: Path, shown: Any) -> None:
+def test_non_voter_is_omitted_from_a_list_of_addresses(tmp_path: Path, shown: Any) -> None:
     members = Config((A,), learners=(B,), servers=(Server(A, A), Server(B, B)))
     fill(tmp_path, [Entry(1, CONFIG, members)])
     warning = f"Warning: omitted {B} because a list of addresses can't represent non-voters\n"

@@ -26,7 +26,7 @@ def mine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
 
 
 @pytest.mark.slow
-def test_a_plan_that_is_not_safe(mine: str, tmp_path: Path, capsys: Capture) -> None:
+def test_unsafe_plan(mine: str, tmp_path: Path, capsys: Capture) -> None:
     report = tmp_path / "plan.html"
     assert main(["plan", mine, f"-do={REPLACE}", "-seeds=1", f"-report={report}"]) == 1
     lines = capsys.readouterr().out.splitlines()
@@ -69,7 +69,7 @@ def test_a_suggestion_with_more_servers(mine: str, capsys: Capture) -> None:
 
 
 @pytest.mark.slow
-def test_refused_steps_have_the_answer_of_the_cluster(mine: str, tmp_path: Path, capsys: Capture) -> None:
+def test_rejected_steps_show_the_cluster_response(mine: str, tmp_path: Path, capsys: Capture) -> None:
     report = tmp_path / "plan.html"
     assert main(["plan", mine, "-do=add n4; stop n4; promote n4; stop n3", "-seeds=1", f"-report={report}"]) == 1
     first = capsys.readouterr().out.splitlines()[0]
@@ -125,7 +125,7 @@ def test_servers_are_up_after_a_lost_quorum(mine: str, capsys: Capture) -> None:
     assert [(row["working"], row["may_fail"]) for row in found["steps"]] == [(["a", "b"], -1)]
 
 
-def test_the_failure_of_a_whole_zone_has_an_answer_of_its_own(mine: str, capsys: Capture) -> None:
+def test_zone_failure_is_reported_separately(mine: str, capsys: Capture) -> None:
     zones = {"a": "eu", "b": "eu", "c": "us", "d": "us", "e": "asia"}
     nodes = ", ".join(f"{{id: {name}, zone: {zone}}}" for name, zone in zones.items())
     steps = "[{transfer: a}, {stop: c}]"
@@ -139,7 +139,7 @@ def test_the_failure_of_a_whole_zone_has_an_answer_of_its_own(mine: str, capsys:
     assert "The failure of a whole zone is survived, too." in capsys.readouterr().out
 
 
-def test_servers_of_unknown_state_are_a_condition_of_the_verdict(mine: str, capsys: Capture) -> None:
+def test_verdict_is_conditional_on_servers_in_an_unknown_state(mine: str, capsys: Capture) -> None:
     nodes = "[{id: a}, {id: b, up: unknown}, {id: c, up: unknown}, {id: d, voter: false}]"
     Path(mine).write_text(f"name: mine\ncluster: {{nodes: {nodes}}}\nsteps: [{{stop: d}}]\n")
     assert main(["plan", mine, "-seeds=1", "-j=1"]) == 0
@@ -148,7 +148,7 @@ def test_servers_of_unknown_state_are_a_condition_of_the_verdict(mine: str, caps
     assert json.loads(capsys.readouterr().out)["assumed_up"] == ["b", "c"]
 
 
-def test_a_running_server_of_nomad_leaves(mine: str, capsys: Capture) -> None:
+def test_running_nomad_server_leaves(mine: str, capsys: Capture) -> None:
     Path(mine).write_text("name: mine\ncluster: {nodes: 3, product: nomad}\nsteps: [{run: 1s}]\n")
     assert main(["plan", mine, "-seeds=1", "-j=1", "-runbook", "-do=add n4; promote n4; remove n3; stop n3"]) == 1
     out = capsys.readouterr().out
@@ -164,7 +164,7 @@ def test_a_running_server_of_nomad_leaves(mine: str, capsys: Capture) -> None:
     ]  # fmt: skip
 
 
-def test_a_slow_network_is_no_lack_of_voters(mine: str, capsys: Capture) -> None:
+def test_slow_network_is_not_reported_as_too_few_voters(mine: str, capsys: Capture) -> None:
     Path(mine).write_text(
         "name: mine\ncluster: {nodes: 3, election: [500ms, 1s]}\nnetwork: {delay: 900ms}\nsteps: [{stop: n3}]\n"
     )
@@ -174,7 +174,7 @@ def test_a_slow_network_is_no_lack_of_voters(mine: str, capsys: Capture) -> None
     assert [(row["working"], row["may_fail"]) for row in found["steps"]] == [(["n1", "n2", "n3"], 0)]
 
 
-def test_a_failed_check_is_no_refused_step(mine: str, tmp_path: Path, capsys: Capture) -> None:
+def test_failed_check_is_not_reported_as_a_rejected_step(mine: str, tmp_path: Path, capsys: Capture) -> None:
     steps = "[{remove: n1}, {check: {voters: 5}}, {stop: n1}]"
     Path(mine).write_text(f"name: mine\ncluster: {{nodes: 5}}\nsteps: {steps}\n")
     report = tmp_path / "plan.html"
@@ -189,7 +189,7 @@ def test_a_failed_check_is_no_refused_step(mine: str, tmp_path: Path, capsys: Ca
     assert "check {voters: 5} does not hold" in capsys.readouterr().out
 
 
-def test_the_verdict_is_printed_without_a_state_folder(
+def test_verdict_is_printed_without_a_state_directory(
     mine: str, monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", f"{mine}/none")
@@ -218,7 +218,7 @@ def test_the_plan_is_not_overwritten(mine: str, monkeypatch: pytest.MonkeyPatch,
         (DISK, 2, f"if n1 loses its disk then, {SLOW}"),
     ],
 )
-def test_the_cause_is_named_only_if_too_few_voters_are_left(kind: str, working: int, consequence: str) -> None:
+def test_cause_is_only_reported_if_too_few_voters_remain(kind: str, working: int, consequence: str) -> None:
     names = ("n1", "n2", "n3")
     problem = Problem(0, Failure(0, kind, ("n1",)), mended=True)
     assert verdict_text.consequence(Row("stop n3", Members(names, names[:working]), (), problem)) == consequence
@@ -241,6 +241,6 @@ def test_bad_input(mine: str, capsys: Capture, arguments: list[str], message: st
 
 
 @pytest.mark.slow
-def test_every_do_counts(mine: str, capsys: Capture) -> None:
+def test_repeated_do_flags_are_honored(mine: str, capsys: Capture) -> None:
     assert main(["plan", mine, "-do=stop n2", "-do=stop n3", "-seeds=1", "-j=1"]) == 1
     assert "Right after step 1 (stop n2) nothing else may fail" in capsys.readouterr().out

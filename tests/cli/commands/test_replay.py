@@ -1,4 +1,4 @@
-"""`raftsim replay` runs a trace again, and shows the first event that differs."""
+"""`raftsim replay` reruns a trace and shows the first event that differs."""
 
 import gzip
 import json
@@ -36,7 +36,7 @@ def test_replay_shows_the_first_different_event(
 
 
 @pytest.mark.slow
-def test_replay_of_a_run_of_another_length(
+def test_replay_with_a_different_length(
     crash: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     *lines, end = gzip.decompress(Path(crash).read_bytes()).splitlines(keepends=True)
@@ -64,7 +64,7 @@ def test_replay_of_an_incomplete_trace(crash: str, tmp_path: Path, capsys: pytes
         ({"servers": {"n1": "somewhere"}}, "error: the servers in the trace don't match its scenario"),
     ],
 )
-def test_a_header_that_was_changed(
+def test_modified_header(
     change: dict[str, object], message: str, crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     first, *rest = gzip.decompress(Path(crash).read_bytes()).splitlines(keepends=True)

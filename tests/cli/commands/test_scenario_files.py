@@ -28,7 +28,7 @@ def test_a_new_scenario_passes(folder: Path, capsys: pytest.CaptureFixture[str])
     assert "other" in names()
 
 
-def test_check_reports_every_mistake_with_its_place(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_check_reports_every_error_with_its_location(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "one.yaml").write_text("name: one\nsteps:\n  - kil: leader\n  - run: 5\n")
     (folder / "two.yaml").write_text("name: two\nsteps: [\n")
     assert main(["check", "one.yaml", "bridge", "two.yaml"]) == 2
@@ -56,7 +56,7 @@ def test_a_scenario_is_drawn(folder: Path, capsys: pytest.CaptureFixture[str]) -
     assert lines[-1] == "Replay: raftsim run cut.yaml -seed=3"
 
 
-def test_a_run_that_ended_before_it_began_is_drawn_too(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_run_that_fails_immediately_is_still_drawn(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "short.py").write_text("def scenario(c):\n    c.fly()\n")
     assert main(["check", "short.py"]) == 0
     assert capsys.readouterr().out == "short.py: ok, Python program, runs in virtual time or with -live\n"

@@ -1,4 +1,4 @@
-"""Tests of `raftsim shim`: a command called nomad, started as the test suites of clients start it."""
+"""`raftsim shim` installs a stand-in nomad binary, which these tests start the way client test suites do."""
 
 import json
 import signal
@@ -24,7 +24,7 @@ def nomad(tmp_path: Path) -> str:
     return out.strip()
 
 
-def test_it_has_a_version_and_the_commands(nomad: str) -> None:
+def test_shim_reports_a_version_and_runs_commands(nomad: str) -> None:
     for flag in ("-version", "version", "--version", "-v"):
         shown = subprocess.run([nomad, flag], capture_output=True, text=True, check=True, timeout=60)
         assert shown.stdout == f"Nomad v2.0.6-dev (raftsim v{__version__})\n"
@@ -32,7 +32,7 @@ def test_it_has_a_version_and_the_commands(nomad: str) -> None:
     assert "Usage: raftsim var" in helped.stdout
 
 
-def test_it_replaces_itself_and_nothing_else(nomad: str, tmp_path: Path) -> None:
+def test_shim_only_overwrites_its_own_file(nomad: str, tmp_path: Path) -> None:
     folder = Path(nomad).parent
     assert run("shim", str(folder)).code == 0
     assert [path.name for path in folder.iterdir()] == ["nomad"]
@@ -43,7 +43,7 @@ def test_it_replaces_itself_and_nothing_else(nomad: str, tmp_path: Path) -> None
     assert run("shim", str(tmp_path / "file")) == (1, "", f"{tmp_path}/file: File exists\n")
 
 
-def test_an_agent_as_a_test_suite_starts_it(nomad: str, tmp_path: Path) -> None:
+def test_agent_starts_the_way_test_suites_expect(nomad: str, tmp_path: Path) -> None:
     http, rpc, serf = free_ports("127.0.0.1", 3)
     config = {
         "name": "suite",
@@ -77,7 +77,7 @@ def test_an_agent_as_a_test_suite_starts_it(nomad: str, tmp_path: Path) -> None:
 
 
 def _serves(port: int) -> bool:
-    """Whether the server has a leader."""
+    """Return whether the server has a leader."""
     try:
         return bool(_get(port, "/.well-known/jwks.json")["keys"])
     except OSError:

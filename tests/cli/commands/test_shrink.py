@@ -1,4 +1,4 @@
-"""`raftsim shrink`: what it prints and writes, its exit codes, and Ctrl-C."""
+"""Output, files, exit codes, and Ctrl-C handling of `raftsim shrink`."""
 
 import json
 import os
@@ -45,7 +45,7 @@ def file(tmp_path: Path, monkeypatch: Patch) -> Path:
 
 
 @pytest.mark.slow
-def test_the_file_that_is_written_fails_by_the_same_judge(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_written_file_fails_the_same_check(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["shrink", file.name, "-seed=3", "-o", "small.yaml"]) == 0
     out, err = capsys.readouterr()
     assert not err
@@ -123,7 +123,7 @@ def test_the_best_result_is_written_when_the_budget_is_spent_or_at_ctrl_c(
 
 
 @pytest.mark.slow
-def test_the_shrink_command_of_a_sweep_works(tmp_path: Path, monkeypatch: Patch) -> None:
+def test_shrink_command_suggested_by_a_sweep_works(tmp_path: Path, monkeypatch: Patch) -> None:
     monkeypatch.chdir(tmp_path)
     swept = run("sweep", "swarm", "-seeds=5..5", "-storm=4s", f"-mutant={MUTANT}", "-j=1", f"-dir={tmp_path}")
     line = next(line for line in swept.out.splitlines() if "Shrink: " in line).partition("Shrink: raftsim ")[2]

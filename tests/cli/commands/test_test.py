@@ -1,4 +1,4 @@
-"""`raftsim test`: its answer about a wrong implementation, and the files of `-new`, which run as they are."""
+"""`raftsim test` reports bugs in an implementation, and the `-new` templates run unmodified."""
 
 import json
 import os
@@ -27,7 +27,7 @@ SOURCE = Path(boss.__file__).read_text()
         pytest.param("mine.go", "go", ["-exec=go run mine.go"], marks=pytest.mark.slow),
     ],
 )
-def test_a_template_can_be_judged(name, program, arguments, tmp_path, monkeypatch, capsys) -> None:
+def test_template_can_be_tested(name, program, arguments, tmp_path, monkeypatch, capsys) -> None:
     if shutil.which(program) is None:
         pytest.skip(f"{program} is not installed")
     monkeypatch.chdir(tmp_path)
@@ -38,7 +38,7 @@ def test_a_template_can_be_judged(name, program, arguments, tmp_path, monkeypatc
     assert "no server has set a timer at its start" in capsys.readouterr().out
 
 
-def test_a_template_replaces_no_file(tmp_path, capsys) -> None:
+def test_template_does_not_overwrite_a_file(tmp_path, capsys) -> None:
     mine = tmp_path / "mine.py"
     mine.write_text("# done")
     assert main(["test", "-new", str(mine)]) == 2
@@ -63,7 +63,7 @@ def test_the_command_explains_the_shortest_run(tmp_path) -> None:
         assert len(list(trace)) >= int(failure["page"].rpartition("=")[2])
 
 
-def test_a_run_is_the_same_in_every_process_although_sets_are_not(tmp_path) -> None:
+def test_run_is_reproducible_despite_set_ordering(tmp_path) -> None:
     (tmp_path / "sets.py").write_text(SOURCE.replace("in self.node.peers", "in set(self.node.peers)"))
     words = [sys.executable, "-m", "raftsim", "test", "sets.py:Boss", "-seed=1", "-servers=7", "-trace=run.jsonl"]
     home = {**os.environ, "RAFTSIM_HOME": str(tmp_path / "home")}
@@ -77,7 +77,7 @@ def test_a_run_is_the_same_in_every_process_although_sets_are_not(tmp_path) -> N
     assert len(digests) == 1
 
 
-def test_a_text_is_judged_as_the_command_judges_a_file(tmp_path, monkeypatch) -> None:
+def test_source_string_is_tested_the_same_way_as_a_file(tmp_path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
     progress = []
     text = SOURCE.replace("class Boss", "class Raft")

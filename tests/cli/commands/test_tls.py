@@ -47,7 +47,7 @@ def rows(shown: tuple[int, str, str]) -> dict[str, str]:
     return dict(re.split(r"  +", line, maxsplit=1) for line in out.splitlines())
 
 
-def test_the_files_and_lines_of_nomad(tls: Said, here: Path) -> None:
+def test_files_and_output_match_nomad(tls: Said, here: Path) -> None:
     assert tls("ca create") == (
         0,
         "==> CA certificate saved to: nomad-agent-ca.pem\n==> CA certificate key saved to: nomad-agent-ca-key.pem\n",
@@ -110,7 +110,7 @@ def test_contents_of_the_certificates(tls: Said) -> None:
     assert cli["Issuer CN"] == "Ours"
 
 
-def test_the_region_of_the_environment(tls: Said, here: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_region_comes_from_the_environment(tls: Said, here: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NOMAD_REGION", "us")
     tls("ca create")
     tls("cert create -server")
@@ -119,7 +119,7 @@ def test_the_region_of_the_environment(tls: Said, here: Path, monkeypatch: pytes
     assert (here / "eu-server-nomad.pem").exists()
 
 
-def test_an_authority_for_some_domains_only(tls: Said) -> None:
+def test_ca_with_name_constraints(tls: Said) -> None:
     assert tls("ca create -name-constraint -domain=example.com -additional-domain=example.org")[0] == 0
     ca = rows(tls("ca info example.com-agent-ca.pem"))
     assert ca["Permitted DNS Domains"] == "[example.com localhost nomad example.org]"
@@ -221,7 +221,7 @@ def test_names_that_the_authority_may_not_sign(tls: Said, here: Path, line: str,
     assert not (here / "global-server-nomad.pem").exists()
 
 
-def test_without_the_library_the_extra_is_named(tls: Said, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_library_error_mentions_the_extra(tls: Said, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "raftsim.network.tls.certificates", None)
     monkeypatch.delattr("raftsim.network.tls.certificates", raising=False)
     error = "certificates need the library cryptography, which is not installed: pip install 'raftsim[tls]'\n"

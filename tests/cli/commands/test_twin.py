@@ -33,7 +33,7 @@ def stub(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> Stub:
     return stub
 
 
-def test_a_server_gets_only_get_requests_and_the_file_no_token(stub: Stub, tmp_path: Path, capsys: Capture) -> None:
+def test_only_get_requests_are_sent_and_the_token_is_not_saved(stub: Stub, tmp_path: Path, capsys: Capture) -> None:
     file = tmp_path / "My Cluster.yaml"
     stub.on("GET", CONFIGURATION, samples.NOMAD_CONFIGURATION)
     stub.on("GET", "/v1/operator/autopilot/health", samples.NOMAD_HEALTH, status=429)
@@ -49,14 +49,14 @@ def test_a_server_gets_only_get_requests_and_the_file_no_token(stub: Stub, tmp_p
     assert "already exists" in capsys.readouterr().err
 
 
-def test_a_cluster_without_a_leader_is_asked_again(stub: Stub, capsys: Capture) -> None:
+def test_cluster_without_a_leader_is_queried_again(stub: Stub, capsys: Capture) -> None:
     stub.on("GET", CONFIGURATION, "No cluster leader", status=500)
     stub.on("GET", f"{CONFIGURATION}?stale=true", samples.CONSUL_CONFIGURATION)
     assert main(["twin", f"-address={stub.address}"]) == 0
     assert "a Consul cluster" in capsys.readouterr().out
 
 
-def test_a_server_of_vault(stub: Stub, capsys: Capture) -> None:
+def test_vault_server(stub: Stub, capsys: Capture) -> None:
     stub.on("GET", "/v1/raftsim/status", {"errors": []}, status=404)
     stub.on("GET", "/v1/sys/storage/raft/configuration", samples.VAULT_PEERS)
     stub.on("GET", "/v1/sys/storage/raft/autopilot/state", samples.VAULT_STATE)
@@ -68,7 +68,7 @@ def test_a_server_of_vault(stub: Stub, capsys: Capture) -> None:
     assert not any("X-Nomad-Token" in request.headers for request in stub.requests)
 
 
-def test_errors_of_a_server(stub: Stub, capsys: Capture) -> None:
+def test_server_errors(stub: Stub, capsys: Capture) -> None:
     stub.on("GET", CONFIGURATION, "Permission denied", status=403)
     stub.on("GET", "/v1/operator/autopilot/health", "Permission denied", status=403)
     assert main(["twin", f"-address={stub.address}", f"-token={SECRET}"]) == 1
@@ -97,7 +97,7 @@ def test_standard_input(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> Non
     assert "a Consul cluster" in capsys.readouterr().out
 
 
-def test_an_unreadable_file_is_named_with_the_cause(tmp_path: Path, capsys: Capture) -> None:
+def test_unreadable_file_is_reported_with_the_cause(tmp_path: Path, capsys: Capture) -> None:
     image, gone = tmp_path / "image.png", tmp_path / "gone"
     image.write_bytes(b"\x89PNG\xff")
     for file, message in (
@@ -108,7 +108,7 @@ def test_an_unreadable_file_is_named_with_the_cause(tmp_path: Path, capsys: Capt
         assert capsys.readouterr().err == f"{message}\n"
 
 
-def test_a_text_that_is_no_scenario_is_not_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_invalid_scenario_is_not_written(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     peers, file = tmp_path / "peers.txt", tmp_path / "mine.yaml"
     peers.write_text(samples.NOMAD_TABLE)
     monkeypatch.setattr("raftsim.cli.commands.twin.twin_of", lambda *_: "name: mine\n")
@@ -119,7 +119,7 @@ def test_a_text_that_is_no_scenario_is_not_written(tmp_path: Path, monkeypatch: 
 @pytest.mark.slow
 @pytest.mark.live
 @pytest.mark.parametrize("raft_protocol", [2, 3])
-def test_the_twin_of_a_live_cluster_has_its_configuration(raft_protocol: int, tmp_path: Path) -> None:
+def test_model_of_a_live_cluster_has_its_configuration(raft_protocol: int, tmp_path: Path) -> None:
     file = tmp_path / "mine.yaml"
     cluster = LocalCluster.create(
         tmp_path / "cluster", ClusterSpec(http_port=0, rpc_port=0, raft_protocol=raft_protocol)
