@@ -14,7 +14,7 @@ from raftsim.cli.arguments.go_style_options import GoGroup, option
 from raftsim.cli.printing.tables import format_list
 
 _KEYRING = "/v1/operator/keyring"
-_HELP = "Generate the key that servers use to authenticate each other."
+_HELP = "Generate the key that authenticates servers to each other."
 _EXAMPLE = ("Generate a key for server.encrypt", "raftsim operator gossip keyring generate")
 gossip = GoGroup("gossip", help=_HELP, examples=[_EXAMPLE])
 gossip_keyring = GoGroup("keyring", help=_HELP, examples=[_EXAMPLE])

@@ -18,7 +18,7 @@ NOMAD: Final = "2.0.6-dev"  # the Nomad version whose operator API raftsim match
 
 _SCRIPT: Final = """\
 #!/bin/sh
-# Written by 'raftsim shim': runs raftsim in place of nomad.
+# Written by 'raftsim shim': runs raftsim instead of nomad.
 case "${{1-}}" in
 agent) shift; exec {raftsim} agent -nomad "$@" ;;
 version | -v | -version | --version) echo 'Nomad v{nomad} (raftsim v{version})' ;;

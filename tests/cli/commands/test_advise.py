@@ -1,4 +1,4 @@
-"""Output, requests, and errors of `raftsim advise`. test_timeout_table.py checks the advice itself."""
+"""Output, requests, and errors of `raftsim advise`. test_timeout_advice.py checks the advice itself."""
 
 from __future__ import annotations
 

@@ -31,7 +31,7 @@ def test_replay_shows_the_first_different_event(
     lines = capsys.readouterr().out.splitlines()
     assert lines[0] == "DIFFERS leader-crash (seed 5), starting at this event:"
     assert re.match(r"recorded +0\.5\d\ds +\d+  n\d ", lines[1])
-    assert re.match(r"now +0\.5\d\ds +\d+  n\d ", lines[2])
+    assert re.match(r"replayed +0\.5\d\ds +\d+  n\d ", lines[2])
     assert lines[3].startswith("The trace was recorded by raftsim ")
 
 

@@ -11,8 +11,7 @@ import pytest
 from raftsim.bughunt.shrink import play_candidate as playing
 from raftsim.bughunt.shrink.play_candidate import Played
 from raftsim.cli.main import main
-from raftsim.scenario.language.load import load
-from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.language.yaml_output import read
 from raftsim.scenario.runner import play_simulated
 from tests.cli.terminal import run

@@ -18,14 +18,8 @@ from raftsim.cli.main import main
 from raftsim.local_cluster.history import moments
 from raftsim.ops.drill import session as drills
 from raftsim.ops.drill.debrief import debrief
-from raftsim.ops.drill.session import DRILLS
-from raftsim.ops.drill.session import MARK
-from raftsim.ops.drill.session import Drill
-from raftsim.ops.drill.session import NoDrill
-from raftsim.ops.drill.session import cut_before_repair
-from raftsim.ops.drill.session import is_healthy
-from raftsim.scenario.language.load import load
-from raftsim.scenario.language.load import parse
+from raftsim.ops.drill.session import DRILLS, MARK, Drill, NoDrill, cut_before_repair, is_healthy
+from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.library import names
 from tests.cli.terminal import run
 

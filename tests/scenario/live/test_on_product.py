@@ -10,8 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from raftsim.agent.process import DEAD
-from raftsim.agent.process import ProcessId
+from raftsim.agent.process import DEAD, ProcessId
 from raftsim.cli.commands.fidelity import _cells
 from raftsim.local_cluster import product_node
 from raftsim.local_cluster.cluster import LocalCluster
@@ -20,16 +19,11 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.machine.variable_commands import put_command
 from raftsim.measure.product_fidelity import Course
 from raftsim.products.programs import adapter_of
-from raftsim.scenario.language.load import drawn
-from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.load import drawn, parse
 from raftsim.scenario.live.live_clients import ask_product
-from raftsim.scenario.live.on_product import as_simulated
-from raftsim.scenario.live.on_product import impossible
-from raftsim.scenario.live.on_product import on_product
-from raftsim.scenario.live.on_product import settings_on
+from raftsim.scenario.live.on_product import as_simulated, impossible, on_product, settings_on
 from raftsim.scenario.runner import play_live
-from raftsim.server.requests import Command
-from raftsim.server.requests import Query
+from raftsim.server.requests import Command, Query
 from tests.agent.processes import wait_until
 from tests.cli.terminal import run
 
