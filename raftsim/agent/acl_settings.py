@@ -10,7 +10,7 @@ from raftsim.agent.config import AgentConfig
 from raftsim.agent.server_files import read_file
 from raftsim.http.go_values import parse_uint
 
-RESET_FILE: Final = "acl-bootstrap-reset"  # in the server's directory of the data directory
+RESET_FILE: Final = "acl-bootstrap-reset"  # in the server subdirectory of the data directory
 _MAX_RESET_BYTES: Final = 64
 
 _acl_logger: Final = logging.getLogger("raftsim.acl")
@@ -24,7 +24,7 @@ class Acl:
         self._path = config.server_dir / RESET_FILE
 
     def reset_index(self) -> int:
-        """The number in the reset file; 0 if the file is missing or holds no number."""
+        """Return the index in the reset file, or 0 if the file is missing or doesn't contain a number."""
         try:
             content = read_file(self._path, _MAX_RESET_BYTES)
         except ConfigError as error:

@@ -1,9 +1,13 @@
-"""Expands go-sockaddr templates in configuration files into addresses when the agent starts.
+"""Expand go-sockaddr templates in configuration files into addresses at startup.
 
-{{ GetPrivateIP }}                the address from which this machine reaches others, if it is a private one
-{{ GetInterfaceIP "eth0" }}       the IPv4 address of an interface
-{{ GetPrivateInterfaces | include "network" "10.0.0.0/8" | attr "address" }}
-                                  the first address that passes the filters; IPv6 only on Linux, if a filter asks
+Examples:
+
+    {{ GetPrivateIP }}
+        This host's outbound address, which must be private.
+    {{ GetInterfaceIP "eth0" }}
+        The IPv4 address of an interface.
+    {{ GetPrivateInterfaces | include "network" "10.0.0.0/8" | attr "address" }}
+        The first address that matches the filters. IPv6 is used only on Linux, and only if a filter selects it.
 """
 
 from __future__ import annotations
@@ -21,7 +25,8 @@ from raftsim.network.addresses import LOOPBACK
 
 _TEMPLATE: Final = re.compile(r"\{\{(.*?)\}\}", re.DOTALL)
 _CALL: Final = re.compile(r"""\s*(\w+)((?:\s+(?:"[^"]*"|`[^`]*`|[0-9]{1,9}))*)\s*""")
-_ELSEWHERE: Final = ("192.0.2.1", 9)  # a documentation address (RFC 5737); connecting a UDP socket sends no packet
+# This address is reserved for documentation (RFC 5737). Connecting a UDP socket to it doesn't send any packets.
+_ELSEWHERE: Final = ("192.0.2.1", 9)
 _IPV6_TABLE: Final = Path("/proc/net/if_inet6")
 _IFF_UP: Final = 1
 _NAME_BYTES: Final = 15
@@ -33,7 +38,7 @@ _KNOWN: Final = (
 
 
 class Interface(NamedTuple):
-    """An interface with one of its addresses. `is_default`: this machine reaches others by it."""
+    """A network interface and one of its addresses. `is_default` is true if outbound traffic uses this interface."""
 
     name: str
     address: str
@@ -42,17 +47,18 @@ class Interface(NamedTuple):
 
 
 class _Unknown(ValueError):
-    """The template has a function or an argument that is not known."""
+    """The template uses an unsupported function or argument."""
 
 
 class NotHere(ValueError):
-    """The template is valid, but this machine has no such address."""
+    """The template is valid, but this host has no matching address."""
 
 
 def expand_templates(text: str, *, anywhere: bool = False) -> str:
-    """`text` with every template replaced by an address. Raises ValueError.
+    """Return `text` with each template replaced by an address.
 
-    `anywhere`: a documentation address stands for one that this machine does not have, in place of NotHere.
+    Raises ValueError if a template is invalid, and AddressNotFound if this host has no matching address. With
+    `anywhere`, a placeholder address is substituted instead of raising AddressNotFound.
     """
     expanded = _TEMPLATE.sub(lambda template: _address(template, anywhere), text)
     if "{{" in expanded:
@@ -79,7 +85,10 @@ def _arguments(text: str) -> list[str]:
 
 
 def _evaluated(calls: list[tuple[str, list[str]]], count: int) -> str:
-    """The address that the functions of a pipe find. Raises _Unknown, also if fewer than `count` could be read."""
+    """Evaluate a template pipeline and return the resulting address.
+
+    Raises _Unsupported for an unknown function or argument, or if fewer than `count` calls could be parsed.
+    """
     if not calls or len(calls) < count:
         raise _Unknown
     (source, arguments), *filters = calls
@@ -102,7 +111,8 @@ def _evaluated(calls: list[tuple[str, list[str]]], count: int) -> str:
         if name not in ("include", "exclude") or len(words) != 2 or words[0] not in _FILTERS:
             raise _Unknown
         passes = _FILTERS[words[0]]
-        passes(Interface("", LOOPBACK, is_up=True, is_default=True), words[1])  # checks the argument on any machine
+        # Validate the argument even if this host has no interfaces left to filter.
+        passes(Interface("", LOOPBACK, is_up=True, is_default=True), words[1])
         interfaces = [interface for interface in interfaces if passes(interface, words[1]) == (name == "include")]
     if wanted[:1] != ["address"] or (last, len(wanted)) not in (("attr", 1), ("join", 2)):
         raise _Unknown
@@ -116,7 +126,7 @@ def _is_private(interface: Interface) -> bool:
 
 
 def _has_flags(interface: Interface, wanted: str) -> bool:
-    """Whether it has all these flags, such as `up|forwardable`."""
+    """Return whether the interface has all of the given flags, such as `up|forwardable`."""
     address = ip_address(interface.address)
     flags = {
         "up": interface.is_up,
@@ -155,21 +165,21 @@ _FILTERS: Final[dict[str, Callable[[Interface, str], bool]]] = {
 
 
 def _interfaces() -> list[Interface]:
-    """The interfaces with an IPv4 address, the default one first."""
+    """Return the interfaces that have an IPv4 address, with the default interface first."""
     default = _own_address()
     interfaces = []
     for _, name in socket.if_nameindex():
         try:
             address = socket.inet_ntoa(_ioctl(name, SIOCGIFADDR)[20:24])
             flags = _ioctl(name, SIOCGIFFLAGS)[16]
-        except OSError:  # it has no such address
+        except OSError:  # the interface has no IPv4 address
             continue
         interfaces.append(Interface(name, address, is_up=bool(flags & _IFF_UP), is_default=address == default))
     return sorted(interfaces, key=lambda interface: not interface.is_default)
 
 
 def _ipv6_interfaces() -> list[Interface]:
-    """The IPv6 addresses that Linux lists. It lists those of interfaces that are up."""
+    """Return the IPv6 addresses that Linux reports, which only covers interfaces that are up."""
     default = {interface.name for interface in _interfaces() if interface.is_default}
     if not _IPV6_TABLE.exists():
         return []
@@ -179,7 +189,7 @@ def _ipv6_interfaces() -> list[Interface]:
 
 
 def _own_address() -> str:
-    """The address from which this machine reaches others, "" if it has no way to them."""
+    """Return this host's outbound address, or "" if it has no route to other hosts."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         try:
             probe.connect(_ELSEWHERE)
@@ -206,6 +216,7 @@ def _of_interface(name: str) -> str:
 
 
 def _ioctl(name: str, request: int) -> bytes:
-    """The kernel's answer about an interface, a struct ifreq. Raises OSError, on Windows always."""
+    """Run an interface ioctl and return the resulting `struct ifreq`. Raises OSError, which always happens on Windows.
+    """
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         return bytes(system.fcntl.ioctl(probe, request, name.encode()[:_NAME_BYTES].ljust(40, b"\0")))

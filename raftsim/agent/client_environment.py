@@ -1,4 +1,4 @@
-"""The environment variables that point programs at a local server instead of a proxy or another cluster."""
+"""Environment variables that point clients at a local server instead of a proxy or another cluster."""
 
 from __future__ import annotations
 
@@ -9,9 +9,10 @@ from typing import Final
 from raftsim.network.addresses import LOOPBACK
 
 _PROXIES: Final = frozenset({"http_proxy", "https_proxy", "all_proxy"})
-_EXCEPTIONS: Final = ("NO_PROXY", "no_proxy")  # programs differ in which of the two they prefer
+_EXCEPTIONS: Final = ("NO_PROXY", "no_proxy")  # programs disagree on which one takes precedence
 _LOCAL: Final = (LOOPBACK, "localhost")
-_OF_CLIENTS: Final = (  # the variables of Nomad's clients besides the address, and the token that `acl bootstrap` makes
+# The variables that Nomad clients read, except for the address and the token from `acl bootstrap`.
+_OF_CLIENTS: Final = (
     "NOMAD_REGION",
     "NOMAD_NAMESPACE",
     "NOMAD_HTTP_AUTH",
@@ -25,13 +26,16 @@ _OF_CLIENTS: Final = (  # the variables of Nomad's clients besides the address, 
 
 
 def client_environment(address: str, **certificates: str) -> dict[str, str]:
-    """The variables to set for clients of the local server at this URL. Those of another cluster become empty."""
+    """Return the environment variables for clients of the local server at the URL `address`.
+
+    Variables that were set for another cluster are cleared.
+    """
     others = {name: "" for name in _OF_CLIENTS if os.environ.get(name)}
     return {"NOMAD_ADDR": address, **others, **certificates, **reach_loopback(os.environ)}
 
 
 def reach_loopback(environment: Mapping[str, str]) -> dict[str, str]:
-    """The variables to set so that requests to 127.0.0.1 use no proxy; none if `environment` names no proxy."""
+    """Return the variables that make requests to 127.0.0.1 bypass the proxy, if `environment` configures one."""
     if not any(value and name.lower() in _PROXIES for name, value in environment.items()):
         return {}
     upper, lower = (environment.get(name, "") for name in _EXCEPTIONS)

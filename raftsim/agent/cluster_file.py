@@ -1,8 +1,8 @@
-"""Reads and writes `<data_dir>/server/cluster.json`, which records the cluster that discovery decided on.
+"""Read and write `<data_dir>/server/cluster.json`, which records the outcome of discovery.
 
-The file is written before the server acts on the decision, and stays once the cluster has had a leader. If the log
-of an initial server is wiped, it keeps the list of initial servers but asks them for the cluster ID again. Any other
-server keeps the ID. `settings` are those that led to the decision.
+The file is written before the server acts on the decision, and it's permanent once the cluster has elected a leader. If
+an initial server's log is wiped, that server keeps the list of initial servers but queries them for the cluster ID
+again. Any other server keeps the ID. The `settings` key records the settings that led to the decision.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ CLUSTER_FILE: Final = "cluster.json"
 
 
 def read_cluster_file(server_dir: Path) -> Decision | None:
-    """The decision in the file, None without a file. Raises ConfigError when the file cannot be read."""
+    """Return the recorded decision, or None if there's no file. Raises ConfigError if the file can't be read."""
     path = server_dir / CLUSTER_FILE
     content = read_file(path, MAX_FILE_BYTES)
     try:
@@ -35,7 +35,10 @@ def read_cluster_file(server_dir: Path) -> Decision | None:
 
 
 def has_other_settings(server_dir: Path, settings: Mapping[str, Any]) -> bool:
-    """Whether the decision in the file was made with other settings. Earlier releases wrote none."""
+    """Return whether the recorded decision was made with different settings.
+
+    Files from earlier releases don't record their settings and are treated as matching.
+    """
     content = read_file(server_dir / CLUSTER_FILE, MAX_FILE_BYTES)
     recorded = json.loads(content or "{}").get("settings", settings)
     return bool(recorded != settings)
@@ -54,7 +57,7 @@ def write_cluster_file(server_dir: Path, decision: Decision, settings: Mapping[s
 
 
 def _decision(document: Any) -> Decision:
-    """Raises ValueError."""
+    """Parse the contents of a cluster file. Raises ValueError."""
     match document:
         case {"cluster_id": str(cluster_id), "first_servers": list(listed)} if cluster_id:
             servers = [_server(server) for server in listed]
@@ -70,7 +73,7 @@ def _server(row: Any) -> Server:
 
 
 def write_durably(path: Path, text: str) -> None:
-    """Replace the file at `path`. A crash leaves either the old or the new content. Raises OSError."""
+    """Atomically replace the file at `path`, so a crash leaves either the old or the new contents. Raises OSError."""
     unfinished = path.with_suffix(".tmp")
     with unfinished.open("w") as file:
         file.write(text)

@@ -1,4 +1,4 @@
-"""Renders the agent's configuration for /v1/agent/self."""
+"""Render the agent's configuration for /v1/agent/self."""
 
 from __future__ import annotations
 
@@ -10,12 +10,13 @@ from raftsim.network.addresses import endpoint, join_address
 if TYPE_CHECKING:
     from raftsim.agent.config import AgentConfig
 
-COLLECTION_INTERVAL_S: Final = 1.0  # between two samples of the metrics that are polled
+COLLECTION_INTERVAL_S: Final = 1.0  # how often polled metrics are sampled
 
 
 def document(config: AgentConfig) -> dict[str, object]:
-    """The configuration as /v1/agent/self returns it, with the keys that Nomad's clients know."""
-    # raftsim has no gossip (Serf). Its port is one more for the links between servers, by default the same.
+    """Return the configuration for /v1/agent/self, using the keys that Nomad clients expect."""
+    # raftsim doesn't use gossip (Serf). The Serf port is just a second port for peer connections, and it defaults to
+    # the RPC port.
     http, rpc = config.http_bind, config.rpc_bind
     serf = config.gossip_bind or rpc
     advertised_serf = (

@@ -1,13 +1,13 @@
-"""The keys of Nomad's agent configuration that raftsim ignores, grouped by the reason that the warning gives.
+"""The Nomad agent configuration keys that raftsim ignores, grouped by the reason shown in the warning.
 
-A block stands for all keys in it. Keys that are neither here nor in the schema are errors.
+Listing a block covers all of its keys. A key that isn't listed here or in the schema is an error.
 """
 
 from __future__ import annotations
 
 from typing import Final
 
-_UNUSED_BY_REASON: Final = {  # "": the warning gives none
+_UNUSED_BY_REASON: Final = {  # keys under "" get a warning without a reason
     "nothing is scheduled here": """
         server.batch_eval_gc_threshold server.csi_plugin_gc_threshold server.csi_volume_claim_gc_interval
         server.csi_volume_claim_gc_threshold server.default_scheduler_config server.deployment_gc_threshold

@@ -1,4 +1,4 @@
-"""Finds settings that are valid on their own but would keep other servers from reaching this one."""
+"""Detect settings that are valid on their own but would keep other servers from reaching this one."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from raftsim.network.addresses import RPC_PORT, split_address
 
 
 def unreachable(resolved: Resolved) -> Iterator[str]:
-    """The advertised addresses at which no other machine finds this one."""
+    """Yield a message for each advertised address that other hosts can't connect to."""
     for key in ("advertise.rpc", "advertise.http"):
         said = resolved.said.get(key)
         if said and _is_any(split_address(said.value, 1)[0]):
@@ -21,7 +21,7 @@ def unreachable(resolved: Resolved) -> Iterator[str]:
 
 
 def unlikely(resolved: Resolved) -> Iterator[str]:
-    """Settings that are right in rare cases only."""
+    """Yield a warning for each setting that is probably a mistake."""
     from difflib import get_close_matches
 
     region = resolved.said["region"]

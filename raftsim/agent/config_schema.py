@@ -1,6 +1,6 @@
-"""The keys of a configuration file: names, types, ranges and defaults, one row each.
+"""The configuration schema, with one row per key giving its name, type, range, and default.
 
-They are Nomad's keys, and the block `raftsim` for settings that Nomad does not have.
+The keys are the same as Nomad's, plus a `raftsim` block for settings that Nomad doesn't have.
 """
 
 from __future__ import annotations
@@ -18,10 +18,13 @@ from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL
 
 @dataclass(frozen=True, slots=True)
 class Key:
-    """`check` converts a value from the file to the value that the agent uses, or raises ValueError.
+    """The definition of a configuration key.
 
-    `default` is in the notation of the file; None: no default, or one derived from other keys. `live`: SIGHUP can
-    change it. `secret`: nothing that shows a configuration shows the value, and the errors of `check` do not repeat it.
+    `check` converts a raw value to the value that the agent uses, or raises ValueError. `default` is written as it
+    would be in a file. It's None if the key has no default or the default is derived from other keys.
+
+    A `live` key can be reloaded with SIGHUP. The value of a `secret` key is never displayed, either in configuration
+    output or in errors from `check`.
     """
 
     check: Callable[[object], Any]
@@ -31,7 +34,7 @@ class Key:
 
 
 def check_value(source: str, key: str, value: object, *, anywhere: bool = False) -> Any:
-    """Check and convert the value of the dotted `key`. `anywhere`: see `expand_templates`. Raises ConfigError."""
+    """Validate and convert the value of the dotted `key`. See `expand_templates` for `anywhere`. Raises ConfigError."""
     try:
         return KEYS[key].check(expand_templates(str(value), anywhere=True) if anywhere else value)
     except ValueError as error:
@@ -131,8 +134,9 @@ KEYS: Final[dict[str, Key]] = {
     "raftsim.http_unread_timeout": Key(are.timeout, default="60s", live=True),
 }
 ALIASES: Final = {
-    f"server.{key}": f"server.server_join.{key}"  # the older notation, without the block server_join
+    f"server.{key}": f"server.server_join.{key}"  # the older syntax, without the server_join block
     for key in ("retry_join", "retry_interval", "retry_max", "start_join")
 }
-ADDED: Final = ("server.retry_join", "server.start_join")  # as in Nomad, where those of server_join replace each other
+# As in Nomad, these lists accumulate across files, whereas a list in a server_join block replaces the earlier one.
+ADDED: Final = ("server.retry_join", "server.start_join")
 BLOCKS: Final = frozenset(key.rsplit(".", depth)[0] for key in KEYS for depth in range(1, key.count(".") + 1))

@@ -1,6 +1,7 @@
-"""Reads the sources of a configuration, checks every key, and merges them: defaults, files in order, then flags.
+"""Read, validate, and merge the configuration sources: defaults first, then files in order, then flags.
 
-Later sources win. Keys of Nomad that raftsim does not use are warnings; unknown keys and wrong values are errors.
+Later sources take precedence. Nomad keys that raftsim doesn't use produce warnings. Unknown keys and invalid values are
+errors.
 """
 
 from __future__ import annotations
@@ -23,16 +24,19 @@ FLAGS: Final = "command line"
 DEFAULT: Final = "default"
 NOMAD: Final = "default of Nomad"
 REDACTED: Final = "<redacted>"
-_EMPTY: Final = ("", ("",))  # as in Nomad, an option without a value is not given: -region=$REGION
+_EMPTY: Final = ("", ("",))  # as in Nomad, a flag with an empty value is treated as unset: -region=$REGION
 _DIALECT: Final = "server.raft_protocol"
 
 
 @dataclass(frozen=True, slots=True)
 class SourcedValue:
-    """The value of a key: as the agent uses it, as the file has it, and its place (`n1.hcl:3`).
+    """A key's value and where it came from.
 
-    `written` is REDACTED for a secret, so that no output can contain it. `adds`: it is a list that is added to
-    that of earlier files. `not_here`: why this machine has no address for its template; `value` is only a stand-in.
+    `value` is what the agent uses, `written` is the raw value in the file, and `place` is its location, such as
+    `n1.hcl:3`. For a secret, `written` is REDACTED so that it can't end up in any output.
+
+    `adds` marks a list that is appended to the lists from earlier files. If the value is a template that matches no
+    address on this host, `not_here` holds the error message and `value` is only a placeholder.
     """
 
     value: Any
@@ -44,7 +48,7 @@ class SourcedValue:
 
 @dataclass(frozen=True, slots=True)
 class Layer:
-    """The values of one source, by dotted key. `problems` are the errors that make it unusable, each with its place."""
+    """The values from one source, indexed by dotted key. `problems` lists its errors, each with a location."""
 
     source: str
     said: Mapping[str, SourcedValue]
@@ -54,7 +58,7 @@ class Layer:
 
 @dataclass(frozen=True, slots=True)
 class Resolved:
-    """The merged values of all sources and the defaults, each with its place."""
+    """The result of merging all sources with the defaults. Each value keeps its location."""
 
     said: Mapping[str, SourcedValue]
     sources: tuple[str, ...]
@@ -62,9 +66,10 @@ class Resolved:
 
 
 def read_all(paths: Sequence[Path], flags: Mapping[str, Any], *, nomad: bool = False) -> list[Layer]:
-    """One layer for each file, and a last one for the flags. Raises ConfigError for an unreadable path or a wrong flag.
+    """Return one layer for each file, followed by a layer for the flags.
 
-    `nomad`: the files were written for Nomad. Then raft protocol 3 is the default, and unknown keys are warnings.
+    Set `nomad` if the files were written for Nomad. Raft protocol 3 then becomes the default, and unknown keys are only
+    warnings. Raises ConfigError if a path can't be read or a flag is invalid.
     """
     layers = [layer for path in paths for layer in read_layers(path, lenient=nomad)]
     if nomad:
@@ -84,8 +89,9 @@ def _checked(place: str, key: str, value: object) -> SourcedValue:
 
 
 def resolve(layers: Sequence[Layer]) -> Resolved:
-    """Merge `layers` and the defaults: the later value wins, maps are merged, and so are the lists of `ADDED`.
+    """Merge `layers` with the defaults.
 
+    Later values override earlier ones, except that maps are merged and the lists in `APPENDED_KEYS` are concatenated.
     Raises ConfigError.
     """
     problems = [problem for layer in layers for problem in layer.problems]
@@ -115,7 +121,7 @@ def resolve(layers: Sequence[Layer]) -> Resolved:
 
 
 def _weak_tls(merged: Mapping[str, SourcedValue]) -> Iterator[str]:
-    """Warnings about versions and cipher suites that Nomad would accept."""
+    """Yield warnings about weak TLS versions and cipher suites that Nomad would accept."""
     version = merged.get("tls.tls_min_version")
     suites = merged.get("tls.tls_cipher_suites")
     if version and version.written in OLD_VERSIONS:
@@ -141,9 +147,9 @@ def _defaults(merged: Mapping[str, SourcedValue]) -> dict[str, SourcedValue]:
 
 
 def read_layers(path: Path, *, lenient: bool = False) -> list[Layer]:
-    """The layers of a file, or of all files in a directory, sorted by name. Raises ConfigError.
+    """Return the layer for a file, or a layer for each file in a directory, sorted by name.
 
-    `lenient`: unknown keys are warnings.
+    With `lenient`, unknown keys are only warnings. Raises ConfigError.
     """
     try:
         return [_read_file(file, lenient=lenient) for file in files_of(path)]
@@ -154,9 +160,9 @@ def read_layers(path: Path, *, lenient: bool = False) -> list[Layer]:
 def check_layer(
     source: str, document: Mapping[str, Any], place: Callable[[str], str] | None = None, *, lenient: bool = False
 ) -> Layer:
-    """Check `document`, nested as in a file, and flatten it to dotted keys.
+    """Validate a nested `document` and flatten it to dotted keys.
 
-    `place` returns the place of a key; without it the place is `source`. `lenient`: as for `read_layers`.
+    `place` returns a key's location, which defaults to `source`. See `read_layers` for `lenient`.
     """
     reader = _Reader(place or (lambda _key: source), lenient=lenient)
     reader.block("", "", document)
@@ -178,7 +184,7 @@ def _read_file(path: Path, *, lenient: bool) -> Layer:
 
 
 class _Reader:
-    """Walks through a document and collects all errors instead of stopping at the first."""
+    """Walk a document and collect all errors instead of stopping at the first."""
 
     def __init__(self, place: Callable[[str], str], *, lenient: bool) -> None:
         self.said: dict[str, SourcedValue] = {}
@@ -188,16 +194,17 @@ class _Reader:
         self._lenient = lenient
 
     def block(self, written: str, prefix: str, block: Mapping[str, Any]) -> None:
-        """Read the keys in a block. `prefix` is its dotted key, `written` the same as the file has it.
+        """Read the keys in a block.
 
-        As in Nomad, letter case does not matter, and a block may be a list of blocks.
+        `prefix` is the block's normalized dotted key, and `written` is that key as it's spelled in the file. As in
+        Nomad, keys are case-insensitive and a block may be a list of blocks.
         """
         for name, value in block.items():
             where = self._place(written + name)
             named = prefix + name.lower()
             key = ALIASES.get(named, named)
             if key in KEYS:
-                if value != "" or not isinstance(KEYS[key].default, str | None):  # as in Nomad, "" is no value
+                if value != "" or not isinstance(KEYS[key].default, str | None):  # as in Nomad, "" means unset
                     self._take(where, key, value, adds=named in ADDED)
             elif key not in BLOCKS:
                 self._unknown(where, prefix + name)
@@ -234,9 +241,10 @@ def _blocks(value: object) -> list[dict[str, Any]] | None:
 
 
 def _closest(key: str) -> str:
-    """The known key or block with the same name, if only one has it, or else with the most similar one, "" for none.
+    """Return the known key or block that was most likely intended, or "" if nothing is close.
 
-    Similar names are searched first in the same block, then anywhere.
+    A unique exact match on the last component is preferred. Otherwise, look for a similar name in the same block, and
+    then in all blocks.
     """
     import difflib
 

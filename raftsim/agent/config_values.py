@@ -1,6 +1,7 @@
-"""Checks for the values of a configuration file. Each function takes the value in the file and returns the one to use.
+"""Validators for configuration values. Each one takes a raw value and returns the value to use.
 
-All raise ValueError, with the expected and the found value. As in Nomad, numbers and booleans may be in quotes.
+They all raise ValueError with a message that gives the expected and actual values. As in Nomad, numbers and booleans
+may be quoted.
 """
 
 from __future__ import annotations
@@ -27,23 +28,23 @@ GOSSIP_KEY_BYTES = (16, 24, 32)
 MAX_CONNECTIONS = 1 << 16
 MIN_TIMEOUT_S = 1
 MAX_TIMEOUT_S = 86_400
-RETRY_INTERVAL = "30s"  # also the meaning of 0s
-_SHOWN_CHARS = 64  # of a text that is no duration
+RETRY_INTERVAL = "30s"  # also used when the interval is set to 0s
+_SHOWN_CHARS = 64  # how much of an invalid duration to quote in the error
 _FLAGS = {"true": True, "1": True, "false": False, "0": False}
-# Headers that delimit a response or name the server.
+# Headers that frame a response or identify the server.
 _OWN_HEADERS = {"connection", "content-encoding", "content-length", "date", "raftsim", "transfer-encoding"}
 
 
 def expand_home(path: str) -> str:
-    """Expands `~` in paths. Shells do so for `-config ~/a.hcl`, but not for `-config=~/a.hcl`, nor in files.
+    """Expand `~` in a path. Shells do this for `-config ~/a.hcl`, but not for `-config=~/a.hcl` or inside files.
 
-    A path that exists as it is written stays: earlier versions made directories with the name `~`.
+    A path that exists as written is left alone, because earlier versions created directories literally named `~`.
     """
     return path if os.path.exists(path) else os.path.expanduser(path)
 
 
 def parse_duration(text: str) -> float:
-    """The duration `text`, such as `1m30s` or `250ms`, in seconds. Raises ValueError for others and negative ones."""
+    """Parse a duration such as `1m30s` or `250ms` into seconds. Raises ValueError if it's invalid or negative."""
     ns = go_values.parse_duration(text)
     if ns is None or text.startswith("-"):
         raise ValueError(f"not a duration such as 500ms or 1m30s: {text[:_SHOWN_CHARS]!r}")
@@ -51,12 +52,12 @@ def parse_duration(text: str) -> float:
 
 
 def format_duration(seconds: float) -> str:
-    """The duration in milliseconds, in the notation that `parse_duration` reads."""
+    """Format a duration in milliseconds, using the syntax that `parse_duration` accepts."""
     return f"{seconds * 1000:.6f}".rstrip("0").removesuffix(".") + "ms"
 
 
 def show(value: object) -> str:
-    """The value for a message: shortened, and without the passwords of cloud auto-join and of `exec=`."""
+    """Format a value for a message, truncating it and hiding any cloud auto-join or `exec=` credentials."""
     text = json.dumps(value, ensure_ascii=False, default=str)
     text = re.sub(r"(?:\w+=.*)?(provider=\w*|exec=[\w./-]*).+", r"\1 ...", text)
     return text if len(text) <= 60 else f"{text[:57]}..."
@@ -72,7 +73,7 @@ def text(value: object) -> str:
 
 
 def _number(value: object) -> object:
-    """The number in `value`, if it is a text with nothing else."""
+    """Convert a numeric string to a number. Any other value is returned unchanged."""
     if isinstance(value, str) and re.fullmatch(r"-?[0-9]{1,18}(\.[0-9]{1,18})?", value):
         return float(value) if "." in value else int(value)
     return value
@@ -90,14 +91,14 @@ def word(value: object) -> str:
 
 
 def digest(value: object) -> str:
-    """The SHA-256 of a token. The error does not repeat the value, which may be the token itself."""
+    """Validate a token's SHA-256 digest. The error omits the value, which could be the token itself."""
     if not isinstance(value, str) or not re.fullmatch("[0-9a-f]{64}", value):
         raise ValueError("must be a SHA-256 in 64 hexadecimal digits")
     return value
 
 
 def gossip_key(value: object) -> bytes:
-    """The key as bytes. The error does not repeat the value, which is a secret."""
+    """Decode a gossip key. The error omits the value because it's a secret."""
     try:
         key = base64.b64decode(text(value), validate=True)
     except ValueError:
@@ -109,7 +110,7 @@ def gossip_key(value: object) -> bytes:
 
 
 def new_gossip_key() -> str:
-    """A random key, as a configuration file has it."""
+    """Generate a random key, encoded for use in a configuration file."""
     return base64.b64encode(secrets.token_bytes(max(GOSSIP_KEY_BYTES))).decode()
 
 
@@ -176,7 +177,7 @@ def raft_multiplier(value: object) -> int:
 
 def log_level(value: object) -> str:
     level = text(value).upper()
-    if level == "ERR":  # the name in older Nomad files
+    if level == "ERR":  # the spelling in older Nomad files
         return "ERROR"
     if level not in LOG_LEVELS:
         raise ValueError(f"Invalid log level: {show(value)}. Valid log levels are: {', '.join(LOG_LEVELS)}")
@@ -211,7 +212,8 @@ def _server(value: object) -> dict[str, str]:
 
 
 def headers(value: object) -> dict[str, str]:
-    if isinstance(value, list) and all(isinstance(block, dict) for block in value):  # as `config_sources` reads blocks
+    # Accept a list of blocks, as `config_sources` does.
+    if isinstance(value, list) and all(isinstance(block, dict) for block in value):
         value = {name: text for block in value for name, text in block.items()}
     if not isinstance(value, dict) or len(value) > MAX_RESPONSE_HEADERS:
         raise ValueError(f"must be at most {MAX_RESPONSE_HEADERS} names with a text each, got {show(value)}")
@@ -240,7 +242,7 @@ def conns(value: object) -> int:
 
 
 def handshake_timeout(value: object) -> float:
-    """As `timeout`; 0 turns the limit off, which leaves the longest one."""
+    """Validate a timeout like `timeout`, except that 0 disables it by selecting the longest allowed value."""
     return timeout(value) if duration(value) else MAX_TIMEOUT_S
 
 

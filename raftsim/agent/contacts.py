@@ -1,4 +1,4 @@
-"""Contacts other servers by address and reports the errors. Shared by waiting servers and cluster members."""
+"""Contact other servers by address and report any errors. Used by both waiting servers and cluster members."""
 
 from __future__ import annotations
 
@@ -12,27 +12,27 @@ from raftsim.network.discovery_request import addresses_of
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import unresolved
 
-LOOK_S: Final = 1.0  # interval between two checks whether this server is cut off
+LOOK_S: Final = 1.0  # how often to check whether this server is isolated
 
 _logger: Final = logging.getLogger("raftsim.agent")
 
 
 class Contacts:
-    """Contacts other servers for an operator (`PUT /v1/agent/join`). Subclasses say what a contact is."""
+    """Contact other servers on behalf of an operator (`PUT /v1/agent/join`). Subclasses implement `contact`."""
 
     def __init__(self) -> None:
         self._tasks: set[asyncio.Task[None]] = set()
-        self._unanswered: dict[Callable[[dict[str, Any]], None], tuple[str, ...]] = {}  # the arguments of `meet`
+        self._unanswered: dict[Callable[[dict[str, Any]], None], tuple[str, ...]] = {}  # pending calls to `meet`
 
     async def contact(self, address: str) -> str:
-        """Contact the server at `address`. Returns the reason why it refused, "" if it did not.
+        """Contact the server at `address` and return its reason for rejecting this server, or "" on success.
 
-        Raises OSError, ValueError and ProtocolViolation.
+        Raises OSError, ValueError, or ProtocolViolation.
         """
         raise NotImplementedError
 
     def meet(self, addresses: tuple[str, ...], done: Callable[[dict[str, Any]], None]) -> None:
-        """Contact these servers; `done` gets the value of the outcome of `ContactServers`."""
+        """Contact the given servers in the background, then call `done` with the result for `ContactServers`."""
 
         async def meet_all() -> None:
             errors = await self.errors_of(self.contact, addresses)
@@ -43,19 +43,19 @@ class Contacts:
         self.run(meet_all())
 
     async def replace_by(self, successor: Contacts) -> None:
-        """Cancel everything. `successor` contacts the servers of unfinished requests again, and answers these."""
+        """Cancel all tasks and pass the pending requests to `successor`, which retries and completes them."""
         unanswered, self._unanswered = self._unanswered, {}
         await self.cancel()
         for done, addresses in unanswered.items():
             successor.meet(addresses, done)
 
     async def errors_of(self, contact: Callable[[str], Awaitable[str]], addresses: tuple[str, ...]) -> list[str]:
-        """Call `contact` with every address of these. Returns an error message for each, "" if it worked."""
+        """Call `contact` for every resolved address. Return an error message for each, or "" where it succeeded."""
         outcomes = await asyncio.gather(*(contact_all(contact, given, {}) for given in addresses))
         return [error for errors in outcomes for error in errors.values()]
 
     def run(self, coroutine: Coroutine[Any, Any, None]) -> None:
-        """Run a task that `cancel` ends."""
+        """Run a background task until it finishes or `cancel` is called."""
         task = asyncio.get_running_loop().create_task(coroutine)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
@@ -67,7 +67,10 @@ class Contacts:
 
 
 async def contact_all(contact: Callable[[str], Awaitable[str]], given: str, unknown: dict[str, str]) -> dict[str, str]:
-    """The error or "" for each address that `given` has now. `unknown` keeps the reason while it has none."""
+    """Resolve `target` and contact each of its addresses. Return a map from address to error message ("" on success).
+
+    While `target` doesn't resolve, the reason is recorded in `resolve_errors`.
+    """
     try:
         addresses = await addresses_of(join_address(*split_address(given, RPC_PORT)))
     except ValueError as error:

@@ -1,4 +1,4 @@
-"""Defers SIGINT, SIGTERM, and SIGHUP until everything that was started can be stopped cleanly."""
+"""Defer SIGINT, SIGTERM, and SIGHUP until everything that was started can be stopped cleanly."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ T = TypeVar("T")
 
 
 class _Interrupted(BaseException):
-    """Raised to leave the function that `during` calls."""
+    """Raised to abort the function that `during` is running."""
 
 
 class DeferredSignals:
-    """A context manager that defers signals to the end of its block, except in `during`, which a signal leaves at once.
+    """A context manager that defers signals until the end of its block, where they have their usual effect.
 
-    At the end of the block the signal has its usual effect. Only the main thread receives signals; in other threads
-    this does nothing.
+    The exception is a function run with `during`, which a signal interrupts immediately. Only the main thread receives
+    signals, so this class does nothing in other threads.
     """
 
     def __init__(self) -> None:
@@ -32,7 +32,8 @@ class DeferredSignals:
     def __enter__(self) -> Self:
         if threading.current_thread() is threading.main_thread():
             for number in system.ENDING_SIGNALS:
-                if signal.getsignal(number) not in (signal.SIG_IGN, None):  # None: not installed by Python
+                # None means the handler wasn't installed from Python.
+                if signal.getsignal(number) not in (signal.SIG_IGN, None):
                     self._before[number] = signal.signal(number, self._note)
         return self
 
@@ -44,7 +45,7 @@ class DeferredSignals:
         return kind is _Interrupted
 
     def during(self, act: Callable[[], T]) -> T:
-        """Call `act` and return its result; a signal interrupts it."""
+        """Call `function` and return its result, allowing a signal to interrupt it."""
         try:
             self._heeded = True
             if self._came is not None:

@@ -1,20 +1,20 @@
-"""Finds free TCP ports and reserves them until a server listens on them."""
+"""Find free TCP ports and reserve them until a server listens on them."""
 
 from __future__ import annotations
 
 import random
 import socket
 
-_CANDIDATES = range(20_000, 32_000)  # below the ports the kernel gives to outgoing connections
+_CANDIDATES = range(20_000, 32_000)  # below the kernel's ephemeral port range
 _ATTEMPTS = 200
 
 
 def free_ports(host: str, count: int) -> list[int]:
-    """`count` different free ports, each reserved by `reserve`.
+    """Return `count` distinct free ports, each reserved with `reserve`.
 
-    They are below the range from which the kernel takes ports for outgoing connections. Otherwise the port of a stopped
-    server could be taken meanwhile, even by a peer that dials it. Raises OSError when `host` is not an address of this
-    machine or no port is found.
+    The ports are below the kernel's ephemeral range. Otherwise, an outgoing connection could take a stopped server's
+    port, even a connection from a peer that's dialing that server. Raises OSError if `host` isn't a local address or
+    there aren't enough free ports.
     """
     ports: list[int] = []
     for port in random.SystemRandom().sample(_CANDIDATES, _ATTEMPTS):
@@ -28,11 +28,11 @@ def free_ports(host: str, count: int) -> list[int]:
 
 
 def reserve(host: str, port: int) -> bool:
-    """Whether a port is free. If so, it stays reserved for about a minute, in which a server can still listen on it.
+    """Return whether a port is free, and if so, reserve it for about a minute. A server can still listen on it.
 
-    The function makes a connection through the port and closes it. The kernel keeps the port in TIME_WAIT for a minute,
-    and only sockets with SO_REUSEADDR can bind it then: servers set that option, this function does not. Raises OSError
-    when `host` cannot be resolved.
+    This works by connecting to the port and closing the connection, which leaves the port in TIME_WAIT for a minute.
+    During that time, only sockets with SO_REUSEADDR can bind to it. Servers set that option before binding, but this
+    function doesn't. Raises OSError if `host` can't be resolved.
     """
     with socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET) as listener:
         try:
@@ -44,6 +44,6 @@ def reserve(host: str, port: int) -> bool:
         except OSError:
             return False
         with socket.create_connection(listener.getsockname()[:2]) as client:
-            listener.accept()[0].close()  # the side that closes first gets TIME_WAIT
+            listener.accept()[0].close()  # the side that closes first enters TIME_WAIT
             client.recv(1)
     return True

@@ -1,6 +1,6 @@
-"""Listens on the port that Nomad uses for gossip, and forwards its connections to the RPC port.
+"""Listen on the port that Nomad uses for gossip, and forward its connections to the RPC port.
 
-There is no gossip here, but Nomad's operators give this port in `retry_join` and `server join`.
+raftsim doesn't gossip, but Nomad operators specify this port in `retry_join` and `server join`.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ _READ_BYTES: Final = 64 << 10
 
 
 class GossipPort:
-    """`rpc`: the address of the RPC port, which limits the duration of idle connections."""
+    """A TCP proxy from `listen` to the RPC port at `rpc`. It relies on the RPC port to close idle connections."""
 
     def __init__(self, listen: tuple[str, int], rpc: tuple[str, int]) -> None:
         self._listen = listen
@@ -27,7 +27,7 @@ class GossipPort:
         self._open: set[asyncio.StreamWriter] = set()
 
     async def start(self) -> None:
-        """A port in use is only a warning: earlier versions ignored the setting."""
+        """Start listening. If the port is in use, only log a warning, because earlier versions ignored this setting."""
         try:
             self._server = await asyncio.start_server(self._pass_on, *self._listen)
         except OSError as error:

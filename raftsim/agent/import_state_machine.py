@@ -1,9 +1,9 @@
-"""Imports a state machine by its name: `file.py:Class` or `package.module:factory`.
+"""Import a state machine by name, given as `file.py:Class` or `package.module:factory`.
 
-Agents, scenarios, commands and tests all name a machine in this way, and get the same messages.
+Agents, scenarios, commands, and tests all use this syntax and get the same error messages.
 
-A class in a file gets sessions around it, so that a repeated command is applied once. A factory returns the machine as
-it is to run.
+A class loaded from a file is wrapped in `Sessions`, so a retried command is applied only once. A factory's result is
+used as is.
 """
 
 from __future__ import annotations
@@ -29,9 +29,9 @@ _PARTS: Final = ("check_command", "apply", "query", "snapshot", "restore", "repl
 
 @dataclass(frozen=True, slots=True)
 class NamedMachine:
-    """Makes the machine called `name`. The first call imports it; calls raise ConfigError.
+    """A factory for the state machine called `name`. The first call imports it, and any call may raise ConfigError.
 
-    A path in the name must be absolute, or relative to the working directory.
+    A path in the name must be absolute or relative to the working directory.
     """
 
     name: str
@@ -40,7 +40,7 @@ class NamedMachine:
         return import_state_machine(self.name)
 
     def for_clients(self) -> None:
-        """Check that simulated clients have commands for the machine. Raises ConfigError."""
+        """Check that the machine provides sample commands for simulated clients. Raises ConfigError."""
         machine = self()
         _check_samples(self.name, machine)
         if not sample_requests(machine)[0]:
@@ -48,26 +48,26 @@ class NamedMachine:
 
 
 def is_machine_name(name: str) -> bool:
-    """Whether the text has the form of a name."""
+    """Return whether `name` is a syntactically valid state machine name."""
     module, _, factory = name.rpartition(":")
     is_file = module.endswith(SUFFIX) and module != SUFFIX
     return factory.isidentifier() and (is_file or all(part.isidentifier() for part in module.split(".")))
 
 
 def found_from(folder: Path, name: str) -> str:
-    """The name with its path relative to `folder`, as a name for the working directory."""
+    """Convert a name whose path is relative to `directory` into one that resolves from the working directory."""
     path, _, factory = name.rpartition(":")
     return f"{os.path.normpath(folder / path)}:{factory}" if path.endswith(SUFFIX) else name
 
 
 def relative_to(folder: Path, name: str) -> str:
-    """The name as `found_from` takes it from `folder`."""
+    """Make the path in `name` relative to `directory`. This is the inverse of `found_from`."""
     path, _, factory = name.rpartition(":")
     return f"{os.path.relpath(path, folder)}:{factory}" if path.endswith(SUFFIX) else name
 
 
 def name_of(machine: str | Callable[[], Machine]) -> str:
-    """The name of a class or factory at the top of a file. A text is a name already."""
+    """Return the name of a module-level class or factory. A string is assumed to be a name already."""
     if isinstance(machine, str):
         return machine
     file = inspect.getsourcefile(machine)
@@ -77,13 +77,13 @@ def name_of(machine: str | Callable[[], Machine]) -> str:
 
 
 def absolute(name: str) -> str:
-    """The name with an absolute path, which other processes find."""
+    """Make the path in `name` absolute so that other processes can import it."""
     path, _, factory = name.rpartition(":")
     return f"{os.path.abspath(path)}:{factory}" if path.endswith(SUFFIX) else name
 
 
 def import_state_machine(name: str) -> Machine:
-    """Make the machine, and check that it has all parts. Raises ConfigError."""
+    """Create the named state machine and check that it has all required methods. Raises ConfigError."""
     module_name, _, factory_name = name.rpartition(":")
     module = _module(module_name)
     factory: Callable[[], Machine] | None = getattr(module, factory_name, None)
@@ -91,7 +91,7 @@ def import_state_machine(name: str) -> Machine:
         raise ConfigError(f"raftsim.machine: {module_name} has no factory called {factory_name}")
     try:
         machine = factory()
-    except Exception as error:  # any error of the user's code
+    except Exception as error:  # user code can raise anything
         raise ConfigError(f"raftsim.machine: {name} failed: {_in_words(error)}") from error
     missing = [part for part in _PARTS if not callable(getattr(machine, part, None))]
     if missing:
@@ -101,7 +101,7 @@ def import_state_machine(name: str) -> Machine:
 
 
 def with_sessions(factory: Callable[[], Machine], machine: Machine) -> Machine:
-    """The machine that `factory` made, with sessions around it if that is its class."""
+    """Return `machine`, wrapped in `Sessions` if `factory` is a class and the machine isn't wrapped already."""
     return Sessions(machine) if isinstance(factory, type) and not isinstance(machine, Sessions) else machine
 
 
@@ -112,12 +112,12 @@ def _module(name: str) -> ModuleType:
         if "" not in sys.path:  # the working directory
             sys.path.append("")
         return importlib.import_module(name)
-    except (Exception, SystemExit) as error:  # any error of the user's code, or its sys.exit()
+    except (Exception, SystemExit) as error:  # user code can raise anything or call sys.exit()
         raise ConfigError(f"raftsim.machine: cannot import {name}: {_in_words(error)}") from error
 
 
 def _from_file(path: Path) -> ModuleType:
-    """The module in this file, which is executed once. It can import modules beside it, as a program can."""
+    """Import the module at `path`, executing it only once. Like a script, it can import modules from its directory."""
     name = f"{path.stem} in {path.parent}"  # two files may have the same stem
     if name in sys.modules:
         return sys.modules[name]
@@ -136,14 +136,14 @@ def _from_file(path: Path) -> ModuleType:
 
 
 def _check_samples(name: str, machine: Machine) -> None:
-    """The machine must accept its own sample requests."""
+    """Check that the machine accepts its own sample requests."""
     try:
         commands, queries = sample_requests(machine)
         for command in commands:
             machine.check_command(command)
         for query in queries:
             machine.query(query)
-    except Exception as error:  # any error of the user's code
+    except Exception as error:  # user code can raise anything
         raise ConfigError(f"raftsim.machine: {name} refuses one of its sample_requests: {_in_words(error)}") from error
 
 

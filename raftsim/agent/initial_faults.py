@@ -1,6 +1,6 @@
-"""Reads faults.json at startup: faults that were injected earlier, and settings that no configuration key has.
+"""Read faults.json at startup. It holds previously injected faults, and settings that have no configuration key.
 
-Scenarios and fault drills write it for servers that run with `-faults`. Operators do not need it.
+Scenarios and drills write this file for servers that run with `-faults`. Operators don't need it.
 """
 
 from __future__ import annotations
@@ -23,7 +23,10 @@ T = TypeVar("T", Settings, NodeSettings)
 def read_initial_faults(
     server_dir: Path, settings: Settings, node_settings: NodeSettings
 ) -> tuple[Faults, Settings, NodeSettings]:
-    """Read the faults and settings for a start. Call it in a running loop. Raises ConfigError for a malformed file."""
+    """Return the faults and settings to start with.
+
+    Must be called from a running event loop. Raises ConfigError if the file is malformed.
+    """
     path = server_dir / FAULTS
     faults = Faults()
     try:

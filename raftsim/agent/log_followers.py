@@ -1,7 +1,7 @@
-"""Buffers this process's log for clients that follow it, each with its own level and layout.
+"""Buffer this process's log for streaming clients, each with its own level and format.
 
-Lines come from any thread and wait until the client takes them. Each client has a buffer limited in bytes; lines
-beyond it are counted and dropped.
+Lines can come from any thread and are queued until the client reads them. Each client's buffer has a size limit. Lines
+that don't fit are counted and dropped.
 """
 
 from __future__ import annotations
@@ -11,11 +11,11 @@ import threading
 from collections.abc import Callable
 from typing import Final
 
-MAX_WAITING_BYTES: Final = 256 << 10  # the buffer of one client
+MAX_WAITING_BYTES: Final = 256 << 10  # per-client buffer size
 
 
 class LogFollower:
-    """The buffer of one client. `take` and `close` are for one thread, `put` for all threads."""
+    """One client's buffer. Any thread may call `put`, but only one thread may call `take` and `close`."""
 
     def __init__(self, level: int, layout: logging.Formatter, close: Callable[[LogFollower], None]) -> None:
         self.level = level
@@ -28,7 +28,7 @@ class LogFollower:
 
     def put(self, line: bytes) -> None:
         with self._lock:
-            # After the first dropped line all lines are dropped until the next `take`, so that the gap is in one place.
+            # Once a line is dropped, keep dropping until the next `take` so that the log has only a single gap.
             if self._dropped or self._size + len(line) > MAX_WAITING_BYTES:
                 self._dropped += 1
                 return
@@ -36,7 +36,7 @@ class LogFollower:
             self._size += len(line)
 
     def take(self) -> bytes:
-        """The lines since the last call, and after them the number of dropped lines."""
+        """Return the lines buffered since the last call, followed by a count of any dropped lines."""
         with self._lock:
             waiting = self._waiting
             dropped = self._dropped
@@ -53,7 +53,10 @@ class LogFollower:
 
 
 class LogFollowers(logging.Handler):
-    """Passes every record to the clients that want its level. `changed` is called when a client comes or leaves."""
+    """A handler that passes each record to the clients whose level includes it.
+
+    Calls `changed` whenever a client connects or disconnects.
+    """
 
     def __init__(self, changed: Callable[[], None]) -> None:
         super().__init__()
@@ -67,7 +70,7 @@ class LogFollowers(logging.Handler):
         return tap
 
     def lowest(self, level: int) -> int:
-        """The lowest of `level` and the levels that the clients want."""
+        """Return the minimum of `level` and all clients' levels."""
         return min([level, *(tap.level for tap in self._open)])
 
     def emit(self, record: logging.LogRecord) -> None:

@@ -1,6 +1,8 @@
-"""Formats log records as Nomad does, as plain lines or as JSON.
+"""Format log records the way Nomad does, as either plain text or JSON.
 
-2026-11-23T07:00:01.123Z [INFO]  raftsim.raft: entering leader state: term=2
+A plain text line looks like this:
+
+    2026-11-23T07:00:01.123Z [INFO]  raftsim.raft: entering leader state: term=2
 """
 
 from __future__ import annotations
@@ -49,7 +51,7 @@ class _JsonFormatter(_LineFormatter):
         return json.dumps(line)
 
 
-LAYOUTS: Final = {  # by (as_json, location)
+LAYOUTS: Final = {  # indexed by (as_json, location)
     (False, False): _LineFormatter(location=False),
     (False, True): _LineFormatter(location=True),
     (True, False): _JsonFormatter(location=False),
@@ -58,7 +60,7 @@ LAYOUTS: Final = {  # by (as_json, location)
 
 
 def _place(record: logging.LogRecord) -> str:
-    """The source file and line: `http/responder.py:42`."""
+    """Return the record's source file and line, such as `http/responder.py:42`."""
     return f"{'/'.join(Path(record.pathname).parts[-2:])}:{record.lineno}"
 
 

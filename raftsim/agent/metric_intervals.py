@@ -1,4 +1,4 @@
-"""Aggregates metrics in ten-second intervals, as Nomad does, and keeps their totals since startup."""
+"""Aggregate metrics in ten-second intervals, as Nomad does, and keep running totals since startup."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ INTERVAL_S: Final = 10
 
 @dataclass(slots=True)
 class Aggregate:
-    """Count, sum, minimum, maximum and sum of squares of many values."""
+    """The count, sum, minimum, maximum, and sum of squares of a series of values."""
 
     count: int = 0
     sum: float = 0.0
@@ -28,7 +28,10 @@ class Aggregate:
         self.max = max(self.max, value)
 
     def view(self) -> dict[str, Any]:
-        """The aggregate as Nomad's JSON, all zero without a value. "Rate" is the sum per second of the interval."""
+        """Return the aggregate in Nomad's JSON format, with all zeros if it's empty.
+
+        "Rate" is the sum divided by the interval length in seconds.
+        """
         variance = 0.0
         if self.count > 1:
             variance = (self.count * self.squares - self.sum * self.sum) / (self.count * (self.count - 1))
@@ -38,15 +41,15 @@ class Aggregate:
             "Mean": self.sum / max(1, self.count),
             "Min": float(self.min) if self.count else 0.0,
             "Rate": self.sum / INTERVAL_S,
-            "Stddev": sqrt(max(0.0, variance)),  # rounding can make it negative
+            "Stddev": sqrt(max(0.0, variance)),  # rounding can make the variance negative
             "Sum": self.sum,
         }
 
 
 class Intervals:
-    """The current interval, the previous one, and the totals. Times are seconds since 1970.
+    """The current interval, the previous interval, and the running totals. Times are Unix timestamps.
 
-    Memory is bounded because callers use a fixed set of names.
+    Memory use is bounded because callers use a fixed set of names.
     """
 
     def __init__(self, now: float) -> None:
@@ -64,14 +67,14 @@ class Intervals:
         aggregate.add(value)
 
     def latest(self, now: float) -> tuple[int, Mapping[str, Aggregate]]:
-        """The start and the values of the last finished interval, or of the current one if none has finished yet."""
+        """Return the start time and values of the last complete interval, or of the current one if it's the first."""
         self._roll(now)
         if self._slot == self._first:
             return self._slot * INTERVAL_S, self._current
         return (self._slot - 1) * INTERVAL_S, self._finished
 
     def totals(self) -> dict[str, tuple[int, float]]:
-        """Count and sum of all values since the start, by name."""
+        """Return each metric's count and sum since startup."""
         totals = dict(self._totals)
         for name, values in self._current.items():
             count, total = totals.get(name, (0, 0.0))

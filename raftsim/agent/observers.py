@@ -1,4 +1,4 @@
-"""Combines several observers of a server into one. An event that none of them handles costs one dict lookup."""
+"""Combine several observers of a server into one. An event that none of them handles costs only a dict lookup."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ from typing import Any
 
 from raftsim.server.ports import Observer
 
-Acts = Mapping[str, Callable[[Any], None]]  # the handlers of one observer, by kind of event
+Acts = Mapping[str, Callable[[Any], None]]  # an observer's handlers, indexed by event kind
 
 
 def combined(*observers: Acts) -> Observer:
-    """An observer that passes each event to the handlers for its kind, in the order given."""
+    """Return an observer that passes each event to the handlers for its kind, in the order given."""
     table: dict[str, list[Callable[[Any], None]]] = {}
     for acts in observers:
         for kind, act in acts.items():

@@ -1,11 +1,11 @@
-"""peers.json: recovery after the permanent loss of a quorum, as in Nomad.
+"""Recover from permanent quorum loss with peers.json, as in Nomad.
 
-    <data_dir>/server/raft/peers.json    the new members, read once when the server starts, then moved aside
-    <data_dir>/server/raft/peers.info    explains it
+    <data_dir>/server/raft/peers.json    the new membership, read once at startup and then moved aside
+    <data_dir>/server/raft/peers.info    instructions for operators
 
-In raft protocol 2 the file is a list of addresses, in 3 a list of objects with id, address and non_voter. The changes
-to the log, why they are safe and which entries can be lost are explained in
-`raftsim.server.storage.data_dir`.
+In Raft protocol 2, the file is a list of addresses. In protocol 3, it's a list of objects with the keys id, address,
+and non_voter. `raftsim.server.storage.quorum_recovery` explains how the log is changed, why that's safe, and which
+entries can be lost.
 """
 
 from __future__ import annotations
@@ -61,9 +61,9 @@ all is well.
 
 
 def recover(server_dir: Path, raft_protocol: int, identity: Identity) -> list[str]:
-    """Apply peers.json, if there is one. Returns messages for the operator.
+    """Apply peers.json if it exists, and return messages for the operator.
 
-    Raises ConfigError when the file is wrong, StorageError when the state cannot be recovered.
+    Raises ConfigError if the file is invalid, or StorageError if the state can't be recovered.
     """
     notes = []
     raft = server_dir / "raft"
@@ -93,7 +93,10 @@ def recover(server_dir: Path, raft_protocol: int, identity: Identity) -> list[st
 
 
 def refuse_misplaced(data_dir: Path | None, server_dir: Path) -> None:
-    """Raise ConfigError for a peers.json where Consul and Vault read it, or beside the right directory."""
+    """Raise ConfigError if there's a peers.json in the wrong place.
+
+    This checks the location that Consul and Vault use, and the parents of the correct directory.
+    """
     right = server_dir / "raft" / PEERS_JSON
     places = [server_dir]
     if data_dir:
@@ -104,14 +107,17 @@ def refuse_misplaced(data_dir: Path | None, server_dir: Path) -> None:
 
 
 def explain(server_dir: Path) -> None:
-    """Write peers.info, unless it exists. Raises OSError."""
+    """Write peers.info if it doesn't exist. Raises OSError."""
     raft = server_dir / "raft"
     if not (raft / PEERS_INFO).exists():
         publish(OsDirectory(raft), PEERS_INFO, _INFO.encode())
 
 
 def read_peers(path: Path, raft_protocol: int) -> Config | None:
-    """The members in a peers.json, None without a file. Raises ConfigError with the reason and place of an error."""
+    """Return the membership in a peers.json file, or None if there's no file.
+
+    Raises ConfigError with the cause and location of any error.
+    """
     if (content := read_file(path, MAX_FILE_BYTES + 1)) is None:
         return None
     try:
@@ -169,7 +175,8 @@ def _address_alone(entry: Any) -> tuple[Server, bool]:
 def _object(entry: Any) -> tuple[Server, bool]:
     if not isinstance(entry, dict):
         raise ValueError('raft_protocol is 3, so each server is an object with "id", "address" and "non_voter"')
-    fields = {key.lower(): value for key, value in entry.items()}  # like Go, with which Nomad reads the file
+    # Keys are case-insensitive, as they are in the Go JSON decoder that Nomad uses.
+    fields = {key.lower(): value for key, value in entry.items()}
     id = fields.get("id")
     address = fields.get("address")
     non_voter = fields.get("non_voter", False)

@@ -1,6 +1,6 @@
-"""Identifies a process by its PID and start time, signals it, and waits for it to exit.
+"""Identify a process by its PID and start time, signal it, and wait for it to exit.
 
-The kernel reuses PIDs, so a PID alone could come to mean another process.
+The kernel reuses PIDs, so a PID alone could end up referring to a different process.
 """
 
 from __future__ import annotations
@@ -26,13 +26,13 @@ class ProcessId:
 
     @classmethod
     def of(cls, pid: int) -> ProcessId | None:
-        """The process that has `pid` now."""
+        """Return the process that currently has this PID, or None."""
         info = system.process_info(pid)
         return cls(pid, info.started) if info else None
 
     @classmethod
     def parse(cls, text: str) -> ProcessId | None:
-        """The inverse of `str(process)`."""
+        """Parse the output of `str(process)`. Return None if it's malformed."""
         words = text.split()
         if len(words) != 2 or not all(word.isascii() and word.isdigit() for word in words):
             return None
@@ -42,26 +42,29 @@ class ProcessId:
         return f"{self.pid} {self.started}"
 
     def state(self) -> str:
-        """RUNNING, PAUSED (by SIGSTOP) or DEAD: its last thread has ended, and its ports and locks are free."""
+        """Return RUNNING, PAUSED (by SIGSTOP), or DEAD.
+
+        DEAD means that the last thread has exited, so the process's ports and locks have been released.
+        """
         info = system.process_info(self.pid)
         if info is None or info.started != self.started or info.has_ended:
             return DEAD
         return PAUSED if info.is_paused else RUNNING
 
     def signal(self, number: signal.Signals) -> bool:
-        """Send a signal. False when the process has ended already."""
+        """Send a signal. Return False if the process has already exited."""
         try:
             return system.send_signal(self.pid, number, lambda: self.state() != DEAD)
         except ProcessLookupError:
             return False
 
     def wait(self, timeout_s: float) -> bool:
-        """Wait until the process has ended. False when it has not within `timeout_s`."""
+        """Wait for the process to exit. Return False if it's still alive after `timeout_s`."""
         return poll_until(lambda: self.state() == DEAD, timeout_s, _POLL_S)
 
 
 def poll_until(condition: Callable[[], bool], timeout_s: float, every_s: float) -> bool:
-    """Wait until `condition` holds. False when it does not within `timeout_s`."""
+    """Wait until `condition` is true. Return False if it's still false after `timeout_s`."""
     deadline = time.monotonic() + timeout_s
     while not condition():
         if (left_s := deadline - time.monotonic()) <= 0:

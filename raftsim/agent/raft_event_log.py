@@ -1,4 +1,4 @@
-"""Writes Raft events, such as role and configuration changes, to the agent's log."""
+"""Write Raft events, such as role and configuration changes, to the agent's log."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ RAFT: Final = "raftsim.raft"
 
 
 class EventLog:
-    """Logs changes of role, leader and configuration, and the reasons of the autopilot.
+    """Log role, leader, and configuration changes, along with autopilot's actions and the reasons for them.
 
-    `acts` has the handler for each kind of event.
+    `acts` maps each event kind to its handler.
     """
 
     def __init__(self, logger: logging.Logger | None = None) -> None:

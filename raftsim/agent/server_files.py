@@ -1,4 +1,4 @@
-"""The names of the node-id and faults.json files in a server's data directory, and functions to read its files."""
+"""Filenames and read helpers for the small files in a server's data directory, such as node-id and faults.json."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from typing import Final
 
 from raftsim.agent import ConfigError
 
-NODE_ID: Final = "node-id"  # holds a lower-case UUID
-FAULTS: Final = "faults.json"  # holds the body of a PUT to /v1/raftsim/fault, and `settings`
+NODE_ID: Final = "node-id"  # contains a lowercase UUID
+FAULTS: Final = "faults.json"  # contains the body of a PUT to /v1/raftsim/fault, plus `settings`
 _NODE_ID_MAX_BYTES = 256
 
 
 def read_file(path: Path, max_bytes: int) -> bytes | None:
-    """The first bytes of a file in the data directory, None without the file. Raises ConfigError."""
+    """Return up to `max_bytes` of a file, or None if it doesn't exist. Raises ConfigError."""
     try:
         with path.open("rb") as file:
             return file.read(max_bytes)
@@ -25,7 +25,7 @@ def read_file(path: Path, max_bytes: int) -> bytes | None:
 
 
 def read_node_id(path: Path) -> str | None:
-    """The id in a node-id file, None without a file. Raises ConfigError when the content is not a UUID."""
+    """Return the ID in a node-id file, or None if there's no file. Raises ConfigError if the ID isn't a UUID."""
     if (content := read_file(path, _NODE_ID_MAX_BYTES)) is None:
         return None
     node_id = as_uuid(content.decode("utf-8-sig", "replace").strip())
@@ -35,7 +35,7 @@ def read_node_id(path: Path) -> str | None:
 
 
 def as_uuid(text: str) -> str | None:
-    """`text` as a lower-case UUID with hyphens; None if it is not a UUID."""
+    """Normalize `text` to a lowercase, hyphenated UUID. Return None if it isn't a UUID."""
     try:
         return str(uuid.UUID(text))
     except ValueError:

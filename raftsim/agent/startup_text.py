@@ -1,4 +1,4 @@
-"""The text that an agent prints before its log, in Nomad's layout."""
+"""The banner that an agent prints before its log output, in Nomad's format."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ if TYPE_CHECKING:
 STARTING: Final = "==> Starting raftsim agent..."
 STARTED: Final = "==> raftsim agent started! Log data will stream in below:"
 ERROR_PREFIX: Final = "==> Error starting agent: "
-STOPS: Final = "this server stops: "  # in the log, before the reason
+STOPS: Final = "this server stops: "  # logged before the reason for a failure
 _KEY_WIDTH = 18
 
 
 def preamble(config: AgentConfig) -> str:
-    """Warnings and the configuration files that were read: printed before the agent starts anything."""
+    """Return the text printed before anything starts: warnings and the list of loaded configuration files."""
     lines = [f"==> WARNING: {warning}" for warning in config.warnings]
     if config.sources:
         lines.append(f"==> Loaded configuration from {', '.join(config.sources)}")
@@ -29,7 +29,7 @@ def preamble(config: AgentConfig) -> str:
 
 
 def summary(config: AgentConfig, server_id: str) -> str:
-    """The main settings, and the line that says that the agent has started."""
+    """Return a summary of the main settings, followed by the line announcing that the agent has started."""
     served = [join_address(host, config.http_bind[1]) for host in config.http_hosts]
     facts: Mapping[str, str] = {
         "Advertise Addrs": f"HTTP: {config.http_address}; RPC: {config.rpc_address}",

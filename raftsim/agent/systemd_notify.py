@@ -1,6 +1,7 @@
-"""Reports the agent's state to a service manager with systemd's sd_notify protocol.
+"""Report the agent's state to a service manager using systemd's sd_notify protocol.
 
-The manager specifies a Unix socket in NOTIFY_SOCKET. Without it, nothing is sent. Errors are logged and ignored.
+The manager specifies a Unix socket in NOTIFY_SOCKET. If that variable isn't set, nothing is sent. Errors are logged and
+otherwise ignored.
 """
 
 from __future__ import annotations
@@ -19,8 +20,10 @@ _logger = logging.getLogger("raftsim.agent")
 
 
 def reloading() -> str:
-    """The message for the start of a reload; READY has to follow. The time tells the manager which reload it belongs
-    to."""
+    """Return the message that announces a reload, which must be followed by READY.
+
+    The timestamp lets the service manager match the message to its reload request.
+    """
     return f"RELOADING=1\nMONOTONIC_USEC={time.monotonic_ns() // 1000}"
 
 

@@ -1,4 +1,4 @@
-"""Stands in for the server until its cluster is known: runs discovery, and handles requests without a leader."""
+"""Stand in for the server until its cluster is known, running discovery and handling requests without a leader."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ _logger: Final = logging.getLogger("raftsim.agent")
 
 
 class _Nothing:
-    """The disk and the network of a node that has no members: it writes nothing and sends nothing."""
+    """A no-op disk and network for a node that has no members."""
 
     def submit(self, write: Write) -> None:
         raise AssertionError(f"a server without a cluster has nothing to write, but wrote {write}")
@@ -65,7 +65,11 @@ class _WaitingView(NodeView):
 
 
 class WaitingServer(Contacts):
-    """`met`: the servers that an operator has named. `plan`: the initial configuration, if it's already known."""
+    """A server that doesn't belong to a cluster yet.
+
+    `plan` is the initial configuration, if it's already known. `met` lists the servers contacted at an operator's
+    request.
+    """
 
     faults = None
 
@@ -118,7 +122,7 @@ class WaitingServer(Contacts):
         self._node.stop()
 
     def hand_over(self, take: Callable[[Request, Callable[[Outcome], None]], None]) -> None:
-        """Pass on the requests that wait for a leader. `take`: `client_request` of this server as a member."""
+        """Forward the requests that are waiting for a leader to `submit`, the new member's `client_request` method."""
         for job in self._node.router.jobs.withdraw():
             take(job.request, job.done)
 
@@ -128,8 +132,10 @@ class WaitingServer(Contacts):
     async def decide(self, server_dir: Path, tell: Callable[[str], None] | None) -> Decision:
         """Wait until the cluster is known, then record the decision in the data directory and return it.
 
-        `tell` gets a progress message for each try, None: the log. Raises ConfigError after `retry_max` tries or when
-        the file cannot be read, StorageError, and OSError when the port cannot be opened.
+        `on_progress` is called with a message for each attempt. If it's None, the messages are logged instead.
+
+        Raises ConfigError after `retry_max` attempts or if the cluster file can't be read, and OSError if the port
+        can't be opened. May also raise StorageError.
         """
         config = self._config
         self._tell = tell or self._tell
@@ -164,19 +170,21 @@ class WaitingServer(Contacts):
 
 
 def _max_discovery_tries(config: AgentConfig, info: PeerInfo, plan: Config | None) -> int:
-    """Return how often discovery tries to reach other servers, or 0 for no limit."""
+    """Return the maximum number of discovery attempts, or 0 for no limit."""
     if not config.retry_join:
         return 0
     if plan is None:
         return config.retry_max
-    # `retry_max` limits the tries at the addresses in `retry_join`, but this server queries the addresses in its plan.
+    # `retry_max` applies to the addresses in `retry_join`, but this server queries the addresses in its plan.
     are_same = {info.address, *config.retry_join} == {server.address for server in plan.servers}
     return config.retry_max if are_same else 0
 
 
 def _as_named(decision: Decision, name: str) -> Decision:
-    """The decision with the configured cluster id, if this server begins a cluster. Raises ConfigError for another
-    cluster."""
+    """Apply the configured cluster ID to the decision if this server is bootstrapping a cluster.
+
+    Raises ConfigError if the decision is to join a cluster with a different ID.
+    """
     if name in ("", decision.cluster_id):
         return decision
     if decision.first is None:

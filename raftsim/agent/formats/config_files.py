@@ -1,4 +1,4 @@
-"""Finds configuration files and picks a parser by extension: TOML, YAML, or otherwise HCL and JSON."""
+"""Find configuration files and pick a parser by extension. Anything but TOML and YAML is parsed as HCL or JSON."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ _FORMS: Final[dict[str, Callable[[str], Document]]] = {
 
 
 def files_of(path: Path) -> list[Path]:
-    """`path` itself, or the configuration files in this directory, sorted by name. Raises OSError.
+    """Return the configuration files in the directory `path`, sorted by name, or just `path` if it's a file.
 
-    As in Nomad, temporary files of editors are ignored: `.a.hcl`, `a.hcl~`, `#a.hcl#`.
+    As in Nomad, editors' temporary files such as `.a.hcl`, `a.hcl~`, and `#a.hcl#` are ignored. Raises OSError.
     """
     if not path.is_dir():
         return [path]
@@ -37,7 +37,7 @@ def files_of(path: Path) -> list[Path]:
 
 
 def read_document(file: Path) -> Document:
-    """Parse a file. Raises Unreadable; the message does not name the file."""
+    """Parse a file. Raises Unreadable, with a message that doesn't include the filename."""
     try:
         with file.open("rb") as stream:
             data = stream.read(MAX_FILE_BYTES + 1)

@@ -11,21 +11,24 @@ MAX_DEPTH: Final = 20
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """`values` are nested as in the file. `lines` has the line of a dotted key, from 1; not every format knows all of
-    them."""
+    """A parsed configuration file.
+
+    `values` is nested the same way as the file. `lines` maps dotted keys to 1-based line numbers, though some formats
+    can't provide a line for every key.
+    """
 
     values: Mapping[str, Any]
     lines: Mapping[str, int]
 
     def line_of(self, key: str) -> int | None:
-        """The line of `key`, or of the nearest block around it."""
+        """Return the line number of `key`, falling back to its nearest enclosing block."""
         while key and key not in self.lines:
             key = key.rpartition(".")[0]
         return self.lines.get(key)
 
 
 class Unreadable(ValueError):
-    """The text cannot be parsed; `line` and `column` are the place, from 1, if it is known."""
+    """The text can't be parsed. `line` and `column` give the 1-based position of the error, if known."""
 
     def __init__(self, text: str, line: int | None = None, column: int = 1) -> None:
         super().__init__(text)
@@ -34,5 +37,5 @@ class Unreadable(ValueError):
 
 
 def joined(prefix: str, name: str) -> str:
-    """The dotted key of `name` in the block `prefix`; "" is the top level."""
+    """Return the dotted key for `name` in the block `prefix`, which is "" at the top level."""
     return f"{prefix}.{name}" if prefix else name

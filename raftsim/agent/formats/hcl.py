@@ -1,4 +1,4 @@
-"""Parses HCL 1, the language of Nomad's configuration files, or JSON with the same keys."""
+"""Parse HCL 1, the language of Nomad's configuration files, or the equivalent JSON."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from raftsim.machine.hcl import Block, SyntaxProblem, parse_hcl
 
 
 def read_hcl(text: str) -> Document:
-    """In HCL repeated blocks are merged, and of a repeated key the last value counts. Raises Unreadable."""
+    """Parse HCL or JSON. In HCL, repeated blocks are merged and the last value of a key wins. Raises Unreadable."""
     is_json = text.lstrip().startswith(("{", "["))
     try:
         block = parse_hcl(text, MAX_DEPTH)
@@ -28,7 +28,7 @@ class _Reader:
         self._is_json = is_json
 
     def add(self, block: Block, key: str, values: dict[str, Any]) -> None:
-        """Add the content of `block`, which has the dotted `key`, to `values`."""
+        """Add the contents of `block`, whose dotted key is `key`, to `values`."""
         for (name, value), line in zip(block, block.lines, strict=True):
             inner = joined(key, name)
             if name in values and self._is_json:

@@ -1,4 +1,4 @@
-"""Parses TOML. The standard library reports no line numbers, so this module finds tables and keys in the text."""
+"""Parse TOML. The standard library doesn't report line numbers, so this module scans the text for tables and keys."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _PLACE: Final = re.compile(r"\s*\(at (?:line (\d+), column \d+|end of document)\
 
 
 def read_toml(text: str) -> Document:
-    """Raises Unreadable."""
+    """Parse a TOML document. Raises Unreadable."""
     try:
         values = tomllib.loads(text)
     except (tomllib.TOMLDecodeError, RecursionError) as error:
@@ -31,10 +31,10 @@ def read_toml(text: str) -> Document:
 
 
 def _lines(text: str) -> dict[str, int]:
-    """The lines of tables and keys. Keys of an inline table have none."""
+    """Return the line number of each table and key, except for keys inside inline tables."""
     lines: dict[str, int] = {}
     around = ""
-    within = False  # in a multi-line string
+    within = False
     for number, line in enumerate(text.splitlines(), 1):
         table = _TABLE.match(line)
         entry = _ENTRY.match(line)

@@ -1,4 +1,4 @@
-"""Parses YAML 1.2, in which `no` is a string and `012` is twelve. Rejects aliases and deep nesting."""
+"""Parse YAML 1.2, in which `no` is a string and `012` is twelve. Aliases and deep nesting are rejected."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ _TAG: Final = "tag:yaml.org,2002:"
 
 
 def compose_yaml(text: str, what: str, max_depth: int) -> Any:
-    """The root node of the one document in `text`, which is `what`; None for empty text. Raises Unreadable.
+    """Return the root node of the single document in `text`, or None if the text is empty.
 
-    Refuses aliases and deep nesting, by which a small file could need much memory or recursion.
+    `what` describes the document in error messages, for example "a scenario". Aliases and deep nesting are rejected
+    because they would let a small file exhaust memory or the stack. Raises Unreadable.
     """
     from ruamel.yaml import YAML
     from ruamel.yaml.error import MarkedYAMLError, YAMLError
@@ -40,7 +41,7 @@ def compose_yaml(text: str, what: str, max_depth: int) -> Any:
 
 
 def read_yaml(text: str) -> Document:
-    """Raises Unreadable."""
+    """Parse a YAML configuration file. Raises Unreadable."""
     root = compose_yaml(text, "a configuration", MAX_DEPTH)
     if root is not None and lookalike(text) and (misread := misread_word(root)):
         raise error_at(*misread)
@@ -77,7 +78,10 @@ def _mapping(node: Any, key: str, lines: dict[str, int]) -> dict[str, Any]:
 
 
 def yaml_scalar(kind: str, text: str) -> Any:
-    """The value of a scalar with this tag. An integer may be 12, 1_000, 0x1f, 0o17 or 0b11. Raises ValueError."""
+    """Convert a scalar according to its tag, `kind`.
+
+    Integers may be written as 12, 1_000, 0x1f, 0o17, or 0b11. Raises ValueError.
+    """
     if kind == "null":
         return None
     if kind == "bool":

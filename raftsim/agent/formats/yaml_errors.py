@@ -1,6 +1,6 @@
-"""Explains the YAML parser's errors, and finds characters that it misreads as part of a word.
+"""Explain the YAML parser's errors, and find characters that it misreads as part of a word.
 
-Those characters are tabs, special spaces, and typographic quotes.
+Those characters are tabs, Unicode spaces, and typographic quotes.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from raftsim.agent.formats.document import Unreadable
 from raftsim.base.text_files import QUOTES, SPACES, lookalike
 
 _TAB: Final = re.compile(r"[ ]*\t\s*\S")
-_SPACE: Final = re.compile(rf"\s*[{SPACES}]|[^#]*?[:\-,\[{{][{SPACES}]")  # where YAML needs a plain one
+_SPACE: Final = re.compile(rf"\s*[{SPACES}]|[^#]*?[:\-,\[{{][{SPACES}]")  # a Unicode space where YAML needs ASCII
 _WORD: Final = re.compile(rf"[{SPACES}]|[\w.$-]+:[{SPACES}]|[{QUOTES}][^{QUOTES}]*[{QUOTES}]$")
 
 
@@ -20,7 +20,7 @@ class _Explanation(NamedTuple):
     """A rule that rewords one of the parser's errors."""
 
     pattern: str  # matches `problem|context|the text of the line before the error`
-    reason: str  # may refer to the pattern's groups; LINE stands for the line of the context
+    reason: str  # may refer to the pattern's groups; LINE is replaced by the context's line number
     at_context: bool = False  # report the position of the context instead of the problem
 
 
@@ -72,7 +72,7 @@ _EXPLANATIONS: Final = (
 
 
 def explain_error(error: Any, text: str) -> Unreadable:
-    """The reason and the place of a MarkedYAMLError in `text`."""
+    """Convert a MarkedYAMLError in `text` to an Unreadable error with a clear message and position."""
     mark = error.problem_mark or error.context_mark
     if mark is None:
         return Unreadable(f"not YAML: {error.problem or error.context}", 1)
@@ -92,7 +92,10 @@ def error_at(mark: Any, text: str) -> Unreadable:
 
 
 def _character(text: str, line: int) -> tuple[int, str] | None:
-    """The line and the name of the character that made a parser fail at `line`, from 1; None if there is none."""
+    """Find a tab or Unicode space that could have caused a parse error at the 1-based `line`.
+
+    Returns the character's line number and a description of the problem, or None if there's no such character.
+    """
     for number, content in reversed([*enumerate(text.splitlines()[:line], 1)]):
         if _TAB.match(content):
             return number, "a tab cannot indent a line: write spaces"
@@ -102,7 +105,10 @@ def _character(text: str, line: int) -> tuple[int, str] | None:
 
 
 def misread_word(node: Any) -> tuple[Any, str] | None:
-    """The first plain scalar below `node` that a quote or a space has spoiled: its mark, and the character's name."""
+    """Find the first plain scalar under `node` that was misread because of a typographic quote or Unicode space.
+
+    Returns the scalar's mark and a description of the character, or None.
+    """
     if node.id == "scalar":
         found = _WORD.match(node.value) if node.style is None else None
         return (node.start_mark, lookalike(found[0])) if found else None
