@@ -28,10 +28,10 @@ class Acl:
         try:
             content = read_file(self._path, _MAX_RESET_BYTES)
         except ConfigError as error:
-            _acl_logger.error("cannot read %s", error)
+            _acl_logger.error("can't read %s", error)
             return 0
         index = 0 if content is None else parse_uint(content.decode("ascii", "replace").strip())
         if isinstance(index, str):
-            _acl_logger.error("%s must have the reset index in it and nothing else", self._path)
+            _acl_logger.error("%s must contain only the reset index", self._path)
             return 0
         return index

@@ -31,10 +31,7 @@ _IPV6_TABLE: Final = Path("/proc/net/if_inet6")
 _IFF_UP: Final = 1
 _NAME_BYTES: Final = 15
 _ASKS_FOR_IPV6: Final = ("include type ipv6", "exclude type ipv4")
-_KNOWN: Final = (
-    'there are GetPrivateIP, GetInterfaceIP "NAME", GetPublicIP, and Get(All|Default|Private|Public)Interfaces'
-    ' with | include, | exclude, | limit, and | attr "address" or | join "address" " " at the end'
-)
+_KNOWN: Final = 'use GetPrivateIP, GetInterfaceIP "NAME", GetPublicIP, or Get(All|Default|Private|Public)Interfaces with optional | include, | exclude, and | limit filters, ending in | attr "address" or | join "address" " "'
 
 
 class Interface(NamedTuple):
@@ -62,7 +59,7 @@ def expand_templates(text: str, *, anywhere: bool = False) -> str:
     """
     expanded = _TEMPLATE.sub(lambda template: _address(template, anywhere), text)
     if "{{" in expanded:
-        raise ValueError(f"{text!r} has a template that cannot be read")
+        raise ValueError(f"malformed template in {text!r}")
     return expanded
 
 
@@ -72,7 +69,7 @@ def _address(template: re.Match[str], anywhere: bool) -> str:
         parsed = [(call[1], _arguments(call[2])) for call in calls if call]
         return _evaluated(parsed, len(calls))
     except _Unknown:
-        raise ValueError(f"the template {template[0]} is not known: {_KNOWN}") from None
+        raise ValueError(f"unsupported template {template[0]}: {_KNOWN}") from None
     except NotHere:
         if not anywhere:
             raise
@@ -117,7 +114,7 @@ def _evaluated(calls: list[tuple[str, list[str]]], count: int) -> str:
     if wanted[:1] != ["address"] or (last, len(wanted)) not in (("attr", 1), ("join", 2)):
         raise _Unknown
     if not interfaces:
-        raise NotHere(f"{source}: no interface of this machine passes the filters")
+        raise NotHere(f"{source}: no interface on this host matches the filters")
     return interfaces[0].address if last == "attr" else wanted[1].join(interface.address for interface in interfaces)
 
 
@@ -142,7 +139,7 @@ def _matches(pattern: str, text: str) -> bool:
     try:
         return re.search(pattern, text) is not None
     except re.error as error:
-        raise ValueError(f"{pattern!r} is no regular expression: {error}") from None
+        raise ValueError(f"invalid regular expression {pattern!r}: {error}") from None
 
 
 def _is_in_network(interface: Interface, network: str) -> bool:
@@ -202,9 +199,9 @@ def _own_address() -> str:
 def _private() -> str:
     address = _own_address()
     if not address:
-        raise NotHere("GetPrivateIP: this machine has no way to others")
+        raise NotHere("GetPrivateIP: this host has no default route")
     if not ip_address(address).is_private:
-        raise NotHere(f"GetPrivateIP: the address of this machine is {address}, which is not private")
+        raise NotHere(f"GetPrivateIP: this host's address, {address}, isn't private")
     return address
 
 
@@ -216,7 +213,6 @@ def _of_interface(name: str) -> str:
 
 
 def _ioctl(name: str, request: int) -> bytes:
-    """Run an interface ioctl and return the resulting `struct ifreq`. Raises OSError, which always happens on Windows.
-    """
+    """Run an interface ioctl and return the resulting `struct ifreq`. Raises OSError, which always happens on Windows."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         return bytes(system.fcntl.ioctl(probe, request, name.encode()[:_NAME_BYTES].ljust(40, b"\0")))

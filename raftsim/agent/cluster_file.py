@@ -31,7 +31,7 @@ def read_cluster_file(server_dir: Path) -> Decision | None:
     try:
         return None if content is None else _decision(json.loads(content))
     except (ValueError, Impossible):
-        raise ConfigError(f"{path}: not the decision of a server for a cluster") from None
+        raise ConfigError(f"{path}: not a valid cluster file") from None
 
 
 def has_other_settings(server_dir: Path, settings: Mapping[str, Any]) -> bool:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Final
 
 _UNUSED_BY_REASON: Final = {  # keys under "" get a warning without a reason
-    "nothing is scheduled here": """
+    "there's no scheduler": """
         server.batch_eval_gc_threshold server.csi_plugin_gc_threshold server.csi_volume_claim_gc_interval
         server.csi_volume_claim_gc_threshold server.default_scheduler_config server.deployment_gc_threshold
         server.deploy_query_rate_limit server.deployment_query_rate_limit server.enabled_schedulers
@@ -21,32 +21,32 @@ _UNUSED_BY_REASON: Final = {  # keys under "" get a warning without a reason
         acl log_include_location tls server.enable_event_broker server.event_buffer_size server.log_file
         server.retry_interval server.retry_max server.server_join telemetry
     """,
-    "it is of Nomad Enterprise": """
+    "it's a Nomad Enterprise feature": """
         audit license sentinel server.license_env server.license_path server.non_production server.non_voting_server
         server.redundancy_zone server.upgrade_version
     """,
-    "there are no clients here": """
+    "client nodes aren't supported": """
         client plugin plugin_dir server.client_introduction server.failover_heartbeat_ttl server.heartbeat_grace
         server.max_heartbeats_per_second server.min_heartbeat_ttl
     """,
-    "nothing is encrypted at rest": """
+    "data isn't encrypted at rest": """
         keyring server.root_key_gc_interval server.root_key_gc_threshold server.root_key_rotation_threshold
     """,
-    "the log is written to standard output, and to log_file": "enable_syslog eventlog syslog_facility",
-    "nothing is sent to anybody": "disable_anonymous_signature reporting",
-    "the links between servers are of another kind": "rpc limits.rpc_max_streams",
-    "there is no gossip": "server.protocol_version server.rejoin_after_leave",
-    "the log is kept in another form": "server.raft_boltdb server.raft_logstore",
-    "there is no Atlas": "atlas",
-    "there is no Consul": "consul",
-    "bind_addr and addresses say where to listen": "interfaces",
-    "a log file is renamed at the size of log_rotate_bytes only": "log_rotate_duration",
-    "there is no web page": "ui",
-    "there is no Vault": "vault",
-    "expired tokens are removed when one is created": "server.acl_token_gc_threshold",
+    "logs go only to standard output and log_file": "enable_syslog eventlog syslog_facility",
+    "no usage data is reported": "disable_anonymous_signature reporting",
+    "servers use a different RPC protocol": "rpc limits.rpc_max_streams",
+    "there's no gossip protocol": "server.protocol_version server.rejoin_after_leave",
+    "the Raft log uses a different storage format": "server.raft_boltdb server.raft_logstore",
+    "there's no Atlas integration": "atlas",
+    "there's no Consul integration": "consul",
+    "use bind_addr or addresses instead": "interfaces",
+    "log files are only rotated by size (log_rotate_bytes)": "log_rotate_duration",
+    "the agent has no web UI": "ui",
+    "there's no Vault integration": "vault",
+    "expired tokens are removed whenever a token is created": "server.acl_token_gc_threshold",
     "each region has its own tokens and policies": "server.authoritative_region",
-    "no identities are given out": "server.oidc_issuer",
-    "a snapshot is taken after raft_snapshot_threshold entries, at once": "server.raft_snapshot_interval",
-    "a keyring is not waited for": "server.start_timeout",
+    "no workload identities are issued": "server.oidc_issuer",
+    "snapshots are taken as soon as raft_snapshot_threshold is reached": "server.raft_snapshot_interval",
+    "there's no keyring to wait for": "server.start_timeout",
 }
 UNUSED: Final = {key: reason for reason, keys in _UNUSED_BY_REASON.items() for key in keys.split()}

@@ -16,8 +16,8 @@ def unreachable(resolved: Resolved) -> Iterator[str]:
     for key in ("advertise.rpc", "advertise.http"):
         said = resolved.said.get(key)
         if said and _is_any(split_address(said.value, 1)[0]):
-            why = f"no other machine finds this one at {said.value}"
-            yield f"{said.place}: {key}: {why}; name the address that they use, or leave it out"
+            why = f"other hosts can't connect to {said.value}"
+            yield f"{said.place}: {key}: {why}; specify an address they can reach, or omit this key"
 
 
 def unlikely(resolved: Resolved) -> Iterator[str]:
@@ -27,7 +27,7 @@ def unlikely(resolved: Resolved) -> Iterator[str]:
     region = resolved.said["region"]
     usual = str(KEYS["region"].default)
     if not region.value.startswith(usual) and get_close_matches(region.value, [usual], 1, 0.8):
-        yield f'{region.place}: region: {region.value}: did you mean "{usual}"? Servers of two regions form no cluster'
+        yield f'{region.place}: region: {region.value}: did you mean "{usual}"? Servers in different regions can\'t form a cluster'
     name = resolved.said.get("name")
     port = resolved.said.get("ports.rpc")
     servers = resolved.said.get("raftsim.servers")
@@ -36,7 +36,7 @@ def unlikely(resolved: Resolved) -> Iterator[str]:
     own_name = name.value if name else socket.gethostname()
     for server in servers.value:
         if server.get("name") == own_name and port.value not in {0, split_address(server["address"], RPC_PORT)[1]}:
-            listens = f"raftsim.servers has {server['address']} for this server, but ports.rpc is {port.value}"
+            listens = f"raftsim.servers lists this server as {server['address']}, but ports.rpc is {port.value}"
             yield f"{servers.place}: {listens}; if that port is forwarded, set advertise.rpc"
 
 

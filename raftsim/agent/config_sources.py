@@ -22,7 +22,7 @@ from raftsim.network.tls.settings import OLD_VERSIONS, WEAK_SUITES
 
 FLAGS: Final = "command line"
 DEFAULT: Final = "default"
-NOMAD: Final = "default of Nomad"
+NOMAD: Final = "Nomad default"
 REDACTED: Final = "<redacted>"
 _EMPTY: Final = ("", ("",))  # as in Nomad, a flag with an empty value is treated as unset: -region=$REGION
 _DIALECT: Final = "server.raft_protocol"
@@ -111,7 +111,7 @@ def resolve(layers: Sequence[Layer]) -> Resolved:
             merged[key] = said
     warnings = [warning for layer in layers for warning in layer.warnings]
     if "client.enabled" in merged and merged["client.enabled"].value:
-        warnings.append("client.enabled: there are no clients in raftsim; only the server is started")
+        warnings.append("client.enabled: raftsim doesn't support client nodes, so only the server will start")
     warnings += _weak_tls(merged)
     return Resolved(
         _defaults(merged) | merged,
@@ -125,11 +125,11 @@ def _weak_tls(merged: Mapping[str, SourcedValue]) -> Iterator[str]:
     version = merged.get("tls.tls_min_version")
     suites = merged.get("tls.tls_cipher_suites")
     if version and version.written in OLD_VERSIONS:
-        yield f"{version.place}: tls.tls_min_version: {version.written} is too old, so {version.value} is used"
+        yield f"{version.place}: tls.tls_min_version: {version.written} is too old; using {version.value} instead"
     if suites:
         for name in str(suites.written).split(","):
             if name.strip() in WEAK_SUITES:
-                yield f"{suites.place}: tls.tls_cipher_suites: {name.strip()} is too weak, and left out"
+                yield f"{suites.place}: tls.tls_cipher_suites: ignoring weak cipher suite {name.strip()}"
 
 
 def _defaults(merged: Mapping[str, SourcedValue]) -> dict[str, SourcedValue]:
@@ -212,7 +212,7 @@ class _Reader:
                 for inner in blocks:
                     self.block(f"{written}{name}.", f"{key}.", inner)
             else:
-                hint = "; in YAML, its keys are indented below it" if value is None else ""
+                hint = "; in YAML, indent the block's keys under it" if value is None else ""
                 self.problems.append(f"{where}: {key}: must be an object, got {show(value)}{hint}")
 
     def _take(self, where: str, key: str, value: object, *, adds: bool) -> None:
@@ -229,7 +229,7 @@ class _Reader:
         reasons = [UNUSED[block] for block in around if block in UNUSED]
         if not reasons:
             messages = self.warnings if self._lenient else self.problems
-            messages.append(f"{where}: {key}: no such key{hint}")
+            messages.append(f"{where}: {key}: unknown key{hint}")
         else:
             why = f": {reasons[-1]}" if reasons[-1] else hint
             self.warnings.append(f"{where}: {key} is not used by raftsim{why}")

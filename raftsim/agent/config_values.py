@@ -47,7 +47,7 @@ def parse_duration(text: str) -> float:
     """Parse a duration such as `1m30s` or `250ms` into seconds. Raises ValueError if it's invalid or negative."""
     ns = go_values.parse_duration(text)
     if ns is None or text.startswith("-"):
-        raise ValueError(f"not a duration such as 500ms or 1m30s: {text[:_SHOWN_CHARS]!r}")
+        raise ValueError(f"must be a duration such as 500ms or 1m30s, got {text[:_SHOWN_CHARS]!r}")
     return ns / 1e9
 
 
@@ -66,9 +66,9 @@ def show(value: object) -> str:
 def text(value: object) -> str:
     string = str(value) if type(value) is int else value
     if not isinstance(string, str) or not string:
-        raise ValueError(f"must be a string that is not empty, got {show(value)}")
+        raise ValueError(f"must be a non-empty string, got {show(value)}")
     if "${" in string:
-        raise ValueError(f"an expression has no place in a configuration, got {show(value)}")
+        raise ValueError(f"expressions aren't supported in configuration files, got {show(value)}")
     return string
 
 
@@ -86,14 +86,14 @@ def path(value: object) -> str:
 def word(value: object) -> str:
     string = text(value)
     if any(character.isspace() or not character.isprintable() for character in string):
-        raise ValueError(f"must be one word, got {show(string)}")
+        raise ValueError(f"must be a single word, got {show(string)}")
     return string
 
 
 def digest(value: object) -> str:
     """Validate a token's SHA-256 digest. The error omits the value, which could be the token itself."""
     if not isinstance(value, str) or not re.fullmatch("[0-9a-f]{64}", value):
-        raise ValueError("must be a SHA-256 in 64 hexadecimal digits")
+        raise ValueError("must be a SHA-256 digest (64 hexadecimal digits)")
     return value
 
 
@@ -105,7 +105,7 @@ def gossip_key(value: object) -> bytes:
         key = b""
     if len(key) not in GOSSIP_KEY_BYTES:
         command = "'raftsim operator gossip keyring generate'"
-        raise ValueError(f"must be 16, 24 or 32 bytes in base64, as {command} prints them")
+        raise ValueError(f"must be 16, 24, or 32 bytes encoded in base64; create a key with {command}")
     return key
 
 
@@ -126,8 +126,8 @@ def join_addresses(value: object) -> tuple[str, ...]:
 
 def _join_address(address: str) -> str:
     if re.search(r"(^|\s)provider=|^\s*exec=", address):
-        absent = "no command is run for addresses" if "exec=" in address else "there is no cloud auto-join"
-        raise ValueError(f"{absent} here, so name the servers by their addresses, got {show(address)}")
+        absent = "exec= isn't supported" if "exec=" in address else "cloud auto-join isn't supported"
+        raise ValueError(f"{absent}, so list the server addresses instead of {show(address)}")
     return join_address(*split_address(address, RPC_PORT))
 
 
@@ -148,7 +148,7 @@ def whole(lowest: int, highest: int) -> Callable[[object], int]:
     def check(value: object) -> int:
         number = _number(value)
         if type(number) is not int or not lowest <= number <= highest:  # bool is a subclass of int
-            raise ValueError(f"must be a whole number from {lowest} to {highest}, got {show(value)}")
+            raise ValueError(f"must be an integer from {lowest} to {highest}, got {show(value)}")
         return number
 
     return check
@@ -157,7 +157,7 @@ def whole(lowest: int, highest: int) -> Callable[[object], int]:
 def fraction(value: object) -> float:
     number = _number(value)
     if isinstance(number, bool) or not isinstance(number, int | float) or not 0 < number <= 10:
-        raise ValueError(f"must be a number more than 0 and at most 10, got {show(value)}")
+        raise ValueError(f"must be a number greater than 0 and at most 10, got {show(value)}")
     return float(number)
 
 
@@ -205,7 +205,9 @@ def servers(value: object) -> tuple[dict[str, str], ...]:
 
 def _server(value: object) -> dict[str, str]:
     if not isinstance(value, dict) or not {"address"} <= value.keys() <= {"id", "address", "name"}:
-        raise ValueError(f"a server is an object with address, and id and name if need be, got {show(value)}")
+        raise ValueError(
+            f"each server must be an object with an address and an optional id and name, got {show(value)}"
+        )
     server = {key: word(item) for key, item in value.items()}
     endpoint(server["address"])
     return server
@@ -216,21 +218,21 @@ def headers(value: object) -> dict[str, str]:
     if isinstance(value, list) and all(isinstance(block, dict) for block in value):
         value = {name: text for block in value for name, text in block.items()}
     if not isinstance(value, dict) or len(value) > MAX_RESPONSE_HEADERS:
-        raise ValueError(f"must be at most {MAX_RESPONSE_HEADERS} names with a text each, got {show(value)}")
+        raise ValueError(f"must map at most {MAX_RESPONSE_HEADERS} header names to strings, got {show(value)}")
     for name, text in value.items():
         if not (name.isascii() and name.replace("-", "").replace("_", "").isalnum()):
-            raise ValueError(f"{show(name)} cannot be the name of a header")
+            raise ValueError(f"{show(name)} isn't a valid header name")
         if not (isinstance(text, str) and text.isascii() and (text.isprintable() or not text)):
-            raise ValueError(f"{name}: must be one line of ASCII text, got {show(text)}")
+            raise ValueError(f"{name}: must be a single line of ASCII text, got {show(text)}")
         if name.lower() in _OWN_HEADERS:
-            raise ValueError(f"{name} is set by the server itself")
+            raise ValueError(f"{name} is set by the server and can't be overridden")
     return dict(value)
 
 
 def hosts(value: object) -> tuple[str, ...]:
     hosts = expand_templates(text(value)).split()
     if not 0 < len(hosts) <= MAX_HOSTS:
-        raise ValueError(f"must be 1 to {MAX_HOSTS} addresses with spaces between them, got {show(value)}")
+        raise ValueError(f"must be 1 to {MAX_HOSTS} space-separated addresses, got {show(value)}")
     return tuple(dict.fromkeys(map(host_of, hosts)))
 
 
@@ -249,7 +251,7 @@ def handshake_timeout(value: object) -> float:
 def timeout(value: object) -> float:
     seconds = duration(value)
     if not MIN_TIMEOUT_S <= seconds <= MAX_TIMEOUT_S:
-        raise ValueError(f"must be from {MIN_TIMEOUT_S}s to {MAX_TIMEOUT_S}s, got {show(value)}")
+        raise ValueError(f"must be between {MIN_TIMEOUT_S}s and {MAX_TIMEOUT_S}s, got {show(value)}")
     return seconds
 
 
@@ -266,7 +268,7 @@ def cipher_suites(value: object) -> tuple[str, ...]:
     strong = tuple(name for name in names if name not in WEAK_SUITES)
     unsupported = [name for name in strong or names if name not in CIPHER_SUITES]
     if unsupported:
-        raise ValueError(f"unsupported TLS cipher {show(unsupported[0])}; there are {', '.join(CIPHER_SUITES)}")
+        raise ValueError(f"unsupported TLS cipher {show(unsupported[0])}; choose from {', '.join(CIPHER_SUITES)}")
     return strong
 
 

@@ -95,7 +95,7 @@ async def _error_of(contact: Callable[[str], Awaitable[str]], given: str, addres
 
 def _reason(error: Exception) -> str:
     if isinstance(error, TimeoutError):
-        return "no answer in time"
+        return "timed out"
     if isinstance(error, OSError) and error.strerror:
         return error.strerror
     return str(error) or type(error).__name__
@@ -110,5 +110,5 @@ async def log_progress(waits_for: Callable[[], str | None]) -> None:
         if text is None:
             return
         if text != logged:
-            _logger.info("the cluster has not begun: %s", text)
+            _logger.info("waiting to bootstrap the cluster: %s", text)
             logged = text

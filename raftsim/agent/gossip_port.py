@@ -31,7 +31,7 @@ class GossipPort:
         try:
             self._server = await asyncio.start_server(self._pass_on, *self._listen)
         except OSError as error:
-            _logger.warning("ports.serf: cannot listen on %s: %s", join_address(*self._listen), error.strerror)
+            _logger.warning("ports.serf: can't listen on %s: %s", join_address(*self._listen), error.strerror)
 
     def stop(self) -> None:
         if self._server is not None:
@@ -49,7 +49,7 @@ class GossipPort:
                 finally:
                     there_writer.transport.abort()
         except OSError as error:
-            _logger.debug("a connection to the gossip port ended: %s", error)
+            _logger.debug("gossip port connection closed: %s", error)
         finally:
             self._open.discard(writer)
             writer.transport.abort()

@@ -44,7 +44,9 @@ class NamedMachine:
         machine = self()
         _check_samples(self.name, machine)
         if not sample_requests(machine)[0]:
-            raise ConfigError(f"raftsim.machine: {self.name} has no sample_requests, so clients know no command for it")
+            raise ConfigError(
+                f"raftsim.machine: {self.name} has no sample_requests, so clients have no commands to send"
+            )
 
 
 def is_machine_name(name: str) -> bool:
@@ -72,7 +74,10 @@ def name_of(machine: str | Callable[[], Machine]) -> str:
         return machine
     file = inspect.getsourcefile(machine)
     if file is None or not machine.__qualname__.isidentifier():
-        raise ConfigError(f"raftsim.machine: {machine.__qualname__} is not at the top of a file, where servers find it")
+        raise ConfigError(
+            f"raftsim.machine: {machine.__qualname__} must be defined at the top level of a file so that servers can "
+            "import it"
+        )
     return f"{file}:{machine.__qualname__}"
 
 
@@ -88,7 +93,7 @@ def import_state_machine(name: str) -> Machine:
     module = _module(module_name)
     factory: Callable[[], Machine] | None = getattr(module, factory_name, None)
     if not callable(factory):
-        raise ConfigError(f"raftsim.machine: {module_name} has no factory called {factory_name}")
+        raise ConfigError(f"raftsim.machine: {module_name} has no class or factory named {factory_name}")
     try:
         machine = factory()
     except Exception as error:  # user code can raise anything
@@ -96,7 +101,9 @@ def import_state_machine(name: str) -> Machine:
     missing = [part for part in _PARTS if not callable(getattr(machine, part, None))]
     if missing:
         kind = type(machine).__name__
-        raise ConfigError(f"raftsim.machine: {name} made a {kind}, which has no {', '.join(missing)}")
+        raise ConfigError(
+            f"raftsim.machine: {name} returned an object of type {kind}, which is missing {', '.join(missing)}"
+        )
     return with_sessions(factory, machine) if module_name.endswith(SUFFIX) else machine
 
 
@@ -113,7 +120,7 @@ def _module(name: str) -> ModuleType:
             sys.path.append("")
         return importlib.import_module(name)
     except (Exception, SystemExit) as error:  # user code can raise anything or call sys.exit()
-        raise ConfigError(f"raftsim.machine: cannot import {name}: {_in_words(error)}") from error
+        raise ConfigError(f"raftsim.machine: can't import {name}: {_in_words(error)}") from error
 
 
 def _from_file(path: Path) -> ModuleType:
@@ -144,7 +151,9 @@ def _check_samples(name: str, machine: Machine) -> None:
         for query in queries:
             machine.query(query)
     except Exception as error:  # user code can raise anything
-        raise ConfigError(f"raftsim.machine: {name} refuses one of its sample_requests: {_in_words(error)}") from error
+        raise ConfigError(
+            f"raftsim.machine: {name} rejected one of its own sample_requests: {_in_words(error)}"
+        ) from error
 
 
 def _in_words(error: BaseException) -> str:

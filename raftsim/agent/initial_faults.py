@@ -46,5 +46,5 @@ def _changed(settings: T, given: Mapping[str, Any]) -> T:
     changes = {field.name: given[field.name] for field in fields(settings) if field.name in given}
     for name, value in changes.items():
         if not isinstance(value, int | float):
-            raise ValueError(f"{name} must be a number, true or false, got {value!r}")
+            raise ValueError(f"{name} must be a number or a boolean, got {value!r}")
     return replace(settings, **changes)

@@ -32,31 +32,32 @@ PEERS_INFO: Final = "peers.info"
 MAX_FILE_BYTES: Final = 1 << 20
 
 _INFO: Final = """\
-A file peers.json in this directory changes who the members of the cluster are when the server starts. It is meant for
-one case: a majority of the servers is lost for good, so that no leader can be elected and nobody can be removed. While
-there is a leader, use 'raftsim operator raft remove-peer' instead.
+If this directory contains a peers.json file when the server starts, that file replaces the cluster's membership. Use it
+only when a majority of the servers are permanently lost, so the cluster can't elect a leader or remove servers. If the
+cluster has a leader, use 'raftsim operator raft remove-peer' instead.
 
-1. Stop all servers that are left. Make sure that the lost ones stay lost, or there will be two clusters.
-2. See with 'raftsim operator raft info' whose log is the longest. What only the lost servers held is lost.
-3. Write the same peers.json on every server that is left; 'raftsim operator raft peers-json -data-dir=DIR' prints one
-   to begin with. List only servers that still have their data; new ones join later. The safest is one voter, the
-   server with the longest log.
-4. Start them.
+1. Stop all remaining servers. Make sure the lost servers can't come back, or you'll end up with two clusters.
+2. Run 'raftsim operator raft info' to find the server with the longest log. Any entries that were stored only on the
+   lost servers are gone.
+3. Write the same peers.json on every remaining server. To get a starting point, run
+   'raftsim operator raft peers-json -data-dir=DIR'. List only servers that still have their data, and join new servers
+   later. The safest choice is a single voter: the server with the longest log.
+4. Start the servers.
 
-With raft_protocol 2 the file lists the RPC addresses of the members:
+With raft_protocol 2, the file lists the members' RPC addresses:
 
 ["127.0.0.1:4647", "127.0.0.1:4657"]
 
-With raft_protocol 3 it lists their ids and RPC addresses, and who has no vote:
+With raft_protocol 3, it lists each member's ID, its RPC address, and whether it's a non-voter:
 
 [
   {"id": "adf4238a-882b-9ddc-4a9d-5b6758e4159e", "address": "127.0.0.1:4647", "non_voter": false},
   {"id": "8b6dda82-3103-11e7-93ae-92361f002671", "address": "127.0.0.1:4657", "non_voter": true}
 ]
 
-A file that is wrong or does not list this server is refused, and the server does not start. A file that was followed
-is moved, with the state as it was before, to a directory named before-recovery-<time> beside this one. Remove that when
-all is well.
+If the file is invalid or doesn't list this server, the server won't start. Once the file has been applied, it's moved
+along with the previous state to a directory named before-recovery-<time> next to this one. You can delete that
+directory when the cluster is healthy again.
 """
 
 
@@ -69,14 +70,14 @@ def recover(server_dir: Path, raft_protocol: int, identity: Identity) -> list[st
     raft = server_dir / "raft"
     finished = complete_replacement(server_dir, PEERS_JSON)
     if finished is not None:
-        notes.append(f"a recovery with {PEERS_JSON} that had been interrupted is complete; the old state is {finished}")
+        notes.append(f"completed an interrupted {PEERS_JSON} recovery; the old state is saved in {finished}")
     path = raft / PEERS_JSON
     members = read_peers(path, raft_protocol)
     if members is None:
         return notes
     if identity.id not in members.members():
-        own = identity.address if raft_protocol == 2 else f"{identity.address} with the id {identity.id}"
-        raise ConfigError(f"{path}: this server, {own}, is not in it")
+        own = identity.address if raft_protocol == 2 else f"{identity.address}, ID {identity.id}"
+        raise ConfigError(f"{path}: this server ({own}) isn't listed")
     done = replace_members(
         server_dir,
         members,
@@ -86,8 +87,8 @@ def recover(server_dir: Path, raft_protocol: int, identity: Identity) -> list[st
     )
     names = [f"{id}{'' if members.is_voter(id) else ' (non-voter)'}" for id in members.members()]
     notes.append(
-        f"{path}{log_markers.PEERS_JSON_APPLIED} The members are {', '.join(names)}; "
-        f"the log ends at index {done.last_index} of term {done.last_term}; the old state is {done.aside}"
+        f"{path}{log_markers.PEERS_JSON_APPLIED} Members: {', '.join(names)}. The log ends at index "
+        f"{done.last_index} in term {done.last_term}. The old state is saved in {done.aside}"
     )
     return [*notes, *done.notes]
 
@@ -103,7 +104,7 @@ def refuse_misplaced(data_dir: Path | None, server_dir: Path) -> None:
         places += [data_dir / "raft", data_dir]
     for path in (place / PEERS_JSON for place in places):
         if path != right and path.exists():
-            raise ConfigError(f"{path}: this file is read in {right.parent}: move it there, or remove it")
+            raise ConfigError(f"{path}: this file is in the wrong directory; move it to {right.parent} or delete it")
 
 
 def explain(server_dir: Path) -> None:
@@ -122,7 +123,7 @@ def read_peers(path: Path, raft_protocol: int) -> Config | None:
         return None
     try:
         if len(content) > MAX_FILE_BYTES:
-            raise ValueError(f"larger than {MAX_FILE_BYTES} bytes")
+            raise ValueError(f"file is larger than {MAX_FILE_BYTES} bytes")
         return _members(_parse(content), raft_protocol)
     except ValueError as error:
         raise ConfigError(f"{path}: {error}") from None
@@ -132,19 +133,19 @@ def _parse(content: bytes) -> Any:
     try:
         return json.loads(decode_text(content))
     except json.JSONDecodeError as error:
-        raise ValueError(f"line {error.lineno}, column {error.colno}: not valid JSON: {error.msg}") from None
+        raise ValueError(f"line {error.lineno}, column {error.colno}: invalid JSON: {error.msg}") from None
     except UnicodeDecodeError as error:
         line = content.count(b"\n", 0, error.start) + 1
-        raise ValueError(f"line {line}: not UTF-8 text") from None
+        raise ValueError(f"line {line}: invalid UTF-8") from None
     except RecursionError:
         raise ValueError("nested too deeply") from None
 
 
 def _members(document: Any, raft_protocol: int) -> Config:
     if not isinstance(document, list):
-        raise ValueError("not a list of servers")
+        raise ValueError("expected a list of servers")
     if len(document) > MAX_SERVERS:
-        raise ValueError(f"{len(document)} servers; at most {MAX_SERVERS} are possible")
+        raise ValueError(f"too many servers: got {len(document)}, but the maximum is {MAX_SERVERS}")
     parse = _address_alone if raft_protocol == 2 else _object
     servers: list[Server] = []
     learners: list[str] = []
@@ -153,7 +154,7 @@ def _members(document: Any, raft_protocol: int) -> Config:
             server, non_voter = parse(entry)
             for key in ("id", "address"):
                 if any(getattr(server, key) == getattr(other, key) for other in servers):
-                    raise ValueError(f"the {key} {getattr(server, key)} is there twice")
+                    raise ValueError(f"duplicate {key} {getattr(server, key)}")
         except ValueError as error:
             raise ValueError(f"server {number}: {error}") from None
         servers.append(server)
@@ -161,28 +162,28 @@ def _members(document: Any, raft_protocol: int) -> Config:
             learners.append(server.id)
     voters = {server.id for server in servers} - set(learners)
     if not voters:
-        raise ValueError("no server in it has a vote" if servers else "there is no server in it")
+        raise ValueError("at least one server must be a voter" if servers else "the list of servers is empty")
     return check(Config(tuple(sorted(voters)), learners=tuple(sorted(learners)), servers=tuple(servers)))
 
 
 def _address_alone(entry: Any) -> tuple[Server, bool]:
     if not isinstance(entry, str):
-        raise ValueError('raft_protocol is 2, so each server is its address alone, such as "127.0.0.1:4647"')
+        raise ValueError('with raft_protocol 2, each server must be an address, such as "127.0.0.1:4647"')
     endpoint(entry)
     return Server(entry, entry), False
 
 
 def _object(entry: Any) -> tuple[Server, bool]:
     if not isinstance(entry, dict):
-        raise ValueError('raft_protocol is 3, so each server is an object with "id", "address" and "non_voter"')
+        raise ValueError('with raft_protocol 3, each server must be an object with "id", "address", and "non_voter"')
     # Keys are case-insensitive, as they are in the Go JSON decoder that Nomad uses.
     fields = {key.lower(): value for key, value in entry.items()}
     id = fields.get("id")
     address = fields.get("address")
     non_voter = fields.get("non_voter", False)
     if not isinstance(id, str) or not isinstance(address, str) or not isinstance(non_voter, bool):
-        raise ValueError("id and address must be text, non_voter true or false")
+        raise ValueError("id and address must be strings, and non_voter must be true or false")
     endpoint(address)
     if (uuid := as_uuid(id)) is None:
-        raise ValueError(f"the id {id!r} is not a UUID")
+        raise ValueError(f"id {id!r} isn't a UUID")
     return Server(uuid, address), non_voter

@@ -35,12 +35,13 @@ class EventLog:
 
     def _memory_lost(self, loss: DiskLost) -> None:
         self._logger.warning(
-            "this server has lost its data: %s knows of its past. It has no vote until it has caught up", loss.witness
+            "this server has lost its data: %s knew it before its disk was emptied. It can't vote until it catches up",
+            loss.witness,
         )
 
     def _autopilot_acted(self, wish: Wish) -> None:
         done = "promoted" if wish.op == VOTER else "removed"
-        self._logger.info("the autopilot has %s %s: %s", done, wish.id, wish.reason)
+        self._logger.info("autopilot %s %s: %s", done, wish.id, wish.reason)
 
     def _rolled_back(self, rollback: RolledBack) -> None:
         self._logger.warning(
@@ -53,12 +54,12 @@ class EventLog:
     def _config_changed(self, change: ConfigChanged) -> None:
         self._logger.info("%s index=%d %s", log_markers.CONFIG_IN_EFFECT, change.index, _members(change.config))
         for id in change.config.returning:
-            self._logger.warning("%s came back without its data: it has no vote until it has caught up", id)
+            self._logger.warning("%s rejoined without its data and can't vote until it catches up", id)
 
     def _role_changed(self, change: RoleChanged) -> None:
         leader = change.leader or "none"
         if change.role == self._role:
-            self._logger.info("leader known: term=%d leader=%s", change.term, leader)
+            self._logger.info("term or leader changed: term=%d leader=%s", change.term, leader)
         else:
             self._logger.info("%s term=%d leader=%s", log_markers.ROLE_ENTERED % change.role, change.term, leader)
         self._role = change.role

@@ -30,7 +30,7 @@ def read_node_id(path: Path) -> str | None:
         return None
     node_id = as_uuid(content.decode("utf-8-sig", "replace").strip())
     if node_id is None:
-        raise ConfigError(f"{path}: not a UUID")
+        raise ConfigError(f"{path}: not a valid UUID")
     return node_id
 
 

@@ -38,4 +38,4 @@ def notify(state: str) -> None:
             sender.settimeout(0)
             sender.sendto(state.encode(), address)
     except OSError as error:
-        _logger.warning("cannot tell the service manager %s: %s", state.partition("=")[0], error.strerror or error)
+        _logger.warning("can't send %s to the service manager: %s", state.partition("=")[0], error.strerror or error)

@@ -35,7 +35,7 @@ class _Nothing:
     """A no-op disk and network for a node that has no members."""
 
     def submit(self, write: Write) -> None:
-        raise AssertionError(f"a server without a cluster has nothing to write, but wrote {write}")
+        raise AssertionError(f"unexpected write by a server that has no cluster: {write}")
 
     def save_snapshot(self, meta: SnapshotMeta, state: Iterator[bytes]) -> None: ...
     def read_chunk(self, wanted: ChunkWanted, max_bytes: int) -> None: ...
@@ -43,7 +43,7 @@ class _Nothing:
     def set_peers(self, addresses: Mapping[str, str]) -> None: ...
 
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
-        raise AssertionError(f"there is no snapshot {meta}")
+        raise AssertionError(f"unexpected snapshot load by a server that has no cluster: {meta}")
 
     def send(self, _: PeerMessage) -> bool:
         return False
@@ -141,14 +141,15 @@ class WaitingServer(Contacts):
         self._tell = tell or self._tell
         decision = await self._port.run(config.rpc_bind, self._max_tries)
         if decision is None:
-            raise ConfigError(f"gave up after {config.retry_max} tries: {self._assembly.waits_for}")
+            attempts = "attempt" if config.retry_max == 1 else "attempts"
+            raise ConfigError(f"gave up after {config.retry_max} {attempts}: {self._assembly.waits_for}")
         decision = _as_named(decision, config.cluster_id)
         identity.record_decision(config, server_dir, decision)
         if decision.running:
             _logger.warning(
-                "this server has no data, so it joins the existing cluster %r without a vote. That's expected if "
-                "you're adding or replacing a server. If you meant to bootstrap a new cluster, stop all servers, move "
-                "every data directory away, and start them again",
+                "this server has no data, so it's joining the existing cluster %r as a non-voter. That's expected "
+                "if you're adding or replacing a server. If you meant to bootstrap a new cluster, stop all servers, "
+                "move every data directory away, and start them again",
                 decision.cluster_id,
             )
         return decision
@@ -188,5 +189,5 @@ def _as_named(decision: Decision, name: str) -> Decision:
     if name in ("", decision.cluster_id):
         return decision
     if decision.first is None:
-        raise ConfigError(f"the servers of retry_join belong to cluster {decision.cluster_id!r}, not to {name!r}")
+        raise ConfigError(f"the servers in retry_join belong to cluster {decision.cluster_id!r}, not {name!r}")
     return Decision(name, decision.first)

@@ -42,10 +42,10 @@ def read_document(file: Path) -> Document:
         with file.open("rb") as stream:
             data = stream.read(MAX_FILE_BYTES + 1)
         if len(data) > MAX_FILE_BYTES:
-            raise Unreadable(f"larger than {MAX_FILE_BYTES} bytes")
+            raise Unreadable(f"file is larger than {MAX_FILE_BYTES} bytes")
         text = with_plain_line_ends(decode_text(data))
     except OSError as error:
         raise Unreadable(error.strerror or str(error)) from None
     except UnicodeDecodeError as error:
-        raise Unreadable("not UTF-8: save the file in this encoding", data.count(b"\n", 0, error.start) + 1) from None
+        raise Unreadable("invalid encoding: save the file as UTF-8", data.count(b"\n", 0, error.start) + 1) from None
     return _FORMS.get(file.suffix.lower(), read_hcl)(text)

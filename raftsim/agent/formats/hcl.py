@@ -15,7 +15,7 @@ def read_hcl(text: str) -> Document:
         block = parse_hcl(text, MAX_DEPTH)
     except SyntaxProblem as problem:
         line = problem.line or len(text.splitlines())
-        raise Unreadable(f"not {'JSON' if is_json else 'HCL'}: {problem.reason}", line) from None
+        raise Unreadable(f"invalid {'JSON' if is_json else 'HCL'}: {problem.reason}", line) from None
     reader = _Reader(is_json=is_json)
     values: dict[str, Any] = {}
     reader.add(block, "", values)
@@ -32,9 +32,9 @@ class _Reader:
         for (name, value), line in zip(block, block.lines, strict=True):
             inner = joined(key, name)
             if name in values and self._is_json:
-                raise Unreadable(f'"{name}" is there twice', line)
+                raise Unreadable(f'duplicate key "{name}"', line)
             if name in values and isinstance(value, Block) != isinstance(values[name], dict):
-                raise Unreadable(f"{inner} is a block and a value", line)
+                raise Unreadable(f"{inner} is used as both a block and a value", line)
             self.lines[inner] = line
             if isinstance(value, Block):
                 self.add(value, inner, values.setdefault(name, {}))

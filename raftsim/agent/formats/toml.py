@@ -26,7 +26,7 @@ def read_toml(text: str) -> Document:
         place = _PLACE.search(str(error))
         line = int(place[1]) if place and place[1] else None
         plain = _QUOTED.sub("", text.splitlines()[line - 1]) if line else ""
-        raise Unreadable(f"not TOML: {lookalike(plain) or _PLACE.sub('', str(error))}", line) from None
+        raise Unreadable(f"invalid TOML: {lookalike(plain) or _PLACE.sub('', str(error))}", line) from None
     return Document(values, _lines(text))
 
 

@@ -26,29 +26,29 @@ def compose_yaml(text: str, what: str, max_depth: int) -> Any:
         depth = 0
         for event in YAML(typ="safe", pure=True).parse(text):
             if isinstance(event, AliasEvent):
-                raise error_at(event.start_mark, f"{what} has no aliases; write it out")
+                raise error_at(event.start_mark, f"aliases aren't allowed in {what}; write out the value instead")
             if isinstance(event, CollectionStartEvent):
                 depth += 1
             elif isinstance(event, CollectionEndEvent):
                 depth -= 1
             if depth > max_depth:
-                raise error_at(event.start_mark, f"nested more than {max_depth} deep")
+                raise error_at(event.start_mark, f"nested more than {max_depth} levels deep")
         return YAML(typ="safe", pure=True).compose(text)
     except MarkedYAMLError as error:
         raise explain_error(error, text) from None
     except YAMLError as error:
-        raise Unreadable(f"not YAML: {str(error).splitlines()[0]}") from None
+        raise Unreadable(f"invalid YAML: {str(error).splitlines()[0]}") from None
 
 
 def read_yaml(text: str) -> Document:
     """Parse a YAML configuration file. Raises Unreadable."""
-    root = compose_yaml(text, "a configuration", MAX_DEPTH)
+    root = compose_yaml(text, "a configuration file", MAX_DEPTH)
     if root is not None and lookalike(text) and (misread := misread_word(root)):
         raise error_at(*misread)
     lines: dict[str, int] = {}
     values = {} if root is None else _plain(root, "", lines)
     if not isinstance(values, dict):
-        raise Unreadable("must be a mapping")
+        raise Unreadable("the top level must be a mapping")
     return Document(values, lines)
 
 
@@ -60,7 +60,7 @@ def _plain(node: Any, key: str, lines: dict[str, int]) -> Any:
     try:
         return yaml_scalar(str(node.tag).removeprefix(_TAG), node.value)
     except ValueError:
-        raise Unreadable(f"not YAML: {node.value[:60]!r} is no number", node.start_mark.line + 1) from None
+        raise Unreadable(f"invalid YAML: {node.value[:60]!r} isn't a number", node.start_mark.line + 1) from None
 
 
 def _mapping(node: Any, key: str, lines: dict[str, int]) -> dict[str, Any]:
@@ -68,9 +68,9 @@ def _mapping(node: Any, key: str, lines: dict[str, int]) -> dict[str, Any]:
     for name, value in node.value:
         line = name.start_mark.line + 1
         if name.id != "scalar":
-            raise Unreadable("a key is a word", line)
+            raise Unreadable("a key must be a string", line)
         if name.value in values:
-            raise Unreadable(f"{name.value!r} is there twice", line)
+            raise Unreadable(f"duplicate key {name.value!r}", line)
         inner = joined(key, name.value)
         lines[inner] = line
         values[name.value] = _plain(value, inner, lines)

@@ -27,46 +27,57 @@ class _Explanation(NamedTuple):
 _EXPLANATIONS: Final = (
     _Explanation(
         pattern=r"found unexpected end of stream\|.* quoted scalar",
-        reason="a text in quotes has no end",
+        reason="unterminated quoted string",
         at_context=True,
     ),
     _Explanation(
         pattern="expected ',' or '(.)', but got '<stream end>'",
-        reason=r"the bracket has no closing '\1'",
+        reason=r"missing closing '\1' for this bracket",
         at_context=True,
     ),
-    _Explanation(pattern=r"(expected ',' or '.', but got '.*?')\|", reason=r"\1, in the bracket that line LINE opens"),
     _Explanation(
-        pattern="expected the node content, but found '<stream end>'", reason="the file ends inside a bracket"
+        pattern=r"(expected ',' or '.', but got '.*?')\|", reason=r"\1 (inside the bracket opened on line LINE)"
+    ),
+    _Explanation(
+        pattern="expected the node content, but found '<stream end>'", reason="unexpected end of file inside brackets"
     ),
     _Explanation(pattern="expected the node content, but found ('.*?')", reason=r"expected a value, but got \1"),
     _Explanation(
-        pattern="found character '(.)' that cannot start", reason=r"a text that begins with '\1' needs quotes"
+        pattern="found character '(.)' that cannot start", reason=r"a string that starts with '\1' must be quoted"
     ),
     _Explanation(
         pattern=r"expected .*\|while scanning an alias",
-        reason="a text that begins with '*' needs quotes",
+        reason="a string that starts with '*' must be quoted",
         at_context=True,
     ),
     _Explanation(
         pattern=r"expected a comment .*\|while scanning a block scalar",
-        reason="a text that begins with '>' or '|' needs quotes",
+        reason="a string that starts with '>' or '|' must be quoted",
         at_context=True,
     ),
-    _Explanation(pattern=r"mapping values [^|]*\|[^|]*\|.*:\s", reason="a text that contains ': ' needs quotes"),
+    _Explanation(pattern=r"mapping values [^|]*\|[^|]*\|.*:\s", reason="a string that contains ': ' must be quoted"),
     _Explanation(
         pattern="mapping values ",
-        reason="read as part of the line above: check the indentation here, and the colon and the space after it there",
+        reason=(
+            "this line was parsed as part of the previous one; check its indentation, and check that the previous "
+            "line has a colon and a space after its key"
+        ),
     ),
     _Explanation(
         pattern="could not find expected ':'", reason="expected a colon and a space after the key", at_context=True
     ),
-    _Explanation(pattern="expected <block end>, but found '<block", reason="the indentation is that of no line above"),
     _Explanation(
-        pattern=r"expected <block end>, but found '\?'", reason="expected '- ', as in the list that begins in line LINE"
+        pattern="expected <block end>, but found '<block", reason="the indentation doesn't match any previous line"
     ),
-    _Explanation(pattern="expected <block end>, but found '-'", reason="expected a key, as in line LINE, but got '-'"),
-    _Explanation(pattern="expected <block end>, but found '<", reason="there is more text after the end of the value"),
+    _Explanation(
+        pattern=r"expected <block end>, but found '\?'",
+        reason="expected '- ' to continue the list that starts on line LINE",
+    ),
+    _Explanation(
+        pattern="expected <block end>, but found '-'",
+        reason="expected a key to continue the mapping that starts on line LINE, but got '-'",
+    ),
+    _Explanation(pattern="expected <block end>, but found '<", reason="unexpected text after the end of the value"),
     _Explanation(pattern="expected <block end>, but found ('.')", reason=r"unexpected \1 after the end of the value"),
 )
 
@@ -75,16 +86,16 @@ def explain_error(error: Any, text: str) -> Unreadable:
     """Convert a MarkedYAMLError in `text` to an Unreadable error with a clear message and position."""
     mark = error.problem_mark or error.context_mark
     if mark is None:
-        return Unreadable(f"not YAML: {error.problem or error.context}", 1)
+        return Unreadable(f"invalid YAML: {error.problem or error.context}", 1)
     if cause := _character(text, mark.line + 1):
-        return Unreadable(f"not YAML: {cause[1]}", cause[0])
+        return Unreadable(f"invalid YAML: {cause[1]}", cause[0])
     context = error.context_mark or mark
     before = "".join(text.split("\n")[mark.line : mark.line + 1])[: mark.column]
     for pattern, reason, at_context in _EXPLANATIONS:
         if match := re.match(pattern, f"{error.problem}|{error.context}|{before}"):
             words = match.expand(reason.replace("LINE", str(context.line + 1)))
-            return error_at(context if at_context else mark, f"not YAML: {words}")
-    return error_at(mark, f"not YAML: {(error.problem or error.context).removeprefix('but ')}")
+            return error_at(context if at_context else mark, f"invalid YAML: {words}")
+    return error_at(mark, f"invalid YAML: {(error.problem or error.context).removeprefix('but ')}")
 
 
 def error_at(mark: Any, text: str) -> Unreadable:
@@ -98,7 +109,7 @@ def _character(text: str, line: int) -> tuple[int, str] | None:
     """
     for number, content in reversed([*enumerate(text.splitlines()[:line], 1)]):
         if _TAB.match(content):
-            return number, "a tab cannot indent a line: write spaces"
+            return number, "indent with spaces, not tabs"
         if found := _SPACE.match(content):
             return number, lookalike(found[0])
     return None
