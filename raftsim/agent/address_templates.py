@@ -97,32 +97,32 @@ def _evaluated(calls: list[tuple[str, list[str]]], count: int) -> str:
         source, filters = "GetPublicInterfaces", [("attr", ["address"])]
     if source not in _SOURCES or arguments or not filters:
         raise _Unknown
-    ipv6 = any(f"{name} {' '.join(words)}".lower() in _ASKS_FOR_IPV6 for name, words in filters)
+    ipv6 = any(f"{name} {' '.join(args)}".lower() in _ASKS_FOR_IPV6 for name, args in filters)
     candidates = _ipv6_interfaces() if ipv6 else _interfaces()
     interfaces = [interface for interface in candidates if _SOURCES[source](interface)]
-    *filters, (last, wanted) = filters
-    for name, words in filters:
-        if name == "limit" and len(words) == 1 and words[0].isdecimal():
-            del interfaces[int(words[0]) :]
+    *filters, (last, last_args) = filters
+    for name, args in filters:
+        if name == "limit" and len(args) == 1 and args[0].isdecimal():
+            del interfaces[int(args[0]) :]
             continue
-        if name not in ("include", "exclude") or len(words) != 2 or words[0] not in _FILTERS:
+        if name not in ("include", "exclude") or len(args) != 2 or args[0] not in _FILTERS:
             raise _Unknown
-        passes = _FILTERS[words[0]]
+        matches = _FILTERS[args[0]]
         # Validate the argument even if this host has no interfaces left to filter.
-        passes(Interface("", LOOPBACK, is_up=True, is_default=True), words[1])
-        interfaces = [interface for interface in interfaces if passes(interface, words[1]) == (name == "include")]
-    if wanted[:1] != ["address"] or (last, len(wanted)) not in (("attr", 1), ("join", 2)):
+        matches(Interface("", LOOPBACK, is_up=True, is_default=True), args[1])
+        interfaces = [interface for interface in interfaces if matches(interface, args[1]) == (name == "include")]
+    if last_args[:1] != ["address"] or (last, len(last_args)) not in (("attr", 1), ("join", 2)):
         raise _Unknown
     if not interfaces:
         raise NotHere(f"{source}: no interface on this host matches the filters")
-    return interfaces[0].address if last == "attr" else wanted[1].join(interface.address for interface in interfaces)
+    return interfaces[0].address if last == "attr" else last_args[1].join(interface.address for interface in interfaces)
 
 
 def _is_private(interface: Interface) -> bool:
     return ip_address(interface.address).is_private and _has_flags(interface, "up|forwardable")
 
 
-def _has_flags(interface: Interface, wanted: str) -> bool:
+def _has_flags(interface: Interface, required: str) -> bool:
     """Return whether the interface has all of the given flags, such as `up|forwardable`."""
     address = ip_address(interface.address)
     flags = {
@@ -130,9 +130,9 @@ def _has_flags(interface: Interface, wanted: str) -> bool:
         "loopback": address.is_loopback,
         "forwardable": not (address.is_loopback or address.is_link_local or address.is_multicast),
     }
-    if not flags.keys() >= set(wanted.split("|")):
+    if not flags.keys() >= set(required.split("|")):
         raise _Unknown
-    return all(flags[flag] for flag in wanted.split("|"))
+    return all(flags[flag] for flag in required.split("|"))
 
 
 def _matches(pattern: str, text: str) -> bool:
@@ -181,8 +181,8 @@ def _ipv6_interfaces() -> list[Interface]:
     if not _IPV6_TABLE.exists():
         return []
     rows = [line.split() for line in _IPV6_TABLE.read_text("utf-8", errors="replace").splitlines()]
-    found = [(row[-1], str(IPv6Address(int(row[0], 16)))) for row in rows]
-    return [Interface(name, address, is_up=True, is_default=name in default) for name, address in found]
+    addresses = [(row[-1], str(IPv6Address(int(row[0], 16)))) for row in rows]
+    return [Interface(name, address, is_up=True, is_default=name in default) for name, address in addresses]
 
 
 def _own_address() -> str:

@@ -30,8 +30,8 @@ def client_environment(address: str, **certificates: str) -> dict[str, str]:
 
     Variables that were set for another cluster are cleared.
     """
-    others = {name: "" for name in _OF_CLIENTS if os.environ.get(name)}
-    return {"NOMAD_ADDR": address, **others, **certificates, **reach_loopback(os.environ)}
+    cleared = {name: "" for name in _OF_CLIENTS if os.environ.get(name)}
+    return {"NOMAD_ADDR": address, **cleared, **certificates, **reach_loopback(os.environ)}
 
 
 def reach_loopback(environment: Mapping[str, str]) -> dict[str, str]:
@@ -39,7 +39,9 @@ def reach_loopback(environment: Mapping[str, str]) -> dict[str, str]:
     if not any(value and name.lower() in _PROXIES for name, value in environment.items()):
         return {}
     upper, lower = (environment.get(name, "") for name in _EXCEPTIONS)
-    return {name: _with_loopback(own) for name, own in zip(_EXCEPTIONS, (upper or lower, lower or upper), strict=True)}
+    return {
+        name: _with_loopback(hosts) for name, hosts in zip(_EXCEPTIONS, (upper or lower, lower or upper), strict=True)
+    }
 
 
 def _with_loopback(exceptions: str) -> str:

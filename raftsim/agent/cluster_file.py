@@ -47,13 +47,13 @@ def has_other_settings(server_dir: Path, settings: Mapping[str, Any]) -> bool:
 def write_cluster_file(server_dir: Path, decision: Decision, settings: Mapping[str, Any] | None = None) -> None:
     """Write the decision durably. Raises OSError."""
     servers = decision.first.servers if decision.first else ()
-    plain: dict[str, Any] = {
+    document: dict[str, Any] = {
         "cluster_id": decision.cluster_id,
         "first_servers": [{"id": server.id, "address": server.address} for server in servers],
     }
     if settings is not None:
-        plain["settings"] = settings
-    write_durably(server_dir / CLUSTER_FILE, json.dumps(plain, indent=2) + "\n")
+        document["settings"] = settings
+    write_durably(server_dir / CLUSTER_FILE, json.dumps(document, indent=2) + "\n")
 
 
 def _decision(document: Any) -> Decision:
@@ -74,10 +74,10 @@ def _server(row: Any) -> Server:
 
 def write_durably(path: Path, text: str) -> None:
     """Atomically replace the file at `path`, so a crash leaves either the old or the new contents. Raises OSError."""
-    unfinished = path.with_suffix(".tmp")
-    with unfinished.open("w") as file:
+    temp_path = path.with_suffix(".tmp")
+    with temp_path.open("w") as file:
         file.write(text)
         file.flush()
         system.sync(file.fileno())
-    unfinished.replace(path)
+    temp_path.replace(path)
     OsDirectory(path.parent, make=False).sync()

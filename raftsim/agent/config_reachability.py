@@ -14,10 +14,10 @@ from raftsim.network.addresses import RPC_PORT, split_address
 def unreachable(resolved: Resolved) -> Iterator[str]:
     """Yield a message for each advertised address that other hosts can't connect to."""
     for key in ("advertise.rpc", "advertise.http"):
-        said = resolved.said.get(key)
-        if said and _is_any(split_address(said.value, 1)[0]):
-            why = f"other hosts can't connect to {said.value}"
-            yield f"{said.place}: {key}: {why}; specify an address they can reach, or omit this key"
+        setting = resolved.said.get(key)
+        if setting and _is_any(split_address(setting.value, 1)[0]):
+            problem = f"other hosts can't connect to {setting.value}"
+            yield f"{setting.place}: {key}: {problem}; specify an address they can reach, or omit this key"
 
 
 def unlikely(resolved: Resolved) -> Iterator[str]:
@@ -25,9 +25,9 @@ def unlikely(resolved: Resolved) -> Iterator[str]:
     from difflib import get_close_matches
 
     region = resolved.said["region"]
-    usual = str(KEYS["region"].default)
-    if not region.value.startswith(usual) and get_close_matches(region.value, [usual], 1, 0.8):
-        yield f'{region.place}: region: {region.value}: did you mean "{usual}"? Servers in different regions can\'t form a cluster'
+    default_region = str(KEYS["region"].default)
+    if not region.value.startswith(default_region) and get_close_matches(region.value, [default_region], 1, 0.8):
+        yield f'{region.place}: region: {region.value}: did you mean "{default_region}"? Servers in different regions can\'t form a cluster'
     name = resolved.said.get("name")
     port = resolved.said.get("ports.rpc")
     servers = resolved.said.get("raftsim.servers")
@@ -36,8 +36,8 @@ def unlikely(resolved: Resolved) -> Iterator[str]:
     own_name = name.value if name else socket.gethostname()
     for server in servers.value:
         if server.get("name") == own_name and port.value not in {0, split_address(server["address"], RPC_PORT)[1]}:
-            listens = f"raftsim.servers lists this server as {server['address']}, but ports.rpc is {port.value}"
-            yield f"{servers.place}: {listens}; if that port is forwarded, set advertise.rpc"
+            mismatch = f"raftsim.servers lists this server as {server['address']}, but ports.rpc is {port.value}"
+            yield f"{servers.place}: {mismatch}; if that port is forwarded, set advertise.rpc"
 
 
 def _is_any(host: str) -> bool:

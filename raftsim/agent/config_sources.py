@@ -75,8 +75,8 @@ def read_all(paths: Sequence[Path], flags: Mapping[str, Any], *, nomad: bool = F
     if nomad:
         layers.insert(0, Layer(NOMAD, {_DIALECT: SourcedValue(3, 3, NOMAD)}))
     unused = check_layer(FLAGS, {key: value for key, value in flags.items() if key not in KEYS})
-    said = {key: _checked(FLAGS, key, value) for key, value in flags.items() if key in KEYS and value not in _EMPTY}
-    return [*layers, Layer(FLAGS, said, unused.warnings, unused.problems)]
+    values = {key: _checked(FLAGS, key, value) for key, value in flags.items() if key in KEYS and value not in _EMPTY}
+    return [*layers, Layer(FLAGS, values, unused.warnings, unused.problems)]
 
 
 def _checked(place: str, key: str, value: object) -> SourcedValue:
@@ -99,16 +99,16 @@ def resolve(layers: Sequence[Layer]) -> Resolved:
         raise ConfigError(problems[0])
     merged: dict[str, SourcedValue] = {}
     for layer in layers:
-        for key, said in layer.said.items():
-            before = merged.get(key)
-            if before is not None and isinstance(said.value, dict):
-                value = before.value | said.value
-                said = SourcedValue(value, value, f"{before.place}, {said.place}")
-            elif before is not None and said.adds:
-                place = f"{before.place}, {said.place}"
-                written = [*dict.fromkeys([*before.written, *said.written])]
-                said = SourcedValue(check_value(place, key, written), written, place)
-            merged[key] = said
+        for key, setting in layer.said.items():
+            previous = merged.get(key)
+            if previous is not None and isinstance(setting.value, dict):
+                value = previous.value | setting.value
+                setting = SourcedValue(value, value, f"{previous.place}, {setting.place}")
+            elif previous is not None and setting.adds:
+                place = f"{previous.place}, {setting.place}"
+                written = [*dict.fromkeys([*previous.written, *setting.written])]
+                setting = SourcedValue(check_value(place, key, written), written, place)
+            merged[key] = setting
     warnings = [warning for layer in layers for warning in layer.warnings]
     if "client.enabled" in merged and merged["client.enabled"].value:
         warnings.append("client.enabled: raftsim doesn't support client nodes, so only the server will start")
@@ -133,17 +133,17 @@ def _weak_tls(merged: Mapping[str, SourcedValue]) -> Iterator[str]:
 
 
 def _defaults(merged: Mapping[str, SourcedValue]) -> dict[str, SourcedValue]:
-    said = {
+    defaults = {
         key: SourcedValue(entry.check(entry.default), entry.default, DEFAULT)
         for key, entry in KEYS.items()
         if entry.default is not None
     }
-    shortest = merged.get("raftsim.election_timeout_min")
-    if shortest is not None:
+    timeout_min = merged.get("raftsim.election_timeout_min")
+    if timeout_min is not None:
         place = "twice raftsim.election_timeout_min"
-        longest = format_duration(2 * shortest.value)
-        said["raftsim.election_timeout_max"] = SourcedValue(2 * shortest.value, longest, place)
-    return said
+        timeout_max = format_duration(2 * timeout_min.value)
+        defaults["raftsim.election_timeout_max"] = SourcedValue(2 * timeout_min.value, timeout_max, place)
+    return defaults
 
 
 def read_layers(path: Path, *, lenient: bool = False) -> list[Layer]:
@@ -201,11 +201,11 @@ class _Reader:
         """
         for name, value in block.items():
             where = self._place(written + name)
-            named = prefix + name.lower()
-            key = ALIASES.get(named, named)
+            full_name = prefix + name.lower()
+            key = ALIASES.get(full_name, full_name)
             if key in KEYS:
                 if value != "" or not isinstance(KEYS[key].default, str | None):  # as in Nomad, "" means unset
-                    self._take(where, key, value, adds=named in ADDED)
+                    self._take(where, key, value, adds=full_name in ADDED)
             elif key not in BLOCKS:
                 self._unknown(where, prefix + name)
             elif (blocks := _blocks(value)) is not None:
@@ -222,17 +222,17 @@ class _Reader:
             self.problems.append(str(error))
 
     def _unknown(self, where: str, key: str) -> None:
-        guess = _closest(key)
-        hint = f'; did you mean "{guess}"?' if guess else ""
+        suggestion = _closest(key)
+        hint = f'; did you mean "{suggestion}"?' if suggestion else ""
         parts = key.split(".")
-        around = [".".join(parts[:end]) for end in range(1, len(parts) + 1)]
-        reasons = [UNUSED[block] for block in around if block in UNUSED]
+        enclosing = [".".join(parts[:end]) for end in range(1, len(parts) + 1)]
+        reasons = [UNUSED[block] for block in enclosing if block in UNUSED]
         if not reasons:
             messages = self.warnings if self._lenient else self.problems
             messages.append(f"{where}: {key}: unknown key{hint}")
         else:
-            why = f": {reasons[-1]}" if reasons[-1] else hint
-            self.warnings.append(f"{where}: {key} is not used by raftsim{why}")
+            detail = f": {reasons[-1]}" if reasons[-1] else hint
+            self.warnings.append(f"{where}: {key} is not used by raftsim{detail}")
 
 
 def _blocks(value: object) -> list[dict[str, Any]] | None:
@@ -250,12 +250,12 @@ def _closest(key: str) -> str:
 
     block, _, name = key.rpartition(".")
     known = {full: full.rpartition(".") for full in [*KEYS, *BLOCKS]}
-    same = [full for full, parts in known.items() if parts[2] == name]
-    if len(same) == 1:
-        return same[0]
-    beside = {parts[2]: full for full, parts in known.items() if parts[0] == block}
-    anywhere = {parts[2]: full for full, parts in known.items()}
-    for names, least in ((beside, 0.7), (anywhere, 0.85)):
-        for near in difflib.get_close_matches(name, names, 1, least):
-            return names[near]
+    exact = [full for full, parts in known.items() if parts[2] == name]
+    if len(exact) == 1:
+        return exact[0]
+    siblings = {parts[2]: full for full, parts in known.items() if parts[0] == block}
+    all_names = {parts[2]: full for full, parts in known.items()}
+    for names, cutoff in ((siblings, 0.7), (all_names, 0.85)):
+        for candidate in difflib.get_close_matches(name, names, 1, cutoff):
+            return names[candidate]
     return ""

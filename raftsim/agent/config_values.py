@@ -126,8 +126,8 @@ def join_addresses(value: object) -> tuple[str, ...]:
 
 def _join_address(address: str) -> str:
     if re.search(r"(^|\s)provider=|^\s*exec=", address):
-        absent = "exec= isn't supported" if "exec=" in address else "cloud auto-join isn't supported"
-        raise ValueError(f"{absent}, so list the server addresses instead of {show(address)}")
+        unsupported = "exec= isn't supported" if "exec=" in address else "cloud auto-join isn't supported"
+        raise ValueError(f"{unsupported}, so list the server addresses instead of {show(address)}")
     return join_address(*split_address(address, RPC_PORT))
 
 
@@ -193,8 +193,8 @@ def retry_interval(value: object) -> float:
 
 
 def signed_duration(value: object) -> float:
-    written = text(value)
-    return -parse_duration(written[1:]) if written.startswith("-") else parse_duration(written)
+    string = text(value)
+    return -parse_duration(string[1:]) if string.startswith("-") else parse_duration(string)
 
 
 def servers(value: object) -> tuple[dict[str, str], ...]:

@@ -44,14 +44,14 @@ class Contacts:
 
     async def replace_by(self, successor: Contacts) -> None:
         """Cancel all tasks and pass the pending requests to `successor`, which retries and completes them."""
-        unanswered, self._unanswered = self._unanswered, {}
+        pending, self._unanswered = self._unanswered, {}
         await self.cancel()
-        for done, addresses in unanswered.items():
+        for done, addresses in pending.items():
             successor.meet(addresses, done)
 
     async def errors_of(self, contact: Callable[[str], Awaitable[str]], addresses: tuple[str, ...]) -> list[str]:
         """Call `contact` for every resolved address. Return an error message for each, or "" where it succeeded."""
-        outcomes = await asyncio.gather(*(contact_all(contact, given, {}) for given in addresses))
+        outcomes = await asyncio.gather(*(contact_all(contact, target, {}) for target in addresses))
         return [error for errors in outcomes for error in errors.values()]
 
     def run(self, coroutine: Coroutine[Any, Any, None]) -> None:
@@ -66,31 +66,33 @@ class Contacts:
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
 
-async def contact_all(contact: Callable[[str], Awaitable[str]], given: str, unknown: dict[str, str]) -> dict[str, str]:
+async def contact_all(
+    contact: Callable[[str], Awaitable[str]], target: str, resolve_errors: dict[str, str]
+) -> dict[str, str]:
     """Resolve `target` and contact each of its addresses. Return a map from address to error message ("" on success).
 
     While `target` doesn't resolve, the reason is recorded in `resolve_errors`.
     """
     try:
-        addresses = await addresses_of(join_address(*split_address(given, RPC_PORT)))
+        addresses = await addresses_of(join_address(*split_address(target, RPC_PORT)))
     except ValueError as error:
-        return {given: f"failed to join {given}: {error}"}
+        return {target: f"failed to join {target}: {error}"}
     except OSError as error:
-        unknown[given] = _reason(error)
-        return {given: unresolved({given: unknown[given]})[0]}
-    unknown.pop(given, None)
-    errors = await asyncio.gather(*(_error_of(contact, given, address) for address in addresses))
+        resolve_errors[target] = _reason(error)
+        return {target: unresolved({target: resolve_errors[target]})[0]}
+    resolve_errors.pop(target, None)
+    errors = await asyncio.gather(*(_error_of(contact, target, address) for address in addresses))
     return dict(zip(addresses, errors, strict=True))
 
 
-async def _error_of(contact: Callable[[str], Awaitable[str]], given: str, address: str) -> str:
+async def _error_of(contact: Callable[[str], Awaitable[str]], target: str, address: str) -> str:
     try:
         refusal = await contact(address)
     except ConnectionRefusedError:
-        return f"failed to join {given}: dial tcp {address}: connect: connection refused"
+        return f"failed to join {target}: dial tcp {address}: connect: connection refused"
     except (OSError, ValueError, ProtocolViolation) as error:
-        return f"failed to join {given}: {_reason(error)}"
-    return f"{given}: {refusal}" if refusal else ""
+        return f"failed to join {target}: {_reason(error)}"
+    return f"{target}: {refusal}" if refusal else ""
 
 
 def _reason(error: Exception) -> str:

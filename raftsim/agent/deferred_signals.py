@@ -44,13 +44,13 @@ class DeferredSignals:
             signal.raise_signal(self._came)
         return kind is _Interrupted
 
-    def during(self, act: Callable[[], T]) -> T:
+    def during(self, function: Callable[[], T]) -> T:
         """Call `function` and return its result, allowing a signal to interrupt it."""
         try:
             self._heeded = True
             if self._came is not None:
                 raise _Interrupted
-            return act()
+            return function()
         finally:
             self._heeded = False
 

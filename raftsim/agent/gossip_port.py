@@ -43,11 +43,11 @@ class GossipPort:
         self._open.add(writer)
         try:
             if len(self._open) <= MAX_CONNECTIONS:
-                there_reader, there_writer = await asyncio.open_connection(*self._rpc)
+                rpc_reader, rpc_writer = await asyncio.open_connection(*self._rpc)
                 try:
-                    await asyncio.gather(_copy(reader, there_writer), _copy(there_reader, writer))
+                    await asyncio.gather(_copy(reader, rpc_writer), _copy(rpc_reader, writer))
                 finally:
-                    there_writer.transport.abort()
+                    rpc_writer.transport.abort()
         except OSError as error:
             _logger.debug("gossip port connection closed: %s", error)
         finally:

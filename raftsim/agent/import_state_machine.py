@@ -56,16 +56,16 @@ def is_machine_name(name: str) -> bool:
     return factory.isidentifier() and (is_file or all(part.isidentifier() for part in module.split(".")))
 
 
-def found_from(folder: Path, name: str) -> str:
+def found_from(directory: Path, name: str) -> str:
     """Convert a name whose path is relative to `directory` into one that resolves from the working directory."""
     path, _, factory = name.rpartition(":")
-    return f"{os.path.normpath(folder / path)}:{factory}" if path.endswith(SUFFIX) else name
+    return f"{os.path.normpath(directory / path)}:{factory}" if path.endswith(SUFFIX) else name
 
 
-def relative_to(folder: Path, name: str) -> str:
+def relative_to(directory: Path, name: str) -> str:
     """Make the path in `name` relative to `directory`. This is the inverse of `found_from`."""
     path, _, factory = name.rpartition(":")
-    return f"{os.path.relpath(path, folder)}:{factory}" if path.endswith(SUFFIX) else name
+    return f"{os.path.relpath(path, directory)}:{factory}" if path.endswith(SUFFIX) else name
 
 
 def name_of(machine: str | Callable[[], Machine]) -> str:
@@ -98,7 +98,7 @@ def import_state_machine(name: str) -> Machine:
         machine = factory()
     except Exception as error:  # user code can raise anything
         raise ConfigError(f"raftsim.machine: {name} failed: {_in_words(error)}") from error
-    missing = [part for part in _PARTS if not callable(getattr(machine, part, None))]
+    missing = [method for method in _PARTS if not callable(getattr(machine, method, None))]
     if missing:
         kind = type(machine).__name__
         raise ConfigError(

@@ -31,9 +31,9 @@ def read_initial_faults(
     faults = Faults()
     try:
         document = json.loads(path.read_bytes())
-        given = document.pop("settings", {})
-        settings = _changed(settings, given)
-        node_settings = _changed(node_settings, given)
+        overrides = document.pop("settings", {})
+        settings = _changed(settings, overrides)
+        node_settings = _changed(node_settings, overrides)
         faults.change(document)
     except FileNotFoundError:
         pass
@@ -42,8 +42,8 @@ def read_initial_faults(
     return faults, settings, node_settings
 
 
-def _changed(settings: T, given: Mapping[str, Any]) -> T:
-    changes = {field.name: given[field.name] for field in fields(settings) if field.name in given}
+def _changed(settings: T, overrides: Mapping[str, Any]) -> T:
+    changes = {field.name: overrides[field.name] for field in fields(settings) if field.name in overrides}
     for name, value in changes.items():
         if not isinstance(value, int | float):
             raise ValueError(f"{name} must be a number or a boolean, got {value!r}")

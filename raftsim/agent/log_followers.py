@@ -38,14 +38,14 @@ class LogFollower:
     def take(self) -> bytes:
         """Return the lines buffered since the last call, followed by a count of any dropped lines."""
         with self._lock:
-            waiting = self._waiting
+            lines = self._waiting
             dropped = self._dropped
             self._waiting = []
             self._size = 0
             self._dropped = 0
         if dropped:
-            waiting.append(b"[WARN] Monitor dropped %d logs during monitor request\n" % dropped)
-        return b"".join(waiting)
+            lines.append(b"[WARN] Monitor dropped %d logs during monitor request\n" % dropped)
+        return b"".join(lines)
 
     def close(self) -> None:
         """Stop following."""
@@ -64,26 +64,28 @@ class LogFollowers(logging.Handler):
         self._open: tuple[LogFollower, ...] = ()  # never modified in place, because other threads iterate over it
 
     def open(self, level: int, layout: logging.Formatter) -> LogFollower:
-        tap = LogFollower(level, layout, self._shut)
-        self._open = (*self._open, tap)
+        follower = LogFollower(level, layout, self._shut)
+        self._open = (*self._open, follower)
         self._changed()
-        return tap
+        return follower
 
     def lowest(self, level: int) -> int:
         """Return the minimum of `level` and all clients' levels."""
-        return min([level, *(tap.level for tap in self._open)])
+        return min([level, *(follower.level for follower in self._open)])
 
     def emit(self, record: logging.LogRecord) -> None:
         lines: dict[logging.Formatter, bytes] = {}
         try:
-            for tap in self._open:
-                if record.levelno >= tap.level:
-                    if tap.layout not in lines:
-                        lines[tap.layout] = tap.layout.format(record).encode("utf-8", "backslashreplace") + b"\n"
-                    tap.put(lines[tap.layout])
+            for follower in self._open:
+                if record.levelno >= follower.level:
+                    if follower.layout not in lines:
+                        lines[follower.layout] = (
+                            follower.layout.format(record).encode("utf-8", "backslashreplace") + b"\n"
+                        )
+                    follower.put(lines[follower.layout])
         except Exception:  # noqa: BLE001 - a malformed record must not raise where it is logged
             self.handleError(record)
 
-    def _shut(self, tap: LogFollower) -> None:
-        self._open = tuple(other for other in self._open if other is not tap)
+    def _shut(self, follower: LogFollower) -> None:
+        self._open = tuple(other for other in self._open if other is not follower)
         self._changed()

@@ -13,12 +13,12 @@ Acts = Mapping[str, Callable[[Any], None]]  # an observer's handlers, indexed by
 def combined(*observers: Acts) -> Observer:
     """Return an observer that passes each event to the handlers for its kind, in the order given."""
     table: dict[str, list[Callable[[Any], None]]] = {}
-    for acts in observers:
-        for kind, act in acts.items():
-            table.setdefault(kind, []).append(act)
+    for handlers in observers:
+        for kind, handler in handlers.items():
+            table.setdefault(kind, []).append(handler)
 
     def observe(kind: str, subject: object) -> None:
-        for act in table.get(kind, ()):
-            act(subject)
+        for handler in table.get(kind, ()):
+            handler(subject)
 
     return observe

@@ -68,17 +68,17 @@ def recover(server_dir: Path, raft_protocol: int, identity: Identity) -> list[st
     """
     notes = []
     raft = server_dir / "raft"
-    finished = complete_replacement(server_dir, PEERS_JSON)
-    if finished is not None:
-        notes.append(f"completed an interrupted {PEERS_JSON} recovery; the old state is saved in {finished}")
+    backup_dir = complete_replacement(server_dir, PEERS_JSON)
+    if backup_dir is not None:
+        notes.append(f"completed an interrupted {PEERS_JSON} recovery; the old state is saved in {backup_dir}")
     path = raft / PEERS_JSON
     members = read_peers(path, raft_protocol)
     if members is None:
         return notes
     if identity.id not in members.members():
-        own = identity.address if raft_protocol == 2 else f"{identity.address}, ID {identity.id}"
-        raise ConfigError(f"{path}: this server ({own}) isn't listed")
-    done = replace_members(
+        description = identity.address if raft_protocol == 2 else f"{identity.address}, ID {identity.id}"
+        raise ConfigError(f"{path}: this server ({description}) isn't listed")
+    result = replace_members(
         server_dir,
         members,
         whose=Owner(identity.cluster_id, identity.id),
@@ -88,9 +88,9 @@ def recover(server_dir: Path, raft_protocol: int, identity: Identity) -> list[st
     names = [f"{id}{'' if members.is_voter(id) else ' (non-voter)'}" for id in members.members()]
     notes.append(
         f"{path}{log_markers.PEERS_JSON_APPLIED} Members: {', '.join(names)}. The log ends at index "
-        f"{done.last_index} in term {done.last_term}. The old state is saved in {done.aside}"
+        f"{result.last_index} in term {result.last_term}. The old state is saved in {result.aside}"
     )
-    return [*notes, *done.notes]
+    return [*notes, *result.notes]
 
 
 def refuse_misplaced(data_dir: Path | None, server_dir: Path) -> None:
@@ -98,13 +98,13 @@ def refuse_misplaced(data_dir: Path | None, server_dir: Path) -> None:
 
     This checks the location that Consul and Vault use, and the parents of the correct directory.
     """
-    right = server_dir / "raft" / PEERS_JSON
-    places = [server_dir]
+    expected = server_dir / "raft" / PEERS_JSON
+    directories = [server_dir]
     if data_dir:
-        places += [data_dir / "raft", data_dir]
-    for path in (place / PEERS_JSON for place in places):
-        if path != right and path.exists():
-            raise ConfigError(f"{path}: this file is in the wrong directory; move it to {right.parent} or delete it")
+        directories += [data_dir / "raft", data_dir]
+    for path in (directory / PEERS_JSON for directory in directories):
+        if path != expected and path.exists():
+            raise ConfigError(f"{path}: this file is in the wrong directory; move it to {expected.parent} or delete it")
 
 
 def explain(server_dir: Path) -> None:

@@ -33,10 +33,10 @@ class ProcessId:
     @classmethod
     def parse(cls, text: str) -> ProcessId | None:
         """Parse the output of `str(process)`. Return None if it's malformed."""
-        words = text.split()
-        if len(words) != 2 or not all(word.isascii() and word.isdigit() for word in words):
+        parts = text.split()
+        if len(parts) != 2 or not all(part.isascii() and part.isdigit() for part in parts):
             return None
-        return cls(int(words[0]), int(words[1]))
+        return cls(int(parts[0]), int(parts[1]))
 
     def __str__(self) -> str:
         return f"{self.pid} {self.started}"
@@ -67,7 +67,7 @@ def poll_until(condition: Callable[[], bool], timeout_s: float, every_s: float) 
     """Wait until `condition` is true. Return False if it's still false after `timeout_s`."""
     deadline = time.monotonic() + timeout_s
     while not condition():
-        if (left_s := deadline - time.monotonic()) <= 0:
+        if (remaining_s := deadline - time.monotonic()) <= 0:
             return False
-        time.sleep(min(every_s, left_s))
+        time.sleep(min(every_s, remaining_s))
     return True

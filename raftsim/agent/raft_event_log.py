@@ -39,9 +39,9 @@ class EventLog:
             loss.witness,
         )
 
-    def _autopilot_acted(self, wish: Wish) -> None:
-        done = "promoted" if wish.op == VOTER else "removed"
-        self._logger.info("autopilot %s %s: %s", done, wish.id, wish.reason)
+    def _autopilot_acted(self, change: Wish) -> None:
+        verb = "promoted" if change.op == VOTER else "removed"
+        self._logger.info("autopilot %s %s: %s", verb, change.id, change.reason)
 
     def _rolled_back(self, rollback: RolledBack) -> None:
         self._logger.warning(
@@ -66,9 +66,9 @@ class EventLog:
 
 
 def _members(config: Config) -> str:
-    words = [f"voters={','.join(config.voters)}"]
+    fields = [f"voters={','.join(config.voters)}"]
     if config.outgoing:
-        words.append(f"outgoing={','.join(config.outgoing)}")
+        fields.append(f"outgoing={','.join(config.outgoing)}")
     if config.learners:
-        words.append(f"non-voters={','.join(config.learners)}")
-    return " ".join(words)
+        fields.append(f"non-voters={','.join(config.learners)}")
+    return " ".join(fields)

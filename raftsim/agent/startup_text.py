@@ -31,10 +31,10 @@ def preamble(config: AgentConfig) -> str:
 
 def summary(config: AgentConfig, server_id: str) -> str:
     """Return a summary of the main settings, followed by the line announcing that the agent has started."""
-    served = [join_address(host, config.http_bind[1]) for host in config.http_hosts]
-    facts: Mapping[str, str] = {
+    http_addresses = [join_address(host, config.http_bind[1]) for host in config.http_hosts]
+    settings: Mapping[str, str] = {
         "Advertise Addrs": f"HTTP: {config.http_address}; RPC: {config.rpc_address}",
-        "Bind Addrs": f"HTTP: [{' '.join(served)}]; RPC: {join_address(*config.rpc_bind)}",
+        "Bind Addrs": f"HTTP: [{' '.join(http_addresses)}]; RPC: {join_address(*config.rpc_bind)}",
         "Data Dir": str(config.data_dir),
         "Log Level": config.log_level,
         "Node Id": server_id,
@@ -43,5 +43,5 @@ def summary(config: AgentConfig, server_id: str) -> str:
         "Server": "true",
         "Version": __version__,
     }
-    lines = [f"    {key:>{_KEY_WIDTH}}: {value}" for key, value in sorted(facts.items())]
+    lines = [f"    {key:>{_KEY_WIDTH}}: {value}" for key, value in sorted(settings.items())]
     return "\n".join(["==> raftsim agent configuration:", "", *lines, "", STARTED, ""])

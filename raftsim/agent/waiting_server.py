@@ -86,13 +86,13 @@ class WaitingServer(Contacts):
         self.met: list[str] = []
         self._config = config
         self._clock = LoopClock()
-        nothing = _Nothing()
+        null_ports = _Nothing()
         self._node = Node(
             info,
             Restored(),
             machine,
-            disk=nothing,
-            network=nothing,
+            disk=null_ports,
+            network=null_ports,
             clock=self._clock,
             rng=Random(),
             settings=config.settings,
@@ -121,15 +121,15 @@ class WaitingServer(Contacts):
         self._clock.stop()
         self._node.stop()
 
-    def hand_over(self, take: Callable[[Request, Callable[[Outcome], None]], None]) -> None:
+    def hand_over(self, submit: Callable[[Request, Callable[[Outcome], None]], None]) -> None:
         """Forward the requests that are waiting for a leader to `submit`, the new member's `client_request` method."""
         for job in self._node.router.jobs.withdraw():
-            take(job.request, job.done)
+            submit(job.request, job.done)
 
     async def leave(self) -> Outcome:
         return Outcome(OK)
 
-    async def decide(self, server_dir: Path, tell: Callable[[str], None] | None) -> Decision:
+    async def decide(self, server_dir: Path, on_progress: Callable[[str], None] | None) -> Decision:
         """Wait until the cluster is known, then record the decision in the data directory and return it.
 
         `on_progress` is called with a message for each attempt. If it's None, the messages are logged instead.
@@ -138,7 +138,7 @@ class WaitingServer(Contacts):
         can't be opened. May also raise StorageError.
         """
         config = self._config
-        self._tell = tell or self._tell
+        self._tell = on_progress or self._tell
         decision = await self._port.run(config.rpc_bind, self._max_tries)
         if decision is None:
             attempts = "attempt" if config.retry_max == 1 else "attempts"
@@ -158,10 +158,10 @@ class WaitingServer(Contacts):
         self._tell(text)
 
     async def contact(self, address: str) -> str:
-        obstacle = await self._port.meet(address)
-        if not obstacle:
+        refusal = await self._port.meet(address)
+        if not refusal:
             self.met.append(address)
-        return obstacle
+        return refusal
 
     def client_request(self, request: Request, done: Callable[[Outcome], None]) -> None:
         self._node.request(request, done)
@@ -181,13 +181,13 @@ def _max_discovery_tries(config: AgentConfig, info: PeerInfo, plan: Config | Non
     return config.retry_max if are_same else 0
 
 
-def _as_named(decision: Decision, name: str) -> Decision:
+def _as_named(decision: Decision, configured_id: str) -> Decision:
     """Apply the configured cluster ID to the decision if this server is bootstrapping a cluster.
 
     Raises ConfigError if the decision is to join a cluster with a different ID.
     """
-    if name in ("", decision.cluster_id):
+    if configured_id in ("", decision.cluster_id):
         return decision
     if decision.first is None:
-        raise ConfigError(f"the servers in retry_join belong to cluster {decision.cluster_id!r}, not {name!r}")
-    return Decision(name, decision.first)
+        raise ConfigError(f"the servers in retry_join belong to cluster {decision.cluster_id!r}, not {configured_id!r}")
+    return Decision(configured_id, decision.first)

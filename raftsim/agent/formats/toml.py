@@ -23,28 +23,28 @@ def read_toml(text: str) -> Document:
     try:
         values = tomllib.loads(text)
     except (tomllib.TOMLDecodeError, RecursionError) as error:
-        place = _PLACE.search(str(error))
-        line = int(place[1]) if place and place[1] else None
-        plain = _QUOTED.sub("", text.splitlines()[line - 1]) if line else ""
-        raise Unreadable(f"invalid TOML: {lookalike(plain) or _PLACE.sub('', str(error))}", line) from None
+        position = _PLACE.search(str(error))
+        line = int(position[1]) if position and position[1] else None
+        unquoted_line = _QUOTED.sub("", text.splitlines()[line - 1]) if line else ""
+        raise Unreadable(f"invalid TOML: {lookalike(unquoted_line) or _PLACE.sub('', str(error))}", line) from None
     return Document(values, _lines(text))
 
 
 def _lines(text: str) -> dict[str, int]:
     """Return the line number of each table and key, except for keys inside inline tables."""
     lines: dict[str, int] = {}
-    around = ""
-    within = False
+    current_table = ""
+    in_multiline_string = False
     for number, line in enumerate(text.splitlines(), 1):
         table = _TABLE.match(line)
         entry = _ENTRY.match(line)
-        if not within and table:
-            around = _key(table[1])
-            lines.setdefault(around, number)
-        elif not within and entry:
-            lines.setdefault(joined(around, _key(entry[1])), number)
+        if not in_multiline_string and table:
+            current_table = _key(table[1])
+            lines.setdefault(current_table, number)
+        elif not in_multiline_string and entry:
+            lines.setdefault(joined(current_table, _key(entry[1])), number)
         if len(_LONG.findall(line)) % 2 == 1:
-            within = not within
+            in_multiline_string = not in_multiline_string
     return lines
 
 

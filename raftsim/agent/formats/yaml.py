@@ -56,7 +56,7 @@ def _plain(node: Any, key: str, lines: dict[str, int]) -> Any:
     if node.id == "mapping":
         return _mapping(node, key, lines)
     if node.id == "sequence":
-        return [_plain(item, f"{key}[{place}]", lines) for place, item in enumerate(node.value)]
+        return [_plain(item, f"{key}[{index}]", lines) for index, item in enumerate(node.value)]
     try:
         return yaml_scalar(str(node.tag).removeprefix(_TAG), node.value)
     except ValueError:

@@ -93,8 +93,8 @@ def explain_error(error: Any, text: str) -> Unreadable:
     before = "".join(text.split("\n")[mark.line : mark.line + 1])[: mark.column]
     for pattern, reason, at_context in _EXPLANATIONS:
         if match := re.match(pattern, f"{error.problem}|{error.context}|{before}"):
-            words = match.expand(reason.replace("LINE", str(context.line + 1)))
-            return error_at(context if at_context else mark, f"invalid YAML: {words}")
+            message = match.expand(reason.replace("LINE", str(context.line + 1)))
+            return error_at(context if at_context else mark, f"invalid YAML: {message}")
     return error_at(mark, f"invalid YAML: {(error.problem or error.context).removeprefix('but ')}")
 
 
@@ -110,8 +110,8 @@ def _character(text: str, line: int) -> tuple[int, str] | None:
     for number, content in reversed([*enumerate(text.splitlines()[:line], 1)]):
         if _TAB.match(content):
             return number, "indent with spaces, not tabs"
-        if found := _SPACE.match(content):
-            return number, lookalike(found[0])
+        if match := _SPACE.match(content):
+            return number, lookalike(match[0])
     return None
 
 
@@ -121,7 +121,7 @@ def misread_word(node: Any) -> tuple[Any, str] | None:
     Returns the scalar's mark and a description of the character, or None.
     """
     if node.id == "scalar":
-        found = _WORD.match(node.value) if node.style is None else None
-        return (node.start_mark, lookalike(found[0])) if found else None
-    below = node.value if node.id == "sequence" else (part for pair in node.value for part in pair)
-    return next(filter(None, map(misread_word, below)), None)
+        match = _WORD.match(node.value) if node.style is None else None
+        return (node.start_mark, lookalike(match[0])) if match else None
+    children = node.value if node.id == "sequence" else (part for pair in node.value for part in pair)
+    return next(filter(None, map(misread_word, children)), None)
