@@ -8,7 +8,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Final
 
-START: Final = "start"  # also after a stop or a crash
+START: Final = "start"  # includes starting after a stop or a crash
 STOP: Final = "stop"
 KILL: Final = "kill"
 RESTART: Final = "restart"
@@ -17,21 +17,21 @@ RESUME: Final = "resume"
 WIPE: Final = "wipe"
 READDRESS: Final = "readdress"
 ISOLATE: Final = "isolate"
-HEAL: Final = "heal"  # heals all servers, though the line names one of them
+HEAL: Final = "heal"  # applies to all servers, although the entry names only one
 
-MAX_BYTES: Final = 1 << 20  # some ten thousand actions; later ones are not logged
+MAX_BYTES: Final = 1 << 20  # tens of thousands of actions; any more aren't logged
 _FILE: Final = "doings.jsonl"
 
 
 @dataclass(frozen=True, slots=True)
 class Action:
-    time: float  # seconds since 1970
+    time: float  # Unix timestamp
     what: str
     node: str
 
 
 def note(directory: Path, doing: Action) -> None:
-    """Append a line. An error is ignored, so that the action itself does not fail."""
+    """Append an action to the log. Errors are ignored so that the action itself doesn't fail."""
     path = directory / _FILE
     with suppress(OSError):
         if not path.exists() or path.stat().st_size < MAX_BYTES:
@@ -40,7 +40,7 @@ def note(directory: Path, doing: Action) -> None:
 
 
 def read(directory: Path) -> list[Action]:
-    """All actions, in order. Incomplete lines are skipped."""
+    """Return all logged actions in order, skipping incomplete lines."""
     try:
         lines = (directory / _FILE).read_text(encoding="utf-8").splitlines()
     except OSError:

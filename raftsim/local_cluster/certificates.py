@@ -1,6 +1,6 @@
-"""Generates and loads a local cluster's TLS certificates: a CA, one for all servers, and one for commands.
+"""Generate and load a local cluster's TLS certificates: a CA, a shared server certificate, and a CLI certificate.
 
-DIRECTORY/tls/ has nomad-agent-ca.pem, global-server-nomad.pem, global-cli-nomad.pem, and the key for each.
+DIRECTORY/tls/ contains nomad-agent-ca.pem, global-server-nomad.pem, global-cli-nomad.pem, and their keys.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ _CLI: Final = "cli"
 
 
 class Certificates:
-    """The certificates in the directory of one cluster. `create` makes them."""
+    """The certificates in a cluster's directory. Call `create` to generate them."""
 
     def __init__(self, cluster_directory: Path) -> None:
         self._directory = cluster_directory / "tls"
         self._ca, self._ca_key = self._paths(ca_files(_DOMAIN))
 
     def create(self) -> None:
-        """Create the authority and sign the two certificates. Raises ClusterError."""
+        """Create the CA and use it to sign the server and CLI certificates. Raises ClusterError."""
         try:
             issue = issuing()
             self._directory.mkdir(mode=0o700)
@@ -41,7 +41,7 @@ class Certificates:
             raise ClusterError(str(error)) from None
 
     def agent_block(self) -> dict[str, Any]:
-        """The block `tls` of an agent's configuration."""
+        """Return the `tls` block for an agent's configuration."""
         certificate, key = self._pair(_SERVER)
         return {
             "http": True,
@@ -54,7 +54,7 @@ class Certificates:
         }
 
     def environment(self) -> dict[str, str]:
-        """The environment variables with which commands use the certificates."""
+        """Return the environment variables that point CLI commands at the certificates."""
         certificate, key = self._pair(_CLI)
         return {
             "NOMAD_CACERT": str(self._ca),

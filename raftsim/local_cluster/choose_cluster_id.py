@@ -1,4 +1,4 @@
-"""Chooses the ID of a local cluster, whose data directories may already hold one."""
+"""Choose the ID for a local cluster, taking into account any ID already stored in its data directories."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from raftsim.server.storage.inspection import inspect
 def choose_cluster_id(servers: Sequence[Server], data_dirs: Sequence[Path]) -> str:
     """Return a new ID, the ID in a majority of `data_dirs`, or "" if the servers must learn it from each other.
 
-    Raises ClusterError if the directories hold too little of an earlier cluster to restart it.
+    Raises ClusterError if the directories contain part of an earlier cluster, but not enough to restart it.
     """
     stored = _stored_identities(data_dirs)
     if not stored:
@@ -29,7 +29,7 @@ def choose_cluster_id(servers: Sequence[Server], data_dirs: Sequence[Path]) -> s
     if count > len(servers) // 2:
         return cluster_id
     if any(_can_elect_leader(data_dir, stored) for data_dir in stored):
-        return ""  # the earlier cluster continues, and the empty servers query it instead of assuming its ID
+        return ""  # the earlier cluster resumes, and the empty servers query it for its ID
     raise ClusterError(
         f"can't start a cluster in {data_dirs[0].parent}: found data from an earlier cluster in "
         f"{', '.join(map(str, stored))}, but no majority of the {len(servers)} servers has the same cluster's data. To "
@@ -42,7 +42,7 @@ def _stored_identities(data_dirs: Sequence[Path]) -> dict[Path, Identity]:
     """Return the identity in each data directory that has one."""
     stored = {}
     for data_dir in data_dirs:
-        with suppress(StorageError, OSError):  # there's no data, or the server reports the problem when it starts
+        with suppress(StorageError, OSError):  # either there's no data, or the server will report the error at startup
             identity = read_identity(OsDirectory(data_dir / "server" / "raft", make=False))
             if identity is not None:
                 stored[data_dir] = identity

@@ -1,16 +1,16 @@
-"""A local cluster: its directory and the processes of its nodes.
+"""A local cluster: its directory and its nodes' processes.
 
-    DIRECTORY/cluster.json      the plan of the cluster (cluster_spec.py)
-    DIRECTORY/owner             the process that the nodes are tied to, if there is one
+    DIRECTORY/cluster.json      the cluster's plan (see cluster_spec.py)
+    DIRECTORY/owner             the process that the nodes are tied to, if any
     DIRECTORY/lock              held while a process starts or stops nodes
-    DIRECTORY/doings.jsonl      the log of actions on the nodes (action_log.py)
-    DIRECTORY/tls/              the certificates of a cluster with TLS
-    DIRECTORY/token             the owner's token, of a cluster with ACLs: see credentials.py
-    DIRECTORY/gossip-key        the key with which the servers know each other
-    DIRECTORY/requests/NODE     asks the owner to restart a node, which must be its own child to die with it
+    DIRECTORY/doings.jsonl      the action log (see action_log.py)
+    DIRECTORY/tls/              certificates, if TLS is enabled
+    DIRECTORY/token             the owner token, if ACLs are enabled (see credentials.py)
+    DIRECTORY/gossip-key        the key that servers use to authenticate each other
+    DIRECTORY/requests/NODE     asks the owner to restart a node, since only the owner's children exit with it
     DIRECTORY/NODE/             see local_node.py
 
-Any process may open the directory and act on the nodes: all state is in these files.
+All state lives in these files, so any process can open the directory and act on the nodes.
 """
 
 from __future__ import annotations
@@ -46,19 +46,19 @@ from raftsim.machine.acl_records import digest
 READY_TIMEOUT_S = 30.0
 STOP_TIMEOUT_S = 5.0
 _POLL_S = 0.05
-_NOT_UTF_8 = re.compile(r"[\udc80-\udcff]")  # stand for the bytes of a file name that are not UTF-8
+_NOT_UTF_8 = re.compile(r"[\udc80-\udcff]")  # surrogates that represent non-UTF-8 bytes in a filename
 LEADER = "leader"
 FOLLOWER = "follower"
-SELECTORS = (LEADER, FOLLOWER)  # as in scenarios
+SELECTORS = (LEADER, FOLLOWER)  # the same selectors as in scenarios
 
 MakeNode = Callable[[NodePlan, Path], ClusterNode]
-AdapterLookup = Callable[[str], type[ProductNode]]  # from a program to the node class that runs it
+AdapterLookup = Callable[[str], type[ProductNode]]  # maps a program to the node class that runs it
 
 
 class LocalCluster:
-    """A cluster and the actions on its nodes. Methods raise ClusterError, with one sentence, when an action fails.
+    """A cluster and the actions on its nodes. Methods raise ClusterError with a user-facing message if they fail.
 
-    `make_node` makes a node from its plan and its directory; the default is a node that runs as a process.
+    `make_node` creates a node from its plan and directory. By default, each node runs as a separate process.
     `adapter_of` is required for a cluster that runs another product's program.
     """
 
@@ -94,11 +94,11 @@ class LocalCluster:
         make_node: MakeNode | None = None,
         adapter_of: AdapterLookup | None = None,
     ) -> LocalCluster:
-        """Create a cluster in `directory`, without starting it. `tied`: its nodes end when this process ends."""
+        """Create a cluster in `directory` without starting it. If `tied` is set, its nodes exit with this process."""
         if system.IS_WINDOWS:
             raise ClusterError(system.NO_SERVERS)
         data = Path(spec.data_dir or directory)
-        if _NOT_UTF_8.search(str(data)):  # configuration files are
+        if _NOT_UTF_8.search(str(data)):  # the path is written to configuration files, which must be UTF-8
             raise ClusterError(f"the name of {data} is not UTF-8{other_folder(data)}")
         try:
             directory.mkdir(mode=0o700, parents=True)
@@ -117,7 +117,7 @@ class LocalCluster:
             write_secret(directory / GOSSIP_KEY, new_gossip_key())
             for node in cluster.nodes.values():
                 cluster._write_config(node)
-                node.faults_path.unlink(missing_ok=True)  # left by an earlier cluster with this data directory
+                node.faults_path.unlink(missing_ok=True)  # may be left over from an earlier cluster in this directory
             if tied:
                 (directory / "owner").write_text(f"{ProcessId.of(os.getpid())}\n")
             plan.save(directory)
@@ -130,15 +130,16 @@ class LocalCluster:
 
     @classmethod
     def open(cls, directory: Path, *, adapter_of: AdapterLookup | None = None) -> LocalCluster:
-        """The cluster in `directory`, running or not."""
+        """Open the cluster in `directory`, whether or not it's running."""
         return cls(directory, load_plan(directory), tied=False, adapter_of=adapter_of)
 
     def owner(self) -> ProcessId | None:
-        """The other process that the nodes of this cluster are tied to, while it runs."""
+        """Return the running process that this cluster's nodes are tied to, or None if there's none or it's this one.
+        """
         return None if self._tied else owner_of(self.directory)
 
     def start(self) -> list[str]:
-        """Start every stopped node; returns their names. If one fails to start, all of them are stopped again."""
+        """Start all stopped nodes and return their names. If any of them fails to start, they're all stopped again."""
         self._refuse_if_owned()
         with self._alone():
             dead = [node for node in self.nodes.values() if node.state() == DEAD]
@@ -153,7 +154,7 @@ class LocalCluster:
         return names
 
     def stop(self) -> None:
-        """Stop all nodes with SIGTERM, and after `STOP_TIMEOUT_S` with SIGKILL."""
+        """Stop all nodes with SIGTERM, falling back to SIGKILL after `STOP_TIMEOUT_S`."""
         self._refuse_if_owned()
         with self._alone():
             running = [name for name, node in self.nodes.items() if node.state() != DEAD]
@@ -162,32 +163,32 @@ class LocalCluster:
 
     def kill_all(self) -> None:
         for node in self.nodes.values():
-            with suppress(ClusterError):  # raised if a killed process ends late, which does not matter here
+            with suppress(ClusterError):  # raised if a killed process is slow to exit, which is harmless here
                 node.kill()
 
     def destroy(self) -> None:
-        """Stop all nodes and remove the directory. Data in a directory that the user chose stays."""
+        """Stop all nodes and remove the cluster's directory. A user-specified data directory is kept."""
         self.stop()
         shutil.rmtree(self.directory)
 
     def kill(self, selector: str) -> str:
-        """Kill a node's process. This and the following methods return the name of the node."""
+        """Kill a node's process. Like the other single-node actions, this returns the node's name."""
         node = self.select(selector)
         if not node.kill():
             raise ClusterError(f"{node.plan.name} is not running")
         return self._done(action_log.KILL, node)
 
     def stop_node(self, selector: str) -> str:
-        """Stop one node with SIGTERM, and after `STOP_TIMEOUT_S` with SIGKILL."""
+        """Stop one node with SIGTERM, falling back to SIGKILL after `STOP_TIMEOUT_S`."""
         node = self.select(selector)
         with self._alone():
             self._stop([node])
         return self._done(action_log.STOP, node)
 
     def add(self, name: str = "", prepare: Callable[[], object] = lambda: None) -> NodePlan:
-        """Start one more node, which waits until an operator adds it to the cluster.
+        """Start a new node, which waits for an operator to add it to the cluster.
 
-        `prepare` is called after its files are written and before it starts.
+        `prepare` is called after the node's files are written but before it starts.
         """
         self._refuse_if_owned()
         cluster_id = next((status.raft["cluster_id"] for status in self.status() if status.raft), None)
@@ -210,7 +211,7 @@ class LocalCluster:
         return added
 
     def readdress(self, selector: str, rpc_port: int = 0) -> NodePlan:
-        """Restart a node with its data at another RPC port. 0: any free one."""
+        """Restart a node on a different RPC port, keeping its data. Pass 0 to use any free port."""
         self._refuse_if_owned()
         node = self.select(selector)
         with self._alone():
@@ -226,14 +227,14 @@ class LocalCluster:
         return node.plan
 
     def wipe(self, selector: str) -> str:
-        """Kill a node and delete its Raft state. It stays down until it is restarted."""
+        """Kill a node and delete its Raft state. The node stays down until it's restarted."""
         node = self.select(selector)
         node.kill()
         node.wipe()
         return self._done(action_log.WIPE, node)
 
     def restart(self, selector: str) -> str:
-        """Restart a node with its data, or start it if it is down."""
+        """Restart a node with its existing data, or start it if it's down."""
         node = self.select(selector)
         if self.owner():
             self._ask_owner_to_restart(node)  # the owner logs the action
@@ -244,22 +245,22 @@ class LocalCluster:
         return self._done(action_log.RESTART, node)
 
     def pause(self, selector: str) -> str:
-        """Freeze a node's process with SIGSTOP. Its connections stay open."""
+        """Pause a node's process with SIGSTOP. Its connections stay open."""
         return self._done(action_log.PAUSE, self._signal(selector, system.SIGSTOP, RUNNING, PAUSED))
 
     def resume(self, selector: str) -> str:
-        """Continue a paused node."""
+        """Resume a paused node."""
         return self._done(action_log.RESUME, self._signal(selector, system.SIGCONT, PAUSED, RUNNING))
 
     def isolate(self, selector: str) -> str:
-        """Cut all links of a node to other nodes, until `heal` or its next start. Clients still reach it."""
+        """Isolate a node from all other nodes until `heal` is called or it restarts. Clients can still reach it."""
         node = self.select(selector)
         others = [other.plan.id for other in self.nodes.values() if other is not node]
         node.block(others, self.credentials)
         return self._done(action_log.ISOLATE, node)
 
     def heal(self) -> list[str]:
-        """Remove all link faults between running nodes; returns their names."""
+        """Clear all link faults between running nodes and return the nodes' names."""
         running = [name for name, node in self.nodes.items() if node.state() == RUNNING]
         for name in running:
             node = self.nodes[name]
@@ -270,7 +271,8 @@ class LocalCluster:
         return running
 
     def select(self, selector: str) -> ClusterNode:
-        """The node with this name; for `leader` the current leader, for `follower` the first running follower."""
+        """Return the node with the given name, the current leader for `leader`, or the first follower for `follower`.
+        """
         if selector not in SELECTORS:
             if selector not in self.nodes:
                 raise ClusterError(f"no node {selector!r} (there are {', '.join([*self.nodes, *SELECTORS])})")
@@ -283,7 +285,7 @@ class LocalCluster:
         return self.nodes[chosen.name]
 
     def status(self) -> list[NodeStatus]:
-        """The status of every node, in the order of the plan."""
+        """Return the status of every node, in plan order."""
         return ask_all(list(self.nodes.values()), self.credentials)
 
     @cached_property
@@ -293,7 +295,7 @@ class LocalCluster:
         return Credentials(tls, read_secret(self.directory / TOKEN))
 
     def environment(self, http_address: str) -> dict[str, str]:
-        """The environment variables with which commands talk to the server at this address."""
+        """Return the environment variables that point CLI commands at the server at `http_address`."""
         for node in self.nodes.values():
             if isinstance(node, ProductNode) and node.plan.http_address == http_address:
                 return node.client_environment()
@@ -302,7 +304,7 @@ class LocalCluster:
         return client_environment(f"https://{http_address}", **self._certificates.environment())
 
     def await_leader(self, timeout_s: float) -> NodeStatus | None:
-        """Wait for a leader that has links with all nodes that answer. At the timeout, return any leader, or None."""
+        """Wait for a leader that's connected to all reachable nodes. On timeout, return any leader, or None."""
         deadline = time.monotonic() + timeout_s
         while True:
             statuses = self.status()
@@ -312,27 +314,27 @@ class LocalCluster:
             time.sleep(_POLL_S)
 
     def serve_requests(self) -> None:
-        """Restart the nodes that other processes asked for. The owner calls this regularly."""
+        """Handle restart requests from other processes. The owner calls this periodically."""
         for name in sorted(self.nodes):
             request = self._request_path(name)
             if request.exists():
-                # A node that fails to start logs the reason; the process that asked reads it there.
+                # If the node fails to start, the requesting process reads the reason from the node's log.
                 with suppress(ClusterError):
                     self.restart(name)
                 request.unlink(missing_ok=True)
 
     def _note(self, what: str, *names: str) -> None:
-        """Log an action. `raftsim record` makes a scenario from this log."""
+        """Log an action. `raftsim record` turns this log into a scenario."""
         for name in names:
             action_log.note(self.directory, action_log.Action(time.time(), what, name))
 
     def _done(self, what: str, node: ClusterNode) -> str:
-        """Log an action on one node, and return its name."""
+        """Log an action on one node and return the node's name."""
         self._note(what, node.plan.name)
         return node.plan.name
 
     def _write_config(self, node: ClusterNode, cluster_id: str = "") -> None:
-        if isinstance(node, ProductNode):  # it writes its configuration at each start
+        if isinstance(node, ProductNode):  # a product node writes its own configuration on every start
             node.directory.mkdir()
             return
         config = self.plan.agent_config(node.plan, cluster_id)
@@ -343,7 +345,7 @@ class LocalCluster:
         key = read_secret(self.directory / GOSSIP_KEY)
         if key and "encrypt" not in config["server"]:
             config["server"]["encrypt"] = key
-            # Without ACLs the HTTP API gives everything to everybody, and a server without the key may join as well.
+            # Without ACLs, the HTTP API is open to everyone anyway, so a server without the key may also join.
             config["raftsim"].setdefault("encrypt_verify", self.plan.spec.acl)
         node.write_config(config)
 
@@ -422,7 +424,7 @@ class LocalCluster:
 
 
 def owner_of(directory: Path) -> ProcessId | None:
-    """The process that the nodes of the cluster in `directory` are tied to, while it runs."""
+    """Return the process that the nodes in `directory` are tied to, or None if it isn't running."""
     try:
         owner = ProcessId.parse((directory / "owner").read_text("utf-8"))
     except OSError:
@@ -440,7 +442,7 @@ def _adapter(spec: ClusterSpec, adapter_of: AdapterLookup | None) -> type[Produc
 
 
 def remove_abandoned(directory: Path) -> None:
-    """Remove the directory that a killed owner left. Raises ClusterError if the owner still runs."""
+    """Remove the directory left behind by a killed owner. Raises ClusterError if the owner is still running."""
     owner = owner_of(directory)
     if owner:
         raise ClusterError(
@@ -451,20 +453,20 @@ def remove_abandoned(directory: Path) -> None:
 
 
 def leader_of(statuses: Sequence[NodeStatus]) -> NodeStatus | None:
-    """The leader. If several servers claim to be it, the one with the highest term."""
+    """Return the leader. If several servers claim leadership, return the one with the highest term."""
     leaders = [status for status in statuses if status.role == LEADER]
     return max(leaders, key=lambda status: status.term, default=None)
 
 
 def has_met(leader: NodeStatus, statuses: Sequence[NodeStatus]) -> bool:
-    """Whether the leader knows the names of all members that answer. It learns them when they make a link with it."""
+    """Return whether the leader knows the names of all reachable members, which it learns when they connect."""
     assert leader.raft is not None
     here = {status.rpc_address for status in statuses if status.raft is not None}
     return all(server["name"] or server["address"] not in here for server in leader.raft["configuration"]["servers"])
 
 
 def entry_point(statuses: Sequence[NodeStatus]) -> NodeStatus:
-    """The server that clients should ask: a running one, if possible a member of the leader's configuration."""
+    """Return the server that clients should use, preferring a running member of the leader's configuration."""
     leader = leader_of(statuses)
     servers = leader.raft["configuration"]["servers"] if leader is not None and leader.raft is not None else []
     members = {server["address"] for server in servers}

@@ -1,6 +1,6 @@
-"""Finds the active faults of links, disks and clocks in a local cluster, and the changes since the last look.
+"""Find the active link, disk, and clock faults in a local cluster, and detect changes to them.
 
-Changes are told in the words of a `fault` event (trace/events.py).
+Changes are reported in the format of a `fault` event (see trace/events.py).
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ from raftsim.server.faults.fault_json import difference, model_of
 
 CUT: Final = "cut"
 _PERFECT: Final = model_of({})
-_EVER_S: Final = 1e9  # a stall that lasts longer has no end
-LinkFaults = Mapping[tuple[str, str], str]  # by the names of source and target: CUT, or how the link differs
+_EVER_S: Final = 1e9  # a stall longer than this is treated as indefinite
+LinkFaults = Mapping[tuple[str, str], str]  # maps (source name, target name) to CUT or a description of the fault
 
 
 @dataclass(frozen=True, slots=True)
 class ServerFaults:
-    """Faults of one server's disk, clock and state machine, in force now and after its next start."""
+    """The faults on a server's disk, clock, and state machine. They stay in effect across restarts."""
 
     disk: Mapping[str, Any] = field(default_factory=dict)
     dial: ClockModel = TRUE
@@ -31,7 +31,7 @@ class ServerFaults:
 
 
 def link_faults(cluster: LocalCluster) -> LinkFaults:
-    """The faults of all links, in force now and after the next start of the servers."""
+    """Return the faults on all links, including those that will take effect when a server next starts."""
     nodes = list(cluster.nodes.values())
     names = {node.plan.id: node.plan.name for node in nodes}
     by_ids = {link: fault for node in nodes for link, fault in _links_of(node, cluster)}
@@ -39,7 +39,7 @@ def link_faults(cluster: LocalCluster) -> LinkFaults:
 
 
 def link_changes(before: LinkFaults, now: LinkFaults) -> Iterator[list[str]]:
-    """The `fault` events that lead from `before` to `now`. A trace can only heal all cuts at once."""
+    """Yield the `fault` events that turn `before` into `now`. A trace can only heal all cuts together."""
     cuts = {link for link, fault in now.items() if fault == CUT}
     cut_before = {link for link, fault in before.items() if fault == CUT}
     if cut_before - cuts:
@@ -61,9 +61,9 @@ def server_faults(node: ClusterNode) -> ServerFaults:
 def server_changes(
     name: str, before: ServerFaults, now: ServerFaults, since: float, time: float
 ) -> Iterator[list[str]]:
-    """The `fault` events that lead from `before` to `now` on server `name`.
+    """Yield the `fault` events that turn `before` into `now` on server `name`.
 
-    `since` is when the trace began, `time` is now; both are times of the monotonic clock.
+    `since` is the start of the trace and `time` is the current time, both on the monotonic clock.
     """
     was = list(_disk_faults(before.disk, time))
     is_now = list(_disk_faults(now.disk, time))
@@ -80,7 +80,10 @@ def server_changes(
 
 
 def _links_of(node: ClusterNode, cluster: LocalCluster) -> Iterator[tuple[tuple[str, str], str]]:
-    """The link faults set at this server, by server ids. Of several for one link the last counts: cuts come last."""
+    """Yield the link faults set on this server, keyed by server IDs.
+
+    If a link has several faults, the last one wins, so cuts are yielded last.
+    """
     links = faults_file_of(node).get("links", {})
     id = node.plan.id
     models = {peer: difference(model_of(model), _PERFECT) for peer, model in links.get("models", {}).items()}

@@ -1,4 +1,4 @@
-"""The plan of a cluster: names, ids, ports and directories of its nodes, kept in `cluster.json`."""
+"""A cluster's plan: the names, IDs, ports, and directories of its nodes, as stored in `cluster.json`."""
 
 from __future__ import annotations
 
@@ -20,15 +20,18 @@ from raftsim.raft.config import Server
 from raftsim.raft.settings import Settings
 
 PORT_STEP = 10  # node i listens on the base ports + 10 * (i - 1)
-MACHINE = "raftsim.machine"  # the key of an agent's configuration
-BEHIND = "127.0.0.2"  # the server of another product listens here for its peers: see relay.py
+MACHINE = "raftsim.machine"  # the agent configuration key for the state machine
+BEHIND = "127.0.0.2"  # another product's server listens for peers on this address (see relay.py)
 _FILE = "cluster.json"
 _TIMES = Settings()
 
 
 @dataclass(frozen=True, slots=True)
 class ClusterSpec:
-    """The options of a new cluster. Port 0: any free port. `data_dir` None: in the cluster's directory."""
+    """The options for a new cluster.
+
+    A port of 0 means any free port. If `data_dir` is None, data is stored in the cluster's directory.
+    """
 
     nodes: int = 3
     http_port: int = HTTP_PORT
@@ -36,20 +39,20 @@ class ClusterSpec:
     raft_protocol: int = 2
     data_dir: str | None = None
     faults: bool = False
-    tls: bool = False  # with certificates that are made for this cluster
+    tls: bool = False  # uses certificates generated for this cluster
     acl: bool = False
-    autopilot: bool = False  # off, because it would repair faults that the user sets
+    autopilot: bool = False  # off by default, because it would undo faults that the user injects
     election_timeout_min_s: float = _TIMES.election_timeout_min_s
     election_timeout_max_s: float = _TIMES.election_timeout_max_s
     heartbeat_interval_s: float = _TIMES.heartbeat_interval_s
-    names: tuple[str, ...] = ()  # names of the first nodes; the others are n1, n2, ... by their number
-    config: Mapping[str, Any] = field(default_factory=dict)  # more settings for every agent, by dotted key
-    program: str = ""  # another product's server, which runs instead of raftsim's: see products/
-    pre_vote: bool = True  # for such a program
+    names: tuple[str, ...] = ()  # names for the first nodes; the rest are numbered n1, n2, and so on
+    config: Mapping[str, Any] = field(default_factory=dict)  # extra settings for every agent, by dotted key
+    program: str = ""  # another product's server to run instead of raftsim's (see products/)
+    pre_vote: bool = True  # only applies to `program`
 
     @property
     def machine(self) -> str:
-        """The name of an own state machine, empty for Nomad's variables."""
+        """The name of the custom state machine, or "" for the default one that stores Nomad variables."""
         return str(self.config.get(MACHINE, ""))
 
     def name_of(self, number: int) -> str:
@@ -63,7 +66,7 @@ class NodePlan:
     http_port: int
     rpc_port: int
     data_dir: str
-    gossip_port: int = 0  # of another product
+    gossip_port: int = 0  # only used by other products
 
     @property
     def http_address(self) -> str:
@@ -76,7 +79,7 @@ class NodePlan:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """The nodes of a cluster. The first `spec.nodes` of them founded it, the others were added.
+    """A cluster's nodes. The first `spec.nodes` are the initial servers, and the rest were added later.
 
     `cluster_id` is "" if the servers choose the ID themselves.
     """
@@ -86,7 +89,7 @@ class Plan:
     cluster_id: str = ""
 
     def agent_config(self, node: NodePlan, cluster_id: str = "") -> dict[str, Any]:
-        """The configuration file of one node. A node that was added needs the `cluster_id`."""
+        """Return a node's agent configuration. `cluster_id` is required for a node that was added later."""
         spec = self.spec
         first = self.nodes[: self.spec.nodes]
         server: dict[str, Any] = {"enabled": True, "raft_protocol": spec.raft_protocol}
@@ -121,7 +124,7 @@ class Plan:
         return config
 
     def with_one_more(self, directory: Path, name: str = "", *, ids_are_names: bool = False) -> Plan:
-        """The plan with another node, called `name` or by its number. Raises ClusterError when that is impossible."""
+        """Return the plan with a new node, which is numbered unless `name` is given. Raises ClusterError."""
         ordinal = len(self.nodes) + 1
         if ordinal > MAX_SERVERS:
             raise ClusterError(f"a cluster has at most {MAX_SERVERS} nodes")
@@ -133,7 +136,7 @@ class Plan:
         return replace(self, nodes=(*self.nodes, added))
 
     def with_moved(self, name: str, port: int = 0) -> Plan:
-        """The plan with another RPC port for one node, 0: any free one. Raises ClusterError when that is impossible."""
+        """Return the plan with a new RPC port for one node. Pass 0 to use any free port. Raises ClusterError."""
         if self.spec.raft_protocol == 2:
             raise ClusterError("with raft_protocol 2 a server is its address: at another one it is another server")
         rpc_port = port or free_ports(LOOPBACK, 1)[0]
@@ -148,7 +151,7 @@ class Plan:
 
 
 def make_plan(spec: ClusterSpec, directory: Path, *, ids_are_names: bool = False) -> Plan:
-    """Choose names, ids, ports and directories for `spec`. Raises ClusterError when that is impossible."""
+    """Choose the names, IDs, ports, and directories for `spec`. Raises ClusterError if that isn't possible."""
     if not 1 <= spec.nodes <= MAX_SERVERS:
         raise ClusterError(f"a cluster has 1 to {MAX_SERVERS} nodes, not {spec.nodes}")
     if spec.raft_protocol not in {2, 3}:
@@ -161,11 +164,12 @@ def make_plan(spec: ClusterSpec, directory: Path, *, ids_are_names: bool = False
 
 
 def _cluster_id(spec: ClusterSpec, nodes: Sequence[NodePlan]) -> str:
-    """Return the ID for the servers' configuration: a new one, unless their data directories already hold a cluster."""
-    # A sole server must generate a new ID whenever it's wiped, because it then bootstraps a new cluster.
+    """Return the cluster ID for the servers' configuration, which is new unless their data already has one."""
+    # A lone server must generate a new ID whenever it's wiped, because it then bootstraps a new cluster.
     if spec.program or len(nodes) == 1:
         return ""
-    from raftsim.local_cluster.choose_cluster_id import choose_cluster_id  # it loads the server's storage modules
+    # Imported lazily because it loads the server's storage modules.
+    from raftsim.local_cluster.choose_cluster_id import choose_cluster_id
 
     servers = [Server(node.id, node.rpc_address) for node in nodes]
     return choose_cluster_id(servers, [Path(node.data_dir) for node in nodes])
@@ -184,7 +188,7 @@ def _gossip_port(spec: ClusterSpec) -> int:
 
 
 def load_plan(directory: Path) -> Plan:
-    """The plan in `directory`. Raises ClusterError when it is missing or damaged."""
+    """Load the plan from `directory`. Raises ClusterError if it's missing or corrupt."""
     path = directory / _FILE
     try:
         document = json.loads(path.read_bytes())

@@ -1,4 +1,4 @@
-"""Queries the status of a cluster's nodes."""
+"""Query the status of a cluster's nodes."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class NodeStatus:
-    """The process of one node, and the response of its server (None: no response)."""
+    """A node's process state and its server's status. `raft` is None if the server didn't respond."""
 
     name: str
-    pid: int | None  # None: no process
-    process: str  # RUNNING, PAUSED or DEAD
+    pid: int | None  # None if there's no process
+    process: str  # RUNNING, PAUSED, or DEAD
     http_address: str
     rpc_address: str
-    raft: ServerStatus | None  # the body of /v1/raftsim/status; a product's node has only the basic keys
+    raft: ServerStatus | None  # the body of /v1/raftsim/status; product nodes only provide the basic keys
 
     @property
     def role(self) -> str | None:
@@ -33,11 +33,11 @@ class NodeStatus:
 
     @property
     def term(self) -> int:
-        """The server's term, 0 when it does not answer."""
+        """The server's term, or 0 if it didn't respond."""
         return self.raft["term"] if self.raft else 0
 
     def plain(self) -> dict[str, Any]:
-        """The output of `raftsim cluster status -json` for this node. Without a response its Raft fields are null."""
+        """Return this node's entry in `raftsim cluster status -json`. The Raft fields are null if it didn't respond."""
         of_process = asdict(self)
         said = of_process.pop("raft") or {}
         keys = ("id", "role", "term", "leader", "commit_index", "applied_index")
@@ -45,10 +45,10 @@ class NodeStatus:
 
 
 def ask_all(nodes: Sequence[ClusterNode], credentials: Credentials) -> list[NodeStatus]:
-    """The status of every node, in their order. Takes at most about `STATUS_TIMEOUT_S`.
+    """Return the status of each node, in order. This takes roughly `STATUS_TIMEOUT_S` at most.
 
-    Ctrl-C is deferred meanwhile. While Python starts a thread, an interrupt can leave a lock closed for ever; while it
-    shuts down the thread pool, the interrupt would be lost.
+    Ctrl-C is deferred during the call. An interrupt that arrives while Python is starting a thread can leave a lock
+    held forever, and one that arrives while the thread pool is shutting down would be lost.
     """
     statuses: list[NodeStatus] = []
     with DeferredSignals():

@@ -1,7 +1,8 @@
-"""The secrets of a local cluster: TLS context and owner token for its HTTP ports, and the key of its servers.
+"""A local cluster's secrets: the TLS context and owner token for its HTTP ports, and the servers' shared key.
 
-With ACLs on, requests need a token. DIRECTORY/token holds the owner's, readable only by the user that started the
-cluster; the servers' configuration has only its hash. It works without a leader and after changes to the ACL tokens.
+When ACLs are enabled, requests need a token. The owner token is stored in DIRECTORY/token, which only the user who
+started the cluster can read. The servers' configuration contains only its hash. The token works even when there's no
+leader, and it isn't affected by changes to the ACL tokens.
 """
 
 from __future__ import annotations
@@ -14,30 +15,30 @@ from typing import Final
 
 from raftsim.network.addresses import LOOPBACK
 
-TOKEN: Final = "token"  # the files with secrets
-GOSSIP_KEY: Final = "gossip-key"  # for `server.encrypt`; a cluster that an earlier release made has none
+TOKEN: Final = "token"  # names of the files that hold secrets
+GOSSIP_KEY: Final = "gossip-key"  # for `server.encrypt`; missing in clusters created by earlier releases
 
 
 @dataclass(frozen=True, slots=True)
 class Credentials:
-    """`tls` None: plain HTTP; `token` "": no token."""
+    """Credentials for HTTP requests. `tls` is None for plain HTTP, and `token` is "" if there's no token."""
 
     tls: ssl.SSLContext | None = None
     token: str = ""
 
     def connection(self, port: int, timeout_s: float) -> HTTPConnection:
-        """A new connection, not opened yet, to the server with this HTTP port of 127.0.0.1."""
+        """Return a new, unopened connection to the server on this HTTP port of 127.0.0.1."""
         if self.tls is None:
             return HTTPConnection(LOOPBACK, port, timeout=timeout_s)
         return HTTPSConnection(LOOPBACK, port, timeout=timeout_s, context=self.tls)
 
     @property
     def headers(self) -> dict[str, str]:
-        """The headers of requests that need a token."""
+        """The headers for requests that need a token."""
         return {"X-Nomad-Token": self.token} if self.token else {}
 
 
-NO_CREDENTIALS: Final = Credentials()  # for servers without TLS and ACLs
+NO_CREDENTIALS: Final = Credentials()  # for servers without TLS or ACLs
 
 
 def write_secret(path: Path, secret: str) -> None:
@@ -47,7 +48,7 @@ def write_secret(path: Path, secret: str) -> None:
 
 
 def read_secret(path: Path) -> str:
-    """The secret in the file; "" if there is none or the file is not readable."""
+    """Return the secret in the file, or "" if the file is missing or unreadable."""
     try:
         return path.read_text()
     except OSError:

@@ -4,4 +4,4 @@ from __future__ import annotations
 
 
 class ClusterError(Exception):
-    """An action on a cluster failed; the message is one sentence for the user."""
+    """An action on a cluster failed. The message is a single line meant for the user."""

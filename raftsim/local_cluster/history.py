@@ -1,4 +1,4 @@
-"""Reads a local cluster's history from its action log and from its servers' logs."""
+"""Read a local cluster's history from its action log and its servers' logs."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from raftsim.base import log_markers
 from raftsim.local_cluster import action_log
 from raftsim.local_cluster.cluster_spec import Plan
 
-ROLE: Final = "role"  # `detail` is the new role of the server
-REQUEST: Final = "request"  # a client's request: `detail` is method, path and status
+ROLE: Final = "role"  # `detail` is the server's new role
+REQUEST: Final = "request"  # a client request; `detail` is the method, path, and status
 MEMBERS: Final = "members"  # `detail` is the logged configuration
-RECOVERY: Final = "recovery"  # the server started from the members in `detail`, a peers.json
+RECOVERY: Final = "recovery"  # the server was recovered from a peers.json file; `detail` ends with its path
 
 _TIME: Final = r"^ *(\S+) \[[A-Z]+\] +"
 _REQUEST: Final = log_markers.REQUEST_FIELDS % (r"(?P<method>\S+)", r"(?P<path>\S+)", r"(?P<status>\d+)")
@@ -32,19 +32,19 @@ _LINES: Final = {
 
 @dataclass(frozen=True, slots=True)
 class HistoryEvent:
-    """One event. `what` is an action in action_log.py, or one of the above from the log of server `node`."""
+    """An event on server `node`. `what` is an action from action_log.py or one of the log event kinds above."""
 
-    time: float  # seconds since 1970
+    time: float  # Unix timestamp
     what: str
     node: str
     detail: str = ""
 
 
 def moments(directory: Path, plan: Plan) -> list[HistoryEvent]:
-    """The whole history, in order."""
+    """Return the cluster's full history in chronological order."""
     events = [HistoryEvent(doing.time, doing.what, doing.node) for doing in action_log.read(directory)]
     for node in plan.nodes:
-        for name in ("agent.log.1", "agent.log"):  # the older one first
+        for name in ("agent.log.1", "agent.log"):  # oldest first
             events += _logged(directory / node.name / name, node.name)
     return sorted(events, key=lambda moment: moment.time)
 
@@ -75,7 +75,7 @@ def logged_request(event: HistoryEvent) -> LoggedRequest | None:
 
 @dataclass(frozen=True, slots=True)
 class Membership:
-    """A logged configuration, by server ids."""
+    """A logged Raft configuration, as sets of server IDs."""
 
     index: int
     voters: frozenset[str]
@@ -87,7 +87,10 @@ class Membership:
 
 
 def membership(detail: str) -> Membership | None:
-    """The configuration in a MEMBERS event. None for a joint one, during which the one before still counts."""
+    """Parse the configuration in a MEMBERS event.
+
+    Returns None for a joint configuration, during which the previous membership still applies.
+    """
     parts = dict(word.partition("=")[::2] for word in detail.split())
     if "outgoing" in parts:
         return None

@@ -1,8 +1,8 @@
-"""One server of a local cluster: its files, and its process.
+"""One server in a local cluster, with its files and its process.
 
-DIRECTORY/agent.json    its configuration
-DIRECTORY/agent.log     the output of all its starts
-DIRECTORY/pid           the id of its process
+DIRECTORY/agent.json    the configuration
+DIRECTORY/agent.log     the output from every run
+DIRECTORY/pid           the process ID
 """
 
 from __future__ import annotations
@@ -28,18 +28,18 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.server_starters import Child, Start, execute
 
 KILL_WAIT_S = 10.0
-_MAX_LOG_BYTES = 10 << 20  # a longer log is moved to agent.log.1 at the next start
+_MAX_LOG_BYTES = 10 << 20  # a larger log is rotated to agent.log.1 on the next start
 _TAIL_BYTES = 4096
 _TAIL_LINES = 5
 BLOCKED: Final = "blocked.json"
 STATUS_TIMEOUT_S: Final = 1.0
-_FAULTS: Final = "/v1/raftsim/fault"  # of servers that run with `-faults`
-_FAULTS_TIMEOUT_S: Final = 10.0  # a server with slow faults answers late
-_MAX_BODY_BYTES: Final = 64 << 20  # of a snapshot
+_FAULTS: Final = "/v1/raftsim/fault"  # available on servers that run with `-faults`
+_FAULTS_TIMEOUT_S: Final = 10.0  # injected slowdowns can delay the response
+_MAX_BODY_BYTES: Final = 64 << 20  # large enough for a snapshot
 
 
 class ClusterNode:
-    """The files and the process of one node. `tied` nodes end with the process that started them, however it ends."""
+    """A node's files and process. A `tied` node exits with the process that started it, however that process exits."""
 
     def __init__(self, plan: NodePlan, directory: Path, *, tied: bool) -> None:
         self.plan = plan
@@ -47,7 +47,7 @@ class ClusterNode:
         self._tied = tied
         self._child: Child | None = None
         self._ready = -1
-        self._log_start = 0  # where the output of `_child` begins
+        self._log_start = 0  # the log offset where the output of `_child` starts
 
     @property
     def log_path(self) -> Path:
@@ -55,12 +55,12 @@ class ClusterNode:
 
     @property
     def faults_path(self) -> Path:
-        """The faults that the server sets when it starts, if there are any."""
+        """The optional file of faults that the server applies at startup."""
         return Path(self.plan.data_dir) / "server" / FAULTS
 
     @property
     def raft_dir(self) -> Path:
-        """The folder of its log and snapshots."""
+        """The directory that holds the Raft log and snapshots."""
         return Path(self.plan.data_dir) / "server" / "raft"
 
     def _config(self) -> dict[str, Any]:
@@ -71,17 +71,17 @@ class ClusterNode:
         self.directory.mkdir(parents=True, exist_ok=True)
         path = self.directory / "agent.json"
         path.touch()
-        path.chmod(0o600)  # before the key is in it
+        path.chmod(0o600)  # restrict access before writing the key
         path.write_text(json.dumps(config, indent=2) + "\n")
 
     def speak(self, peer_protocol: int) -> None:
-        """Have the next process use this peer protocol, like an older version of raftsim."""
+        """Make the next process use this peer protocol, to emulate an older version of raftsim."""
         config = self._config()
         config["raftsim"]["peer_protocol"] = peer_protocol
         self.write_config(config)
 
     def move_to(self, plan: NodePlan) -> None:
-        """Have the next process use the RPC address of `plan`. The list of first servers in its configuration stays."""
+        """Make the next process use the RPC address in `plan`. The configured list of initial servers is unchanged."""
         config = self._config()
         config["ports"]["rpc"] = plan.rpc_port
         config["advertise"] = {"rpc": plan.rpc_address}
@@ -89,47 +89,49 @@ class ClusterNode:
         self.plan = plan
 
     def write_id(self) -> None:
-        """Write the id of a node that was added later. Without the file its agent would generate another id."""
+        """Write the node-id file for a node that was added later. Without it, the agent would generate a different ID.
+        """
         if self.plan.id != self.plan.rpc_address:
             server_dir = Path(self.plan.data_dir) / "server"
             server_dir.mkdir(parents=True, exist_ok=True)
             (server_dir / NODE_ID).write_text(self.plan.id)
 
     def wipe(self) -> None:
-        """Delete the log and the snapshots. Raises ClusterError if that fails."""
+        """Delete the Raft log and snapshots. Raises ClusterError on failure."""
         try:
             shutil.rmtree(self.raft_dir)
         except OSError as error:
             raise ClusterError(f"{error.filename}: {error.strerror}") from None
 
     def process(self) -> ProcessId | None:
-        """The last process of this node, running or not."""
+        """Return this node's most recent process, whether or not it's still running."""
         try:
             return ProcessId.parse((self.directory / "pid").read_text())
         except OSError:
             return None
 
     def state(self) -> str:
-        """RUNNING, PAUSED or DEAD."""
+        """Return RUNNING, PAUSED, or DEAD."""
         process = self.process()
         return process.state() if process else DEAD
 
     def sockets(self) -> set[str]:
-        """The sockets of the process, as Linux names them: `socket:[INODE]`."""
+        """Return the process's sockets in Linux's `socket:[INODE]` notation."""
         found = set()
         process = self.process()
         with suppress(OSError), os.scandir(f"/proc/{process.pid if process else 0}/fd") as files:
             for file in files:
-                with suppress(OSError):  # closed meanwhile
+                with suppress(OSError):  # the file may have been closed since it was listed
                     found.add(os.readlink(file.path))
         return {name for name in found if name.startswith("socket:")}
 
     def launch(self, start: Start = execute) -> None:
-        """Start the process without waiting; `await_ready` must follow.
+        """Start the process without waiting for it. The caller must then call `await_ready`.
 
-        It refuses requests from pages of other sites, unless its configuration has the key. A server with a state
-        machine of the user gets a Python process of its own, and with it another hash seed. Else a rehearsal would hide
-        that the machine depends on the order of a set.
+        The server rejects cross-origin requests unless its configuration sets `same_origin` explicitly.
+
+        A server with a custom state machine runs in a fresh Python interpreter, so it gets its own hash seed.
+        Otherwise, a rehearsal wouldn't reveal that the machine depends on set iteration order.
         """
         config = (self.directory / "agent.json").read_text(errors="replace")
         if '"machine"' in config:
@@ -156,7 +158,8 @@ class ClusterNode:
         (self.directory / "pid").write_text(f"{ProcessId.of(self._child.pid)}\n")
 
     def await_ready(self, deadline: float) -> None:
-        """Wait until the server accepts requests. Raises ClusterError with the reason if it does not by `deadline`."""
+        """Wait until the server accepts requests. Raises ClusterError with the reason if it isn't ready by `deadline`.
+        """
         line = _read_line(self._ready, deadline)
         os.close(self._ready)
         self._ready = -1
@@ -173,7 +176,10 @@ class ClusterNode:
         self.kill()
 
     def kill(self) -> bool:
-        """Kill the process and wait for its end. False if it was not running. Raises ClusterError at a timeout."""
+        """Kill the process and wait for it to exit. Return False if it wasn't running.
+
+        Raises ClusterError on timeout.
+        """
         process = self.process()
         was_running = process is not None and process.signal(system.SIGKILL)
         if process is not None and not self.wait(KILL_WAIT_S):
@@ -181,12 +187,12 @@ class ClusterNode:
         return was_running
 
     def signal(self, number: signal.Signals) -> bool:
-        """Send a signal. False when the process is not running."""
+        """Send a signal. Return False if the process isn't running."""
         process = self.process()
         return process is not None and process.signal(number)
 
     def wait(self, timeout_s: float) -> bool:
-        """Wait until the process has ended. False when it has not within `timeout_s`."""
+        """Wait for the process to exit. Return False if it's still alive after `timeout_s`."""
         process = self.process()
         ended = process is None or process.wait(timeout_s)
         if ended and self._child is not None and process is not None and self._child.pid == process.pid:
@@ -194,7 +200,7 @@ class ClusterNode:
         return ended
 
     def ending(self) -> str:
-        """A short text on the end of the process that this object started: its exit code or signal."""
+        """Briefly describe how the process started by this object exited, giving its exit code or signal."""
         code = self._child.poll() if self._child else None
         if code is None:
             return "ended"
@@ -203,7 +209,7 @@ class ClusterNode:
         return f"exit {code}: {self.failure()}"
 
     def failure(self) -> str:
-        """The reason why the process ended, from its log."""
+        """Return the reason the process exited, according to its log."""
         lines = self._tail().rpartition(STARTING)[2].splitlines()
         errors = [line for line in lines if line.startswith(ERROR_PREFIX)]
         if errors:
@@ -211,13 +217,13 @@ class ClusterNode:
         return " | ".join(lines[-_TAIL_LINES:]) or "its log says nothing"
 
     def stop_reason(self) -> str:
-        """Why the server did not start or stopped by itself the last time, "" if an operator ended it."""
+        """Return why the server last failed to start or stopped on its own, or "" if an operator stopped it."""
         last_run = self._tail().rpartition(STARTING)[2]
         marks = [mark for mark in (ERROR_PREFIX, STOPS) if mark in last_run]
         return last_run.rpartition(marks[0])[2].partition("\n")[0] if marks else ""
 
     def status(self, credentials: Credentials) -> dict[str, Any] | None:
-        """The body of /v1/raftsim/status, None without a valid response."""
+        """Return the body of /v1/raftsim/status, or None if there's no valid response."""
         try:
             status = self.exchange("/v1/raftsim/status", None, credentials, STATUS_TIMEOUT_S)
         except ClusterError:
@@ -228,18 +234,18 @@ class ClusterNode:
         return status if usable else None
 
     def change_faults(self, wishes: Mapping[str, Any], credentials: Credentials) -> dict[str, Any]:
-        """`wishes` have the form that `Faults.change` takes (network/faults.py). Returns the effects so far.
+        """Update the server's faults and return their effects so far.
 
-        Raises ClusterError.
+        `wishes` has the format that `Faults.change` in network/faults.py accepts. Raises ClusterError.
         """
         return dict(self.exchange(_FAULTS, wishes, credentials))
 
     def block(self, peer_ids: list[str], credentials: Credentials) -> int:
-        """Cut the server off from exactly these peers. Returns the number of dropped messages. Raises ClusterError."""
+        """Block exactly these peers, and return the number of messages dropped. Raises ClusterError."""
         return int(self.exchange(f"{_FAULTS}/link", {"block": peer_ids}, credentials)["dropped"])
 
     def blocked(self, credentials: Credentials) -> list[str]:
-        """The ids of the peers that the server blocks; an empty list if it does not answer."""
+        """Return the IDs of the peers that the server is blocking, or an empty list if it doesn't respond."""
         try:
             return list(self.exchange(f"{_FAULTS}/link", None, credentials)["blocked"])
         except ClusterError:
@@ -248,7 +254,7 @@ class ClusterNode:
     def exchange(
         self, path: str, body: Mapping[str, Any] | None, credentials: Credentials, timeout_s: float = _FAULTS_TIMEOUT_S
     ) -> Any:
-        """PUT the body; without one, GET. Returns the JSON of the response. Raises ClusterError."""
+        """Send a PUT with `body`, or a GET if it's None, and return the decoded JSON response. Raises ClusterError."""
         deed = "take faults" if path.startswith(_FAULTS) else "answer"
         failure = f"the server on port {self.plan.http_port} does not {deed}"
         try:
@@ -263,20 +269,20 @@ class ClusterNode:
     def send(
         self, method: str, path: str, body: str | bytes | None, credentials: Credentials, timeout_s: float
     ) -> tuple[int, bytes, HTTPMessage]:
-        """The status, the whole body and the headers of the response. Raises OSError, HTTPException and ValueError.
+        """Send a request and return the response's status, full body, and headers.
 
-        ConnectionRefusedError means that nothing was sent.
+        Raises OSError, HTTPException, or ValueError. ConnectionRefusedError means that nothing was sent.
         """
         with closing(credentials.connection(self.plan.http_port, timeout_s)) as connection:
             connection.request(method, path, body, credentials.headers | self.headers())
             response = connection.getresponse()
             content = response.read(_MAX_BODY_BYTES)
-            if response.length:  # the server has ended in the middle of its answer
+            if response.length:  # the server exited partway through its response
                 raise IncompleteRead(content, response.length)
             return response.status, content, response.headers
 
     def headers(self) -> dict[str, str]:
-        """Those that every request to this server needs."""
+        """Return the headers that every request to this server needs."""
         return {}
 
     def _tail(self) -> str:
@@ -290,7 +296,7 @@ class ClusterNode:
 
 
 def _read_line(fd: int, deadline: float) -> bytes | None:
-    """The bytes up to the first newline; b"" when the writer closed the pipe before; None at the deadline."""
+    """Read until a newline arrives. Return b"" if the writer closes the pipe first, or None at the deadline."""
     poll = system.poll()
     poll.register(fd, system.POLLIN)
     line = b""
@@ -305,7 +311,7 @@ def _read_line(fd: int, deadline: float) -> bytes | None:
 
 
 def faults_file_of(node: ClusterNode) -> dict[str, Any]:
-    """The faults in the server's faults.json, which it also has in force while it runs."""
+    """Return the faults in the server's faults.json. While the server is running, these are also its active faults."""
     try:
         faults: dict[str, Any] = json.loads(node.faults_path.read_bytes())
         return faults
@@ -314,7 +320,7 @@ def faults_file_of(node: ClusterNode) -> dict[str, Any]:
 
 
 def blocked_peers(node: ClusterNode) -> list[str]:
-    """The ids of the peers that the relay of another product's server cuts it off from."""
+    """Return the IDs of the peers that are blocked by the relay of another product's server."""
     try:
         return list(json.loads((node.directory / BLOCKED).read_bytes()))
     except FileNotFoundError:
@@ -322,7 +328,7 @@ def blocked_peers(node: ClusterNode) -> list[str]:
 
 
 def write_whole(path: Path, text: str) -> None:
-    """Write a file that other threads and processes may be reading."""
+    """Atomically write a file that other threads and processes may be reading."""
     unfinished = path.with_suffix(".tmp")
     unfinished.write_text(text)
     unfinished.replace(path)

@@ -1,4 +1,4 @@
-"""Merges the events of all servers of a local cluster into one live trace, and keeps its last minutes."""
+"""Merge the events from all servers in a local cluster into one live trace, and keep the last few minutes of it."""
 
 from __future__ import annotations
 
@@ -29,15 +29,15 @@ from raftsim.trace.merge import Merge, Record
 from raftsim.trace.state_so_far import StateSoFar
 
 PATH: Final = "/v1/raftsim/events"
-LATE_S: Final = 0.09  # and a window later all servers have reported an event
+LATE_S: Final = 0.09  # servers report an event within this time plus one window
 WINDOW_S: Final = 0.03
-POLL_S: Final = 0.2  # between two statuses of another product
-FAULTS_S: Final = 0.25  # interval between two checks for changed faults
-IDLE_WINDOW_S: Final = 0.25  # while no page follows, fewer and larger steps save most of the CPU time
-AT_ONCE_S: Final = 0.005  # a server that has nothing new answers later
+POLL_S: Final = 0.2  # how often another product's status is polled
+FAULTS_S: Final = 0.25  # how often to check for fault changes
+IDLE_WINDOW_S: Final = 0.25  # with no web UI connected, fewer and larger batches save most of the CPU time
+AT_ONCE_S: Final = 0.005  # a response faster than this means that the server already had events waiting
 IDLE_FAULTS_S: Final = 1.0
-SILENT_S: Final = 40.0  # a server sends a sign of life at least every 15 s
-_NEWS: Final = (None, ROLE, CONFIG, COMMIT)  # None: the whole state of a server
+SILENT_S: Final = 40.0  # a server sends a keepalive at least every 15 s
+_NEWS: Final = (None, ROLE, CONFIG, COMMIT)  # None is a message with a server's full state
 _MAX_LINE_BYTES: Final = 64 << 20
 _AT_ONCE_BYTES: Final = 1 << 20
 
@@ -45,10 +45,11 @@ Received = tuple[str, dict[str, Any]]  # a server's name and the data of one of 
 
 
 class MergedEvents:
-    """The events of the last minutes, as a live trace. Inside a `with` block, a thread collects them.
+    """The last few minutes of events, as a live trace. A background thread collects them inside a `with` block.
 
-    Servers report their own events. Crashes, pauses and faults are observed from outside. The events of a cluster with
-    ACLs have no secrets. `news` is set when a server reports a role, a configuration or a commit.
+    Servers report their own events, while crashes, pauses, and faults are observed from the outside. If the cluster
+    uses ACLs, secrets are removed from the events. `news` is set whenever a server reports a role change, a
+    configuration change, or a commit.
     """
 
     def __init__(self, cluster: LocalCluster) -> None:
@@ -61,7 +62,7 @@ class MergedEvents:
         self._received: SimpleQueue[Received] = SimpleQueue()
         self._ended = threading.Event()
         self.news = threading.Event()
-        self._now_s = 0.0  # of the newest event
+        self._now_s = 0.0  # the time of the newest event
         self._thread = threading.Thread(target=self._collect, daemon=True)
 
     def __enter__(self) -> Self:
@@ -74,11 +75,11 @@ class MergedEvents:
         self._thread.join()
 
     def follow(self) -> Generator[list[str], None, None]:
-        """See `KeptEvents.follow`. Several threads may follow."""
+        """Stream the trace (see `KeptEvents.follow`). Multiple threads can do this concurrently."""
         return self._kept.follow()
 
     def recorded(self) -> Generator[list[str], None, None]:
-        """Yields the lines of a complete trace of the last minutes."""
+        """Yield the lines of a complete trace of the last few minutes."""
         return self._kept.recorded()
 
     @property
@@ -91,11 +92,12 @@ class MergedEvents:
         threading.Thread(target=self._look_at_faults, daemon=True).start()
         while not self._ended.wait(self._window_s):
             for name, node in list(self._cluster.nodes.items()):
-                if name not in watches and (node in self._first or node.state() != DEAD):  # a new node is down at first
+                # A newly added node is down at first, so wait for it to start.
+                if name not in watches and (node in self._first or node.state() != DEAD):
                     watches[name] = _Watch(node)
                     listen = self._poll if isinstance(node, ProductNode) else self._listen
                     threading.Thread(target=listen, args=(node,), daemon=True).start()
-            while not self._received.empty():  # no other thread takes from it
+            while not self._received.empty():  # this thread is the only consumer
                 name, message = self._received.get()
                 if "events" in message:
                     merge.begin(name)
@@ -119,12 +121,12 @@ class MergedEvents:
         self._kept.add(self._now_s, record["cause"], without_number(*event))
 
     def _so_far(self) -> Iterator[str]:
-        """The present state, as the events that lead to it."""
+        """Return the events that recreate the current state."""
         now_s = self._now_s
         return (without_number(now_s, *event) for event in self._state.told(now_s))
 
     def _look_at_faults(self) -> None:
-        """Report changed faults of links and servers as `fault` events, as in a trace of the simulator."""
+        """Report changes to link and server faults as `fault` events, as the simulator does in its traces."""
         began = time.monotonic()
         links: LinkFaults = {}
         servers: dict[str, ServerFaults] = {}
@@ -139,7 +141,7 @@ class MergedEvents:
                 self._received.put(("", _seen("", FAULT, words, time.time())))
 
     def _listen(self, node: ClusterNode) -> None:
-        """Put the events of a server into the queue while it runs."""
+        """Queue a server's events whenever it's running."""
         while not self._ended.wait(WINDOW_S):
             if node.state() != RUNNING:
                 continue
@@ -149,7 +151,7 @@ class MergedEvents:
                     pass
 
     def _poll(self, node: ProductNode) -> None:
-        """Another product has no events, so the changes of its status stand for them."""
+        """Derive events from status changes, because other products don't have an event stream."""
         told: dict[str, Any] = {}
         process = None
         while not self._ended.wait(POLL_S if self._kept.followed else IDLE_FAULTS_S):
@@ -169,9 +171,11 @@ class MergedEvents:
                 told |= facts
 
     def _listen_from(self, node: ClusterNode, last: str | None) -> str | None:
-        """Listen after the event with the id `last`. Returns the last id when the first page comes or the last goes.
+        """Stream the events after the ID `last`.
 
-        Only an open page gets the heartbeats of an idle cluster, which cost more than the cluster itself.
+        Returns the latest ID when the first web UI client connects or the last one disconnects, so that the caller can
+        reconnect. Heartbeats are only requested while a client is connected, because streaming them costs more than
+        running an idle cluster.
         """
         followed = self._kept.followed
         asked = time.monotonic()
@@ -186,7 +190,7 @@ class MergedEvents:
                     last = line.removeprefix(b"id: ").decode()
             if followed != self._kept.followed:
                 return last
-            is_behind = time.monotonic() - asked < AT_ONCE_S  # there may be more that waits to be read
+            is_behind = time.monotonic() - asked < AT_ONCE_S  # more events may be waiting
             if self._ended.wait(0 if followed or is_behind else IDLE_WINDOW_S):
                 break
             asked = time.monotonic()
@@ -194,18 +198,19 @@ class MergedEvents:
 
 
 class _Watch:
-    """Watches the process of one server and reports crash, pause and resume.
+    """Watch a server's process and report crashes, pauses, and resumes.
 
-    The other servers may elect a leader before the next look, and that election must not come before its cause. So a
-    crash gets the time of the last look at the running process, or of its last event. It is reported one look later,
-    when that event has arrived.
+    The other servers may elect a leader before the next poll, and that election must not appear before the crash that
+    caused it. A crash is therefore timestamped with the last poll that saw the process running, or with the server's
+    last event if that's later. It's reported one poll later, once that event has arrived.
     """
 
     def __init__(self, node: ClusterNode) -> None:
         self._node = node
         self._state = RUNNING
         self._looked_s = time.time()
-        self._ended: tuple[float, float] | None = None  # a crash that is not reported yet: its earliest and latest time
+        # The earliest and latest possible times of a crash that hasn't been reported yet.
+        self._ended: tuple[float, float] | None = None
         self._last_s = 0.0  # the time of the server's last event
         self._durable = 0  # the last write that the server reported as durable
 
@@ -232,7 +237,7 @@ class _Watch:
 
 
 def _facts(status: ServerStatus) -> dict[str, Any]:
-    """The fields of the events that lead to a status, by their kind."""
+    """Return the fields of the events that would produce `status`, indexed by event kind."""
     role = {"role": status["role"], "term": status["term"]}
     servers = status["configuration"]["servers"]
     config = {
@@ -254,7 +259,7 @@ def _seen(name: str, kind: str, fields: object, time_s: float) -> dict[str, Any]
 
 
 def _said(port: int, credentials: Credentials, last: str | None, *, heartbeats: bool) -> Iterator[list[bytes]]:
-    """The lines of the server's next events, each event complete. Raises OSError and HTTPException."""
+    """Yield the lines of the server's event stream in batches of complete events. Raises OSError or HTTPException."""
     with closing(credentials.connection(port, SILENT_S)) as connection:
         headers = {**credentials.headers, "Last-Event-ID": last or ""}
         connection.request("GET", PATH if heartbeats else f"{PATH}?heartbeats=false", headers=headers)

@@ -1,4 +1,4 @@
-"""Explains why a cluster's servers can't listen on their ports, and what to do about it."""
+"""Explain why a cluster's servers can't listen on their ports, and what to do about it."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ FREE_PORTS: Final = "choose free ports with -http-port=0 -rpc-port=0"
 
 
 def explain_start(directory: Path, plan: Plan, failure: str) -> str:
-    """The `failure` to start the servers of this `plan`, in other words if another cluster has one of their ports."""
+    """Return the startup error `failure`, replaced by a clearer one if another cluster is using a port in `plan`."""
     wanted = {port for node in plan.nodes for port in (node.http_port, node.rpc_port)}
     for name in cluster_names():
         other = cluster_dir(name)
         if other == directory:
             continue
-        with suppress(ClusterError):  # a damaged plan tells nothing
+        with suppress(ClusterError):  # skip clusters whose plan is corrupt
             for node in load_plan(other).nodes:
                 taken = wanted & {node.http_port, node.rpc_port}
                 if taken and ClusterNode(node, other / node.name, tied=False).state() != DEAD:

@@ -1,4 +1,4 @@
-"""A node whose server is a program of another product. It shows that server to raftsim as one of its own."""
+"""A node that runs another product's server and presents it to raftsim as if it were a raftsim server."""
 
 from __future__ import annotations
 
@@ -33,16 +33,17 @@ if TYPE_CHECKING:
     from raftsim.local_cluster.relay import Relay
 
 T = TypeVar("T")
-Answer = tuple[int, bytes]  # the status and the body of a response
+Answer = tuple[int, bytes]  # a response's status and body
 
-FAILURES: Final = (OSError, HTTPException, ValueError, LookupError, TypeError)  # no answer, or another one
-PATIENCE_S: Final = 60.0  # for a product to form its cluster, or to add a server
-REQUEST_S: Final = 15.0  # longer than the products look for a leader
-PROBE: Final = "raftsim/probe"  # a key that raftsim deletes to see that a majority answers
+FAILURES: Final = (OSError, HTTPException, ValueError, LookupError, TypeError)  # a missing or unexpected response
+PATIENCE_S: Final = 60.0  # how long a product may take to form its cluster or add a server
+REQUEST_S: Final = 15.0  # longer than the products wait for a leader
+PROBE: Final = "raftsim/probe"  # a key that raftsim deletes to check that a majority is responding
 _AGAIN_S: Final = 0.1
-_INHERITED: Final = ("PATH", "HOME", "TMPDIR", "TZ")  # other variables could name proxies, clouds or real clusters
+# Other variables could point to proxies, cloud accounts, or real clusters.
+_INHERITED: Final = ("PATH", "HOME", "TMPDIR", "TZ")
 _SILENT: Final = {"CHECKPOINT_DISABLE": "1", "OPTOUT_LICENSE_REPORTING": "true"}
-# Starts a program that ends with the thread that started it, also after kill -9.
+# Runs a program so that it exits with the thread that started it, even after kill -9.
 _TIED: Final = (
     "import os, sys; from raftsim.base.system import die_with_parent; die_with_parent();"
     " os.getppid() == int(sys.argv[1]) and os.execv(sys.argv[2], sys.argv[2:])"
@@ -56,7 +57,10 @@ class Member(NamedTuple):
 
 
 class RaftState(NamedTuple):
-    """A server's own account. `leader`: an id, None for none. `members`: () if it does not tell them."""
+    """The Raft state that a server reports about itself.
+
+    `leader` is a server ID, or None if there's no leader. `members` is empty if the server doesn't report them.
+    """
 
     role: str
     term: int
@@ -66,20 +70,24 @@ class RaftState(NamedTuple):
     applied_index: int
     last_log_index: int
     last_log_term: int
-    serves: bool = True  # False: a leader is not ready for clients
+    serves: bool = True  # False for a leader that isn't ready for clients
 
 
 class ProductNode(ClusterNode, ABC):
-    """`nodes` returns all nodes of the cluster. Methods that ask the server raise one of FAILURES."""
+    """The base class for product adapters.
+
+    `nodes` returns all nodes in the cluster. Methods that query the server may raise any exception in FAILURES.
+    """
 
     product: ClassVar[str]  # the product's key in the registry
-    version_banner: ClassVar[str]  # the start of the output of --version, in any case
+    version_banner: ClassVar[str]  # the start of the --version output, case-insensitive
     ids_are_names: ClassVar[bool] = False  # operators identify servers by name
-    arguments: ClassVar[tuple[str, ...]]  # before the name of the configuration file
-    raft_folder: ClassVar[str]  # in the data directory
-    paths: ClassVar[tuple[str, ...]] = ()  # the beginnings of the paths of Nomad's API that it serves
-    lacks: ClassVar[tuple[str, ...]] = ()  # steps and conditions, in the words of scenario/live/on_product.py
-    slack: ClassVar[float] = 5.0  # it needs up to so many times as long as raftsim with the same election timeouts
+    arguments: ClassVar[tuple[str, ...]]  # the arguments before the configuration filename
+    raft_folder: ClassVar[str]  # relative to the data directory
+    paths: ClassVar[tuple[str, ...]] = ()  # the Nomad API path prefixes that the product serves
+    lacks: ClassVar[tuple[str, ...]] = ()  # unsupported steps and conditions, as named in scenario/live/on_product.py
+    # The product can be up to this many times slower than raftsim with the same election timeouts.
+    slack: ClassVar[float] = 5.0
 
     def __init__(
         self, plan: NodePlan, directory: Path, spec: ClusterSpec, nodes: Callable[[], Iterable[ClusterNode]]
@@ -87,27 +95,27 @@ class ProductNode(ClusterNode, ABC):
         super().__init__(plan, directory, tied=True)
         self.spec = spec
         self.relay: Relay | None = None
-        self.has_moved = False  # then its configuration does not name the others
+        self.has_moved = False  # if so, its configuration doesn't list the other servers
         self._nodes = nodes
-        self._followed = 0  # its term before it stood for election; a pre-vote does not raise it
+        self._followed = 0  # the term before it started campaigning; a pre-vote doesn't increase it
         self._first_seen: dict[str, tuple[object, int]] = {}
 
-    # The adapter of a product has these methods.
+    # Methods for adapters to implement
 
     @abstractmethod
     def configuration(self) -> dict[str, Any]:
-        """The content of the configuration file for the next start."""
+        """Return the contents of the configuration file for the next start."""
 
     @abstractmethod
     def raft_state(self, timeout_s: float) -> RaftState: ...
 
     @abstractmethod
     def get(self, key: str) -> tuple[str | None, int]:
-        """The value of a key by the product's most consistent read, and its version; None and 0 without one."""
+        """Return a key's value and version using the product's strongest read, or (None, 0) if it doesn't exist."""
 
     @abstractmethod
     def put(self, key: str, value: str, version: int | None) -> int:
-        """Write a key, if it has this version or `version` is None. Returns the new version, 0 if it had another."""
+        """Write a key if its version matches or `version` is None. Return the new version, or 0 on a mismatch."""
 
     @abstractmethod
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None: ...
@@ -119,15 +127,15 @@ class ProductNode(ClusterNode, ABC):
     def transfer(self, id: str) -> Answer: ...
 
     def promote(self, id: str) -> Answer:
-        """The autopilot gives the vote."""
+        """Wait for autopilot to promote the server to a voter."""
         return self.await_member(id, voter=True)
 
     def join(self, other: NodePlan) -> Answer:
-        """Tell this server the address of another one."""
+        """Give this server the address of another server to join."""
         return 501, f"{self.product} cannot be told the address of {other.name}".encode()
 
     def prepare(self) -> None:
-        """Make a started server ready. It is called again until it raises nothing."""
+        """Get a newly started server ready. This is retried until it doesn't raise."""
         self.raft_state(STATUS_TIMEOUT_S)
 
     @abstractmethod
@@ -136,20 +144,20 @@ class ProductNode(ClusterNode, ABC):
 
     @classmethod
     def election_s(cls, wanted_s: float) -> float:
-        """The least election timeout that comes next to the wanted one; the most is twice as long."""
-        return min(10, ceil(wanted_s))  # hashicorp/raft has multiples of 1 s
+        """Return the supported minimum election timeout that best fits `requested_s`. The maximum is twice as long."""
+        return min(10, ceil(wanted_s))  # hashicorp/raft uses multiples of 1 s
 
     @classmethod
     @cache
     def version(cls, program: str) -> str:
-        """Raises ClusterError."""
+        """Return the program's version. Raises ClusterError if the program isn't this product."""
         with suppress(OSError, ValueError, subprocess.SubprocessError):
             said = subprocess.check_output([program, "--version"], env=_environment(), text=True, timeout=PATIENCE_S)
             if found := re.match(rf"(?i){re.escape(cls.version_banner)}\D+(\d+\.\d+\.\d+)", said):
                 return found[1]
         raise ClusterError(f"{program} is not {cls.product}: '{program} --version' does not say so")
 
-    # the process
+    # Process management
 
     @property
     def raft_dir(self) -> Path:
@@ -164,9 +172,10 @@ class ProductNode(ClusterNode, ABC):
         return [node for node in self._nodes() if isinstance(node, ProductNode) and node is not self]
 
     def launch(self, start: Start = execute) -> None:  # noqa: ARG002 - it starts another program
-        from raftsim.local_cluster.relay import Relay  # with asyncio, which takes time to import
+        from raftsim.local_cluster.relay import Relay  # imported lazily because asyncio is slow to load
 
-        socket.create_server((LOOPBACK, self.plan.http_port)).close()  # else the user's own server would get requests
+        # Fail if the port is in use. Otherwise, requests could go to the user's own server.
+        socket.create_server((LOOPBACK, self.plan.http_port)).close()
         Path(self.plan.data_dir).mkdir(mode=0o700, exist_ok=True)
         self.write_config(self.configuration() | dict(self.spec.config))
         (self.directory / BLOCKED).unlink(missing_ok=True)
@@ -190,7 +199,7 @@ class ProductNode(ClusterNode, ABC):
 
     def await_ready(self, deadline: float) -> None:
         self.retry(self.prepare, "does not get ready", deadline - time.monotonic())
-        if not self.sockets():  # then no relay knows its connections, and it would outlive raftsim
+        if not self.sockets():  # relays couldn't identify its connections, and it would outlive raftsim
             raise ClusterError(
                 f"{self.spec.program} runs its server as another process, or with rights of its own (setcap):"
                 " give -on a plain copy of the program itself"
@@ -202,7 +211,7 @@ class ProductNode(ClusterNode, ABC):
         super().abandon()
 
     def await_formed(self) -> None:
-        """Wait until all nodes have a vote, and this one takes writes. Raises ClusterError."""
+        """Wait until all nodes are voters and this one accepts writes. Raises ClusterError."""
         for node in (self, *self.peers):
             self.await_member(node.plan.id, voter=True)
         self.retry(self._probe_write, "takes no write")
@@ -212,7 +221,7 @@ class ProductNode(ClusterNode, ABC):
         self.delete(PROBE)
 
     def has_majority(self, timeout_s: float) -> bool:
-        """Whether this server gets a change committed in time. The change leaves no value."""
+        """Return whether this server can commit a change within the timeout. The change leaves no data behind."""
         try:
             self.delete(PROBE, timeout_s)
         except FAILURES:
@@ -232,7 +241,7 @@ class ProductNode(ClusterNode, ABC):
     def wipe(self) -> None:
         shutil.rmtree(self.plan.data_dir, ignore_errors=True)
 
-    # the server, as raftsim's own servers show themselves
+    # The same interface that raftsim's own servers provide
 
     def status(self, credentials: Credentials, timeout_s: float = STATUS_TIMEOUT_S) -> dict[str, Any] | None:  # noqa: ARG002
         try:
@@ -258,14 +267,17 @@ class ProductNode(ClusterNode, ABC):
         }
 
     def _appended_by(self, fact: str, value: object, state: RaftState) -> int:
-        """The end of the log when the fact first had this value. No product tells the index of the entry itself."""
+        """Return the last log index at the time `fact` first had this value.
+
+        This approximates the index of the entry that changed it, which no product reports.
+        """
         seen, index = self._first_seen.get(fact, (None, 0))
         index = min(index, state.last_log_index) if seen == value else state.last_log_index
         self._first_seen[fact] = value, index
         return index
 
     def change_faults(self, wishes: Mapping[str, Any], credentials: Credentials) -> dict[str, Any]:  # noqa: ARG002
-        """The relays take the faults from `faults_path`."""
+        """Make the relays reload their faults from `faults_path`, and return the effects so far."""
         if wishes:
             for node in (self, *self.peers):
                 if node.relay is not None:
@@ -281,20 +293,23 @@ class ProductNode(ClusterNode, ABC):
     def blocked(self, credentials: Credentials) -> list[str]:  # noqa: ARG002
         return blocked_peers(self)
 
-    # for adapters
+    # Helpers for adapters
 
     def request(self, method: str, path: str, body: object = None, timeout_s: float = REQUEST_S) -> Answer:
-        """`body`: bytes, or data for JSON. ConnectionRefusedError means that nothing was sent."""
+        """Send a request. A `body` that isn't bytes is encoded as JSON.
+
+        ConnectionRefusedError means that nothing was sent.
+        """
         data = body if body is None or isinstance(body, bytes) else json.dumps(body)
         return self.send(method, path, data, NO_CREDENTIALS, timeout_s)[:2]
 
     def ask(self, method: str, path: str, body: object = None, timeout_s: float = REQUEST_S, none: int = 0) -> Any:
-        """The `decoded` response; None for the status `none`."""
+        """Send a request and return the decoded response, or None if its status code equals `none`."""
         status, content = self.request(method, path, body, timeout_s)
         return None if status == none else decoded(status, content)
 
     def retry(self, act: Callable[[], T], failure: str, within_s: float = PATIENCE_S) -> T:
-        """Call `act` until it raises none of FAILURES. Raises ClusterError."""
+        """Call `function` until it stops raising FAILURES. Raises ClusterError on timeout or if the server exits."""
         deadline = time.monotonic() + within_s
         while True:
             try:
@@ -307,7 +322,7 @@ class ProductNode(ClusterNode, ABC):
             time.sleep(_AGAIN_S)
 
     def leader(self) -> tuple[ProductNode, RaftState]:
-        """The leader of the highest term."""
+        """Return the leader with the highest term, along with its state."""
         states = []
         for node in (self, *self.peers):
             with suppress(*FAILURES):
@@ -318,7 +333,7 @@ class ProductNode(ClusterNode, ABC):
         raise LookupError("there is no leader")
 
     def await_member(self, id: str, *, voter: bool) -> Answer:
-        """Wait until the leader has added a running server, as it does by itself. Raises ClusterError."""
+        """Wait for the leader to add a running server, which it does automatically. Raises ClusterError."""
 
         def added() -> Answer:
             _, state = self.leader()
@@ -333,13 +348,13 @@ class ProductNode(ClusterNode, ABC):
         return {node.plan.id: node for node in (self, *self.peers)}[id]
 
     def id_at(self, address: str) -> str | None:
-        """The id of the server with this address or URL for its peers."""
+        """Return the ID of the server with this peer address or URL."""
         nodes = self._nodes()
         return next((node.plan.id for node in nodes if node.plan.rpc_address == address.rpartition("/")[2]), None)
 
 
 def decoded(status: int, content: bytes) -> Any:
-    """The JSON of a response, None for the status 204. Raises HTTPException for a status from 300 on."""
+    """Decode a JSON response. Returns None for status 204, and raises HTTPException for status 300 and above."""
     if status >= 300:
         raise HTTPException(" ".join([str(status), *content.decode(errors="replace").split()])[:200])
     return None if status == 204 else json.loads(content)

@@ -1,8 +1,8 @@
-"""Cuts and slows the links between the servers of a product, without root or a firewall.
+"""Cut and slow down the links between a product's servers, without needing root or a firewall.
 
-A server listens for its peers on BEHIND, and advertises the same ports of 127.0.0.1, where its relay listens. The
-sender of a connection is the process that owns its source port; the sender of a gossip packet has that port. Bytes wait
-during a cut, as TCP would send them again, and packets are lost.
+Each server listens for peers on BEHIND but advertises the same ports on 127.0.0.1, where its relay listens. The relay
+identifies a connection's sender as the process that owns the source port, and a gossip packet's sender by its source
+port alone. While a link is cut, TCP data is held back, since TCP would retransmit it, and UDP packets are dropped.
 """
 
 from __future__ import annotations
@@ -28,30 +28,30 @@ from raftsim.server.faults.fault_json import model_of
 from raftsim.server.faults.link_model import CLOG, CUT, SENT, THIN, Link, NetworkModel
 
 _LOOK_S: Final = 0.05
-_READ_S: Final = 0.5  # for the faults that other commands set
+_READ_S: Final = 0.5  # how often to reload the faults that other commands set
 _AF_NETLINK: Final = 16
 _NETLINK_SOCK_DIAG: Final = 4
 _SOCK_DIAG_BY_FAMILY: Final = 20
-_CONNECT_S: Final = 15.0  # the products have given up a connection by then
+_CONNECT_S: Final = 15.0  # the products give up on a connection before this
 _CHUNK_BYTES: Final = 1 << 16
-_CHUNKS: Final = 64  # on their way in one direction of a connection
+_CHUNKS: Final = 64  # the most chunks in flight in each direction of a connection
 
 
 class Relay(Thread):
-    """The relay of one server process. It ends with that process, so that the ports of a dead server refuse.
+    """The relay for one server process. It exits with that process, so a dead server's ports refuse connections.
 
-    The faults are in the files of the nodes, which other commands change too. Raises OSError if a port is taken.
+    Faults are read from the nodes' files, which other commands can also change. Raises OSError if a port is in use.
     """
 
     def __init__(self, node: ClusterNode, nodes: Callable[[], Iterable[ClusterNode]]) -> None:
         super().__init__(name=f"relay of {node.plan.name}", daemon=True)
-        self.effects: Counter[tuple[str, str, str]] = Counter()  # by source, target and effect
+        self.effects: Counter[tuple[str, str, str]] = Counter()  # indexed by source, target, and effect
         self._node = node
         self._nodes = nodes
         self._rng = Random()
-        self._free_at: defaultdict[Link, float] = defaultdict(float)  # when a link has sent all that is queued
+        self._free_at: defaultdict[Link, float] = defaultdict(float)  # when each link's queue will be empty
         self._connections: set[asyncio.Task[None]] = set()
-        self._reading = Lock()  # an older reading must not replace a newer one
+        self._reading = Lock()  # keeps an older read from overwriting a newer one
         with ExitStack() as opened:
             ports = filter(None, (node.plan.rpc_port, node.plan.gossip_port))
             self._listeners = [opened.enter_context(socket.create_server((LOOPBACK, port))) for port in ports]
@@ -97,7 +97,7 @@ class Relay(Thread):
             server.close()
 
     def _pass_packet(self) -> None:
-        """Send a packet on from the relay of its sender, to which the answer then goes."""
+        """Forward a packet through its sender's relay, so that the reply goes back to that relay."""
         with suppress(OSError):
             data, (_, port) = self.packets.recvfrom(_CHUNK_BYTES)
             for sender in self._nodes():
@@ -117,7 +117,7 @@ class Relay(Thread):
     async def _pass_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         source = writer.get_extra_info("peername")
         target = writer.get_extra_info("sockname")
-        with suppress(OSError, ExceptionGroup):  # one side has reset the connection, or given it up
+        with suppress(OSError, ExceptionGroup):  # one side reset or abandoned the connection
             there = await asyncio.to_thread(self._sender, source, target), self._node.plan.id
             back = there[1], there[0]
             await asyncio.wait_for(self._await_open(there, back), _CONNECT_S)
@@ -173,19 +173,20 @@ class Relay(Thread):
         return self._free_at[link] + model.delay.draw(self._rng)
 
     def _sender(self, source: tuple[str, int], target: tuple[str, int]) -> str:
-        """The id of the server that made this connection, "" for another program. Raises OSError."""
+        """Return the ID of the server that opened this connection, or "" if another program did. Raises OSError."""
         wanted = f"socket:[{_inode(source, target)}]"
         for node in self._nodes():
             if wanted in node.sockets():
                 return node.plan.id
-        _inode(source, target)  # a server may have closed it meanwhile
+        _inode(source, target)  # raises if a server closed the connection during the search
         return ""
 
 
 def _inode(source: tuple[str, int], target: tuple[str, int]) -> int:
-    """The inode of a TCP socket, by sock_diag(7): to read /proc/net/tcp takes 20 ms, in which heartbeats wait.
+    """Return a TCP socket's inode using sock_diag(7). Reading /proc/net/tcp would delay heartbeats by 20 ms.
 
-    Raises OSError if its process has closed it. Then the sender is unknown, and the bytes might cross a cut.
+    Raises OSError if the process has closed the socket. The sender is then unknown, so forwarding its data might bypass
+    a cut.
     """
     ends = struct.pack("!HH16s16s", source[1], target[1], socket.inet_aton(source[0]), socket.inet_aton(target[0]))
     request = struct.pack("=BBxxi36sIq", socket.AF_INET, socket.IPPROTO_TCP, -1, ends, 0, -1)
@@ -198,5 +199,5 @@ def _inode(source: tuple[str, int], target: tuple[str, int]) -> int:
 
 
 def _send(packets: socket.socket, data: bytes, address: tuple[str, int]) -> None:
-    with suppress(OSError):  # the sender has ended meanwhile
+    with suppress(OSError):  # the sender may have exited in the meantime
         packets.sendto(data, address)

@@ -1,9 +1,10 @@
-"""Starts the processes of servers: `execute` starts one; `ForkingProcess` starts several, which share one import.
+"""Start server processes, either individually with `execute` or as a group with `ForkingProcess`.
 
-A server starts within milliseconds once Python has imported its modules, and the import takes most of a second. The
-forking process (cli/forked_agents.py) imports them once, forks each server and ends. The servers wait for its end. The
-kernel then makes them children of this process, as if `execute` had started them: they can be tied to it, and it gets
-their exit codes. Until then the servers are in the process group of the forking process, so one signal ends them all.
+Importing a server's modules takes most of a second, but the server then starts within milliseconds. The forking process
+(cli/forked_agents.py) imports the modules once, forks each server, and exits. The servers wait for it to exit, at which
+point the kernel reparents them to this process, just as if `execute` had started them. They can then be tied to this
+process, and it receives their exit codes. Until then, the servers are in the forking process's process group, so a
+single signal kills them all.
 """
 
 from __future__ import annotations
@@ -26,12 +27,13 @@ _PR_GET_CHILD_SUBREAPER: Final = 37
 _IMPORT_TIMEOUT_S: Final = 30.0
 _MAX_REPLY_BYTES: Final = 32
 _adopting: Final = threading.Lock()
-RUN_MODULE: Final = (sys.executable, "-P", "-m")  # -P: not the queue.py or random.py of the user's folder
-CAN_FORK: Final = system.IS_LINUX  # other kernels cannot hand the servers over to this process
+# -P avoids importing a queue.py or random.py from the working directory.
+RUN_MODULE: Final = (sys.executable, "-P", "-m")
+CAN_FORK: Final = system.IS_LINUX  # other kernels can't reparent the servers to this process
 
 
 class _AdoptedChild:
-    """A forked server, with the `pid`, `poll` and `wait` of `subprocess.Popen`."""
+    """A forked server, with the same `pid`, `poll`, and `wait` as `subprocess.Popen`."""
 
     def __init__(self, pid: int) -> None:
         self.pid = pid
@@ -51,7 +53,7 @@ class _AdoptedChild:
             if self._code is None:
                 try:
                     pid, status = os.waitpid(self.pid, options)
-                except ChildProcessError:  # reaped elsewhere, as where SIGCHLD is ignored: the code is lost
+                except ChildProcessError:  # already reaped, e.g. because SIGCHLD is ignored, so the code is lost
                     pid, status = self.pid, 0
                 if pid:
                     self._code = os.waitstatus_to_exitcode(status)
@@ -59,7 +61,8 @@ class _AdoptedChild:
 
 
 Child: TypeAlias = "subprocess.Popen[bytes] | _AdoptedChild"
-Start = Callable[[Sequence[str], IO[bytes], int], Child]  # arguments of `raftsim`, its log, and the -ready-fd
+# Takes the `raftsim` arguments, the log file, and the -ready-fd.
+Start = Callable[[Sequence[str], IO[bytes], int], Child]
 
 
 def execute(arguments: Sequence[str], log: IO[bytes], ready: int) -> Child:
@@ -75,9 +78,9 @@ def execute(arguments: Sequence[str], log: IO[bytes], ready: int) -> Child:
 
 
 class ForkingProcess(AbstractContextManager["ForkingProcess"]):
-    """Starts servers that run from the end of the block on, and are children of this process only then.
+    """A context manager that forks servers. They start running and become this process's children when it exits.
 
-    An exception inside the block ends them all.
+    An exception inside the block kills them all.
     """
 
     def __init__(self) -> None:
@@ -85,7 +88,7 @@ class ForkingProcess(AbstractContextManager["ForkingProcess"]):
         self._requests: socket.socket
 
     def start(self, arguments: Sequence[str], log: IO[bytes], ready: int) -> Child:
-        """Start one server. Raises OSError; the log of the first server has the reason of a ChildProcessError."""
+        """Start one server. Raises OSError. For a ChildProcessError, the cause is in the first server's log."""
         if self._process is None:
             self._process = self._open(arguments, log)
         reply = b""
@@ -110,7 +113,7 @@ class ForkingProcess(AbstractContextManager["ForkingProcess"]):
         self._requests.settimeout(_IMPORT_TIMEOUT_S)
         with theirs:
             return subprocess.Popen(
-                # The servers show their own arguments in the place of these, which must be as long.
+                # Each server overwrites these arguments with its own for `ps`, so they must be at least as long.
                 [*RUN_MODULE, "raftsim.cli.forked_agents", *arguments],
                 stdin=theirs.fileno(),
                 stdout=log,
@@ -121,7 +124,7 @@ class ForkingProcess(AbstractContextManager["ForkingProcess"]):
 
 @contextmanager
 def _adopting_orphans() -> Iterator[None]:
-    """Have this process become the parent of descendants whose parent ends inside the block."""
+    """Make this process adopt any descendants that are orphaned inside the block."""
     prctl = ctypes.CDLL(None).prctl
     with _adopting:
         before = ctypes.c_int()

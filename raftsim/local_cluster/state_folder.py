@@ -1,4 +1,7 @@
-"""The directories of persistent clusters: `$RAFTSIM_HOME/clusters/NAME`, by default under `~/.local/state/raftsim`."""
+"""Locate persistent clusters, which are stored in `$RAFTSIM_HOME/clusters/NAME`.
+
+RAFTSIM_HOME defaults to `~/.local/state/raftsim`.
+"""
 
 from __future__ import annotations
 
@@ -13,14 +16,17 @@ _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
 
 
 def cluster_dir(name: str) -> Path:
-    """The directory of the cluster `name`, whether it exists or not. Raises ClusterError for an invalid name."""
+    """Return the directory for the cluster `name`, which may not exist. Raises ClusterError if the name is invalid."""
     if not _NAME.fullmatch(name):
         raise ClusterError(f"not a cluster name: {name!r} (letters, digits, '.', '_' and '-')")
     return _clusters() / name
 
 
 def existing_cluster(name: str | None) -> Path:
-    """The directory of the cluster `name`; without a name, of the only cluster or of `default`. Raises ClusterError."""
+    """Return the directory of an existing cluster, or raise ClusterError.
+
+    If `name` is None, use the only cluster if there's just one, and `default` otherwise.
+    """
     found = cluster_names()
     if name is None:
         name = only_cluster() or DEFAULT_NAME
@@ -32,13 +38,13 @@ def existing_cluster(name: str | None) -> Path:
 
 
 def only_cluster() -> str | None:
-    """The name of the only cluster; None if there are none or several."""
+    """Return the cluster's name if there's exactly one cluster, or None otherwise."""
     names = cluster_names()
     return names[0] if len(names) == 1 else None
 
 
 def cluster_names() -> list[str]:
-    """The names of all clusters, sorted."""
+    """Return the sorted names of all clusters."""
     try:
         return sorted(path.name for path in _clusters().iterdir() if _NAME.fullmatch(path.name) and path.is_dir())
     except OSError:
@@ -46,18 +52,18 @@ def cluster_names() -> list[str]:
 
 
 def state_folder() -> Path:
-    """The directory for raftsim's own files."""
+    """Return the directory where raftsim keeps its own files."""
     home = os.environ.get("RAFTSIM_HOME")
     return Path(home).absolute() if home else Path.home() / ".local" / "state" / "raftsim"
 
 
 def unwritable(path: Path, error: OSError) -> str:
-    """The reason why `path` cannot be written, with the way out if it is in the state folder."""
+    """Return an error message for a failed write to `path`, with a hint if it's in the state directory."""
     return f"{error.filename or path} cannot be written: {error.strerror}{other_folder(path)}"
 
 
 def other_folder(path: Path) -> str:
-    """The way out if `path` cannot be used: "" unless it is in the state folder."""
+    """Return a hint about RAFTSIM_HOME if the unusable `path` is in the state directory, or "" otherwise."""
     return ". RAFTSIM_HOME chooses another folder" if path.is_relative_to(state_folder()) else ""
 
 

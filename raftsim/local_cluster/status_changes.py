@@ -1,4 +1,4 @@
-"""Describes changes in a cluster's processes, roles, and members, one line each, by comparing successive statuses."""
+"""Compare successive statuses and describe each change to a cluster's processes, roles, and members in one line."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ QUIET_S: Final = 3.0
 
 
 class StatusChanges:
-    """Reports changes since the last status, first since `first`, which the caller has printed already."""
+    """Track changes to a cluster's status, starting from `first`, which the caller has already printed."""
 
     def __init__(self, cluster: LocalCluster, first: Sequence[NodeStatus]) -> None:
         self._cluster = cluster
@@ -28,10 +28,10 @@ class StatusChanges:
         self._ask_again = 0.0
 
     def changes(self, *, news: bool = True) -> list[str]:
-        """The changes since the last call, one line each.
+        """Return one line for each change since the last call.
 
-        Without `news` the servers have reported no change. They are not asked, unless a process has changed or the
-        last status is QUIET_S old: to ask them all the time costs more than an idle cluster.
+        Pass `news=False` if the servers haven't reported any change. They're then queried only if a process's state has
+        changed or the last status is QUIET_S old, because constant polling costs more than running an idle cluster.
         """
         if not news and time.monotonic() < self._ask_again:
             states = {name: state for name, (_, state) in self._processes.items()}
@@ -48,7 +48,7 @@ class StatusChanges:
         return {node.id: node.name for node in self._cluster.plan.nodes}
 
     def _process(self, now: NodeStatus) -> Iterator[str]:
-        if now.name not in self._processes:  # it joins
+        if now.name not in self._processes:  # a newly added node
             if now.pid is not None:
                 self._processes[now.name] = (now.pid, now.process)
                 yield _line(now.name, "STARTED", f"pid {now.pid}")
@@ -67,7 +67,7 @@ class StatusChanges:
             yield _line(now.name, "RESUMED")
 
     def _role(self, now: NodeStatus) -> Iterator[str]:
-        if now.raft is None:  # without a response the role is unknown
+        if now.raft is None:  # the server didn't respond, so its role is unknown
             return
         old_role, old_term = self._roles.get(now.name, ("FOLLOWER", now.term))
         role = _shown(now)
