@@ -32,9 +32,9 @@ def choose_cluster_id(servers: Sequence[Server], data_dirs: Sequence[Path]) -> s
         return ""  # the earlier cluster resumes, and the empty servers query it for its ID
     raise ClusterError(
         f"can't start a cluster in {data_dirs[0].parent}: found data from an earlier cluster in "
-        f"{', '.join(map(str, stored))}, but no majority of the {len(servers)} servers has the same cluster's data. To "
-        "start a new cluster, move that data away or choose another -data-dir. To restart the earlier cluster, restore "
-        "its other data directories or recover it with peers.json"
+        f"{', '.join(map(str, stored))}, but no majority of the {len(servers)} servers has data from the same "
+        "cluster. To start a new cluster, move that data away or choose another -data-dir. To restart the earlier "
+        "cluster, restore its other data directories or recover it with peers.json"
     )
 
 

@@ -99,11 +99,11 @@ class LocalCluster:
             raise ClusterError(system.NO_SERVERS)
         data = Path(spec.data_dir or directory)
         if _NOT_UTF_8.search(str(data)):  # the path is written to configuration files, which must be UTF-8
-            raise ClusterError(f"the name of {data} is not UTF-8{other_folder(data)}")
+            raise ClusterError(f"the path {data} isn't valid UTF-8{other_folder(data)}")
         try:
             directory.mkdir(mode=0o700, parents=True)
         except FileExistsError:
-            raise ClusterError(f"{directory} exists already") from None
+            raise ClusterError(f"{directory} already exists") from None
         except OSError as error:
             raise ClusterError(unwritable(directory, error)) from None
         try:
@@ -134,8 +134,7 @@ class LocalCluster:
         return cls(directory, load_plan(directory), tied=False, adapter_of=adapter_of)
 
     def owner(self) -> ProcessId | None:
-        """Return the running process that this cluster's nodes are tied to, or None if there's none or it's this one.
-        """
+        """Return the running process that this cluster's nodes are tied to, or None if there's none or it's this one."""
         return None if self._tied else owner_of(self.directory)
 
     def start(self) -> list[str]:
@@ -193,7 +192,7 @@ class LocalCluster:
         self._refuse_if_owned()
         cluster_id = next((status.raft["cluster_id"] for status in self.status() if status.raft), None)
         if cluster_id is None:
-            raise ClusterError("no node answers that could tell the id of the cluster")
+            raise ClusterError("can't get the cluster ID: no server is responding")
         with self._alone():
             self.plan = load_plan(self.directory).with_one_more(self.directory, name, ids_are_names=self._ids_are_names)
             added = self.plan.nodes[-1]
@@ -271,17 +270,16 @@ class LocalCluster:
         return running
 
     def select(self, selector: str) -> ClusterNode:
-        """Return the node with the given name, the current leader for `leader`, or the first follower for `follower`.
-        """
+        """Return the node with the given name, the current leader for `leader`, or the first follower for `follower`."""
         if selector not in SELECTORS:
             if selector not in self.nodes:
-                raise ClusterError(f"no node {selector!r} (there are {', '.join([*self.nodes, *SELECTORS])})")
+                raise ClusterError(f"unknown server {selector!r} (choose from {', '.join([*self.nodes, *SELECTORS])})")
             return self.nodes[selector]
         statuses = self.status()
         followers = (status for status in statuses if status.role == FOLLOWER)
         chosen = leader_of(statuses) if selector == LEADER else next(followers, None)
         if chosen is None:
-            raise ClusterError(f"there is no {selector} now")
+            raise ClusterError(f"the cluster currently has no {selector}")
         return self.nodes[chosen.name]
 
     def status(self) -> list[NodeStatus]:
@@ -358,12 +356,14 @@ class LocalCluster:
         while request.exists():
             if not self.owner() or time.monotonic() > deadline:
                 request.unlink(missing_ok=True)
-                raise ClusterError(f"{node.plan.name} was not restarted: the process it belongs to does not answer")
+                raise ClusterError(
+                    f"can't restart {node.plan.name}: the process that owns the cluster isn't responding"
+                )
             time.sleep(_POLL_S)
         if not self.directory.exists():  # a drill ends as soon as the cluster is healthy
-            raise ClusterError(f"cluster {self.directory.name} has ended, and its servers with it")
+            raise ClusterError(f"cluster {self.directory.name} has shut down, along with its servers")
         if node.process() == before or node.state() == DEAD:
-            raise ClusterError(f"{node.plan.name} did not start: {node.failure()}")
+            raise ClusterError(f"{node.plan.name} failed to start: {node.failure()}")
 
     def _request_path(self, name: str) -> Path:
         return self.directory / "requests" / name
@@ -393,9 +393,9 @@ class LocalCluster:
             for node in launched:
                 node.abandon()
             if isinstance(error, ChildProcessError):
-                raise ClusterError(f"cannot start the servers: {nodes[0].failure()}") from None
+                raise ClusterError(f"can't start the servers: {nodes[0].failure()}") from None
             if isinstance(error, OSError):
-                raise ClusterError(f"cannot start a node: {error}") from None
+                raise ClusterError(f"can't start a server: {error}") from None
             raise
 
     def _stop(self, nodes: Sequence[ClusterNode]) -> None:
@@ -412,8 +412,8 @@ class LocalCluster:
         if owner:
             command = "drill" if self.directory.name.startswith("drill-") else "demo"
             raise ClusterError(
-                f"this cluster belongs to a running raftsim {command} (pid {owner.pid}) and ends with it; "
-                "to stop and start one server: raftsim cluster node restart NODE"
+                f"this cluster is owned by a running raftsim {command} (pid {owner.pid}) and stops when that exits. "
+                "To restart one server, run 'raftsim cluster node restart NODE'"
             )
 
     @contextmanager
@@ -437,7 +437,7 @@ def _adapter(spec: ClusterSpec, adapter_of: AdapterLookup | None) -> type[Produc
     if not spec.program:
         return None
     if adapter_of is None:
-        raise ClusterError(f"this cluster runs {spec.program}, but no adapter was given")
+        raise ClusterError(f"this cluster runs {spec.program}, but no adapter was provided")
     return adapter_of(spec.program)
 
 
@@ -446,8 +446,8 @@ def remove_abandoned(directory: Path) -> None:
     owner = owner_of(directory)
     if owner:
         raise ClusterError(
-            f"a demo or drill with the same HTTP port is running already (pid {owner.pid}): "
-            f"press Ctrl-C in its terminal, or {FREE_PORTS}"
+            f"a demo or drill is already running on this HTTP port (pid {owner.pid}); press Ctrl-C in its terminal, "
+            f"or {FREE_PORTS}"
         )
     shutil.rmtree(directory, ignore_errors=True)
 

@@ -127,18 +127,20 @@ class Plan:
         """Return the plan with a new node, which is numbered unless `name` is given. Raises ClusterError."""
         ordinal = len(self.nodes) + 1
         if ordinal > MAX_SERVERS:
-            raise ClusterError(f"a cluster has at most {MAX_SERVERS} nodes")
+            raise ClusterError(f"a cluster can have at most {MAX_SERVERS} servers")
         ports = _ports(replace(self.spec, nodes=ordinal))[-1]
         name = name or self.spec.name_of(ordinal)
         if any(node.name == name for node in self.nodes):
-            raise ClusterError(f"there is a node {name} already")
+            raise ClusterError(f"a server named {name} already exists")
         added = _node(self.spec, directory, name, ports, ids_are_names=ids_are_names)
         return replace(self, nodes=(*self.nodes, added))
 
     def with_moved(self, name: str, port: int = 0) -> Plan:
         """Return the plan with a new RPC port for one node. Pass 0 to use any free port. Raises ClusterError."""
         if self.spec.raft_protocol == 2:
-            raise ClusterError("with raft_protocol 2 a server is its address: at another one it is another server")
+            raise ClusterError(
+                "can't change a server's address with raft_protocol 2, because the address is also its ID"
+            )
         rpc_port = port or free_ports(LOOPBACK, 1)[0]
         moved = partial(replace, rpc_port=rpc_port, gossip_port=_gossip_port(self.spec))
         nodes = (moved(node) if node.name == name else node for node in self.nodes)
@@ -153,7 +155,7 @@ class Plan:
 def make_plan(spec: ClusterSpec, directory: Path, *, ids_are_names: bool = False) -> Plan:
     """Choose the names, IDs, ports, and directories for `spec`. Raises ClusterError if that isn't possible."""
     if not 1 <= spec.nodes <= MAX_SERVERS:
-        raise ClusterError(f"a cluster has 1 to {MAX_SERVERS} nodes, not {spec.nodes}")
+        raise ClusterError(f"a cluster must have 1 to {MAX_SERVERS} servers, got {spec.nodes}")
     if spec.raft_protocol not in {2, 3}:
         raise ClusterError(f"raft_protocol must be 2 or 3, got {spec.raft_protocol}")
     ports = enumerate(_ports(spec), start=1)
@@ -198,7 +200,7 @@ def load_plan(directory: Path) -> Plan:
     except OSError as error:
         raise ClusterError(f"{path}: {error.strerror}") from None
     except (ValueError, TypeError, KeyError) as error:
-        raise ClusterError(f"{path}: damaged: {error}") from None
+        raise ClusterError(f"{path}: corrupt file: {error}") from None
 
 
 def _ports(spec: ClusterSpec) -> list[tuple[int, int]]:
@@ -210,12 +212,14 @@ def _ports(spec: ClusterSpec) -> list[tuple[int, int]]:
         pairs.append((http_port, rpc_port))
     ports = [port for pair in pairs for port in pair]
     if min(ports) < 1:
-        raise ClusterError("a port is a positive number: choose other ports")
+        raise ClusterError("port numbers must be positive")
     if max(ports) > MAX_PORT:
         kind = "HTTP" if max(ports) == pairs[-1][0] else "RPC"
-        raise ClusterError(f"the nodes would need the {kind} port {max(ports)}: choose a lower first one")
+        raise ClusterError(f"{kind} port {max(ports)} is out of range; choose a lower base port")
     if len(set(ports)) < len(ports):
-        raise ClusterError(f"two servers would need the same port: http {spec.http_port}, rpc {spec.rpc_port}")
+        raise ClusterError(
+            f"base ports {spec.http_port} (HTTP) and {spec.rpc_port} (RPC) would assign the same port twice"
+        )
     return pairs
 
 

@@ -20,7 +20,7 @@ from typing import Any, Final
 
 from raftsim.agent.process import DEAD, ProcessId
 from raftsim.agent.server_files import FAULTS, NODE_ID
-from raftsim.agent.startup_text import ERROR_PREFIX, STARTING, STOPS
+from raftsim.agent.startup_text import ERROR_PREFIX, OLD_STOPS, STARTING, STOPS
 from raftsim.base import system
 from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.credentials import Credentials
@@ -89,8 +89,7 @@ class ClusterNode:
         self.plan = plan
 
     def write_id(self) -> None:
-        """Write the node-id file for a node that was added later. Without it, the agent would generate a different ID.
-        """
+        """Write the node-id file for a node that was added later. Without it, the agent would generate a different ID."""
         if self.plan.id != self.plan.rpc_address:
             server_dir = Path(self.plan.data_dir) / "server"
             server_dir.mkdir(parents=True, exist_ok=True)
@@ -158,15 +157,14 @@ class ClusterNode:
         (self.directory / "pid").write_text(f"{ProcessId.of(self._child.pid)}\n")
 
     def await_ready(self, deadline: float) -> None:
-        """Wait until the server accepts requests. Raises ClusterError with the reason if it isn't ready by `deadline`.
-        """
+        """Wait until the server accepts requests. Raises ClusterError with the reason if it isn't ready by `deadline`."""
         line = _read_line(self._ready, deadline)
         os.close(self._ready)
         self._ready = -1
         if line is None:
-            raise ClusterError(f"{self.plan.name} does not get ready: {self.failure()}")
+            raise ClusterError(f"{self.plan.name} didn't become ready: {self.failure()}")
         if not line:
-            raise ClusterError(f"{self.plan.name} did not start: {self.failure()}")
+            raise ClusterError(f"{self.plan.name} failed to start: {self.failure()}")
 
     def abandon(self) -> None:
         """Stop a process that `launch` started."""
@@ -183,7 +181,7 @@ class ClusterNode:
         process = self.process()
         was_running = process is not None and process.signal(system.SIGKILL)
         if process is not None and not self.wait(KILL_WAIT_S):
-            raise ClusterError(f"{self.plan.name} (pid {process.pid}) does not die")
+            raise ClusterError(f"{self.plan.name} (pid {process.pid}) didn't exit after SIGKILL")
         return was_running
 
     def signal(self, number: signal.Signals) -> bool:
@@ -203,7 +201,7 @@ class ClusterNode:
         """Briefly describe how the process started by this object exited, giving its exit code or signal."""
         code = self._child.poll() if self._child else None
         if code is None:
-            return "ended"
+            return "exited"
         if code < 0:
             return f"killed by {signal.Signals(-code).name}"
         return f"exit {code}: {self.failure()}"
@@ -214,12 +212,12 @@ class ClusterNode:
         errors = [line for line in lines if line.startswith(ERROR_PREFIX)]
         if errors:
             return errors[-1].removeprefix(ERROR_PREFIX)
-        return " | ".join(lines[-_TAIL_LINES:]) or "its log says nothing"
+        return " | ".join(lines[-_TAIL_LINES:]) or "no log output"
 
     def stop_reason(self) -> str:
         """Return why the server last failed to start or stopped on its own, or "" if an operator stopped it."""
         last_run = self._tail().rpartition(STARTING)[2]
-        marks = [mark for mark in (ERROR_PREFIX, STOPS) if mark in last_run]
+        marks = [mark for mark in (ERROR_PREFIX, STOPS, OLD_STOPS) if mark in last_run]
         return last_run.rpartition(marks[0])[2].partition("\n")[0] if marks else ""
 
     def status(self, credentials: Credentials) -> dict[str, Any] | None:
@@ -255,8 +253,8 @@ class ClusterNode:
         self, path: str, body: Mapping[str, Any] | None, credentials: Credentials, timeout_s: float = _FAULTS_TIMEOUT_S
     ) -> Any:
         """Send a PUT with `body`, or a GET if it's None, and return the decoded JSON response. Raises ClusterError."""
-        deed = "take faults" if path.startswith(_FAULTS) else "answer"
-        failure = f"the server on port {self.plan.http_port} does not {deed}"
+        deed = "inject faults into" if path.startswith(_FAULTS) else "query"
+        failure = f"can't {deed} the server on port {self.plan.http_port}"
         try:
             method, sent = ("GET", None) if body is None else ("PUT", json.dumps(body))
             status, answer, _ = self.send(method, path, sent, credentials, timeout_s)

@@ -30,5 +30,5 @@ def explain_start(directory: Path, plan: Plan, failure: str) -> str:
                 if taken and ClusterNode(node, other / node.name, tied=False).state() != DEAD:
                     is_tied = (other / "owner").exists()
                     end = "press Ctrl-C in its terminal" if is_tied else f"run 'raftsim cluster stop -name={name}'"
-                    return f"cluster {name} has port {min(taken)}: {end}, or {FREE_PORTS}"
-    return f"{failure}: {FREE_PORTS}" if os.strerror(errno.EADDRINUSE) in failure else failure
+                    return f"port {min(taken)} is in use by cluster {name}; {end}, or {FREE_PORTS}"
+    return f"{failure}; {FREE_PORTS}" if os.strerror(errno.EADDRINUSE) in failure else failure

@@ -132,7 +132,7 @@ class ProductNode(ClusterNode, ABC):
 
     def join(self, other: NodePlan) -> Answer:
         """Give this server the address of another server to join."""
-        return 501, f"{self.product} cannot be told the address of {other.name}".encode()
+        return 501, f"{self.product} doesn't support joining {other.name} by address".encode()
 
     def prepare(self) -> None:
         """Get a newly started server ready. This is retried until it doesn't raise."""
@@ -155,7 +155,9 @@ class ProductNode(ClusterNode, ABC):
             said = subprocess.check_output([program, "--version"], env=_environment(), text=True, timeout=PATIENCE_S)
             if found := re.match(rf"(?i){re.escape(cls.version_banner)}\D+(\d+\.\d+\.\d+)", said):
                 return found[1]
-        raise ClusterError(f"{program} is not {cls.product}: '{program} --version' does not say so")
+        raise ClusterError(
+            f"{program} doesn't appear to be {cls.product}: unexpected output from '{program} --version'"
+        )
 
     # Process management
 
@@ -198,11 +200,11 @@ class ProductNode(ClusterNode, ABC):
         relay.start()
 
     def await_ready(self, deadline: float) -> None:
-        self.retry(self.prepare, "does not get ready", deadline - time.monotonic())
+        self.retry(self.prepare, "didn't become ready", deadline - time.monotonic())
         if not self.sockets():  # relays couldn't identify its connections, and it would outlive raftsim
             raise ClusterError(
-                f"{self.spec.program} runs its server as another process, or with rights of its own (setcap):"
-                " give -on a plain copy of the program itself"
+                f"{self.spec.program} runs its server in a separate process or with extra capabilities (setcap); "
+                "pass -on a plain copy of the actual binary"
             )
 
     def abandon(self) -> None:
@@ -214,7 +216,7 @@ class ProductNode(ClusterNode, ABC):
         """Wait until all nodes are voters and this one accepts writes. Raises ClusterError."""
         for node in (self, *self.peers):
             self.await_member(node.plan.id, voter=True)
-        self.retry(self._probe_write, "takes no write")
+        self.retry(self._probe_write, "isn't accepting writes")
 
     def _probe_write(self) -> None:
         self.put(PROBE, "-", None)
@@ -330,7 +332,7 @@ class ProductNode(ClusterNode, ABC):
                     states.append((node, node.raft_state(STATUS_TIMEOUT_S)))
         if leaders := [(node, state) for node, state in states if state.role == LEADER]:
             return max(leaders, key=lambda leader: leader[1].term)
-        raise LookupError("there is no leader")
+        raise LookupError("there's no leader")
 
     def await_member(self, id: str, *, voter: bool) -> Answer:
         """Wait for the leader to add a running server, which it does automatically. Raises ClusterError."""
@@ -339,10 +341,10 @@ class ProductNode(ClusterNode, ABC):
             _, state = self.leader()
             if not any(member.id == id and (member.voter or not voter) for member in state.members):
                 role = " as a voter" if voter else ""
-                raise LookupError(f"the leader has not added it{role}")
+                raise LookupError(f"the leader hasn't added it{role}")
             return 200, b""
 
-        return self.retry(added, f"waits in vain for {self.node_of(id).plan.name}")
+        return self.retry(added, f"gave up waiting for {self.node_of(id).plan.name}")
 
     def node_of(self, id: str) -> ProductNode:
         return {node.plan.id: node for node in (self, *self.peers)}[id]

@@ -44,7 +44,7 @@ class Relay(Thread):
     """
 
     def __init__(self, node: ClusterNode, nodes: Callable[[], Iterable[ClusterNode]]) -> None:
-        super().__init__(name=f"relay of {node.plan.name}", daemon=True)
+        super().__init__(name=f"relay for {node.plan.name}", daemon=True)
         self.effects: Counter[tuple[str, str, str]] = Counter()  # indexed by source, target, and effect
         self._node = node
         self._nodes = nodes

@@ -96,7 +96,7 @@ class ForkingProcess(AbstractContextManager["ForkingProcess"]):
             system.send_fds(self._requests, [json.dumps(arguments).encode()], [log.fileno(), ready])
             reply = self._requests.recv(_MAX_REPLY_BYTES)
         if not reply:
-            raise ChildProcessError("the process that forks the servers has ended")
+            raise ChildProcessError("the process that forks the servers has exited")
         return _AdoptedChild(int(reply))
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:

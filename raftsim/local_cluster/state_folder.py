@@ -18,7 +18,7 @@ _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
 def cluster_dir(name: str) -> Path:
     """Return the directory for the cluster `name`, which may not exist. Raises ClusterError if the name is invalid."""
     if not _NAME.fullmatch(name):
-        raise ClusterError(f"not a cluster name: {name!r} (letters, digits, '.', '_' and '-')")
+        raise ClusterError(f"invalid cluster name {name!r}: use letters, digits, '.', '_', and '-'")
     return _clusters() / name
 
 
@@ -33,8 +33,8 @@ def existing_cluster(name: str | None) -> Path:
     directory = cluster_dir(name)
     if name in found:
         return directory
-    others = f"; there are: {', '.join(found)}" if found else ""
-    raise ClusterError(f"there is no cluster called {name}{others} (start one: raftsim cluster start -name={name})")
+    others = f" (existing clusters: {', '.join(found)})" if found else ""
+    raise ClusterError(f"cluster {name!r} not found{others}. To start it, run 'raftsim cluster start -name={name}'")
 
 
 def only_cluster() -> str | None:
@@ -59,12 +59,12 @@ def state_folder() -> Path:
 
 def unwritable(path: Path, error: OSError) -> str:
     """Return an error message for a failed write to `path`, with a hint if it's in the state directory."""
-    return f"{error.filename or path} cannot be written: {error.strerror}{other_folder(path)}"
+    return f"can't write {error.filename or path}: {error.strerror}{other_folder(path)}"
 
 
 def other_folder(path: Path) -> str:
     """Return a hint about RAFTSIM_HOME if the unusable `path` is in the state directory, or "" otherwise."""
-    return ". RAFTSIM_HOME chooses another folder" if path.is_relative_to(state_folder()) else ""
+    return ". Set RAFTSIM_HOME to use a different directory" if path.is_relative_to(state_folder()) else ""
 
 
 def _clusters() -> Path:

@@ -87,9 +87,10 @@ class StatusChanges:
             return
         members = frozenset(server["id"] for server in leader.raft["configuration"]["servers"])
         before, self._members = self._members, members
+        size = "1 server" if len(members) == 1 else f"{len(members)} servers"
         for word, ids in (("REMOVED", before - members), ("ADDED", members - before)):
             for id in sorted(ids):
-                yield _line(self._names.get(id, id), word, f"the cluster has {len(members)} servers")
+                yield _line(self._names.get(id, id), word, f"the cluster has {size}")
 
 
 def _shown(status: NodeStatus) -> str:
