@@ -30,13 +30,13 @@ class Action:
     node: str
 
 
-def note(directory: Path, doing: Action) -> None:
+def note(directory: Path, action: Action) -> None:
     """Append an action to the log. Errors are ignored so that the action itself doesn't fail."""
     path = directory / _FILE
     with suppress(OSError):
         if not path.exists() or path.stat().st_size < MAX_BYTES:
             with path.open("a", encoding="utf-8") as file:
-                file.write(json.dumps(asdict(doing)) + "\n")
+                file.write(json.dumps(asdict(action)) + "\n")
 
 
 def read(directory: Path) -> list[Action]:

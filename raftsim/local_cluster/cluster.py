@@ -348,7 +348,7 @@ class LocalCluster:
         node.write_config(config)
 
     def _ask_owner_to_restart(self, node: ClusterNode) -> None:
-        before = node.process()
+        old_process = node.process()
         request = self._request_path(node.plan.name)
         request.parent.mkdir(exist_ok=True)
         request.touch()
@@ -362,7 +362,7 @@ class LocalCluster:
             time.sleep(_POLL_S)
         if not self.directory.exists():  # a drill ends as soon as the cluster is healthy
             raise ClusterError(f"cluster {self.directory.name} has shut down, along with its servers")
-        if node.process() == before or node.state() == DEAD:
+        if node.process() == old_process or node.state() == DEAD:
             raise ClusterError(f"{node.plan.name} failed to start: {node.failure()}")
 
     def _request_path(self, name: str) -> Path:
@@ -461,8 +461,10 @@ def leader_of(statuses: Sequence[NodeStatus]) -> NodeStatus | None:
 def has_met(leader: NodeStatus, statuses: Sequence[NodeStatus]) -> bool:
     """Return whether the leader knows the names of all reachable members, which it learns when they connect."""
     assert leader.raft is not None
-    here = {status.rpc_address for status in statuses if status.raft is not None}
-    return all(server["name"] or server["address"] not in here for server in leader.raft["configuration"]["servers"])
+    reachable = {status.rpc_address for status in statuses if status.raft is not None}
+    return all(
+        server["name"] or server["address"] not in reachable for server in leader.raft["configuration"]["servers"]
+    )
 
 
 def entry_point(statuses: Sequence[NodeStatus]) -> NodeStatus:
@@ -471,5 +473,5 @@ def entry_point(statuses: Sequence[NodeStatus]) -> NodeStatus:
     servers = leader.raft["configuration"]["servers"] if leader is not None and leader.raft is not None else []
     members = {server["address"] for server in servers}
     running = [status for status in statuses if status.process == RUNNING]
-    inside = [status for status in running if status.rpc_address in members]
-    return (inside or running or statuses)[0]
+    running_members = [status for status in running if status.rpc_address in members]
+    return (running_members or running or statuses)[0]

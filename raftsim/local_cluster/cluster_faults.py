@@ -47,9 +47,9 @@ def link_changes(before: LinkFaults, now: LinkFaults) -> Iterator[list[str]]:
         cut_before = set()
     yield from ([CUT, *link] for link in sorted(cuts - cut_before))
     for link in sorted(before.keys() | now.keys()):
-        was, is_now = (None if faults.get(link) == CUT else faults.get(link) for faults in (before, now))
-        if was != is_now:
-            yield ["link", *link, str(is_now)]
+        old, new = (None if faults.get(link) == CUT else faults.get(link) for faults in (before, now))
+        if old != new:
+            yield ["link", *link, str(new)]
 
 
 def server_faults(node: ClusterNode) -> ServerFaults:
@@ -65,15 +65,15 @@ def server_changes(
 
     `since` is the start of the trace and `time` is the current time, both on the monotonic clock.
     """
-    was = list(_disk_faults(before.disk, time))
-    is_now = list(_disk_faults(now.disk, time))
-    if any(fault not in is_now for fault in was):
+    old = list(_disk_faults(before.disk, time))
+    new = list(_disk_faults(now.disk, time))
+    if any(fault not in new for fault in old):
         yield ["disk", name, "mend"]
-        was = []
-    yield from (["disk", name, *fault] for fault in is_now if fault not in was)
+        old = []
+    yield from (["disk", name, *fault] for fault in new if fault not in old)
     if now.dial != before.dial:
-        seen = max(now.dial.set_at, since)
-        jump_s = round(now.dial.shows(seen) - before.dial.shows(seen), 6)
+        changed_at = max(now.dial.set_at, since)
+        jump_s = round(now.dial.shows(changed_at) - before.dial.shows(changed_at), 6)
         yield ["clock", name, str(now.dial.rate), str(jump_s)]
     if now.apply_s != before.apply_s:
         yield ["slow apply", name, str(now.apply_s)]
@@ -87,7 +87,7 @@ def _links_of(node: ClusterNode, cluster: LocalCluster) -> Iterator[tuple[tuple[
     links = faults_file_of(node).get("links", {})
     id = node.plan.id
     models = {peer: difference(model_of(model), _PERFECT) for peer, model in links.get("models", {}).items()}
-    yield from (((id, peer), words) for peer, words in models.items() if words)
+    yield from (((id, peer), description) for peer, description in models.items() if description)
     yield from (((src, dst), CUT) for src, dst in links.get("cuts", []))
     if node.state() == RUNNING:
         for peer in node.blocked(cluster.credentials):
@@ -95,9 +95,9 @@ def _links_of(node: ClusterNode, cluster: LocalCluster) -> Iterator[tuple[tuple[
 
 
 def _disk_faults(disk: Mapping[str, Any], time: float) -> Iterator[list[str]]:
-    left_s = disk.get("stalled_until", 0.0) - time
-    if left_s > 0:
-        yield ["stall", f"{left_s:.3f}" if left_s < _EVER_S else "inf"]
+    remaining_s = disk.get("stalled_until", 0.0) - time
+    if remaining_s > 0:
+        yield ["stall", f"{remaining_s:.3f}" if remaining_s < _EVER_S else "inf"]
     if "slow" in disk:
         yield ["slow", str(disk["slow"])]
     failing = disk.get("failing", {})

@@ -91,17 +91,17 @@ class Plan:
     def agent_config(self, node: NodePlan, cluster_id: str = "") -> dict[str, Any]:
         """Return a node's agent configuration. `cluster_id` is required for a node that was added later."""
         spec = self.spec
-        first = self.nodes[: self.spec.nodes]
+        initial_nodes = self.nodes[: self.spec.nodes]
         server: dict[str, Any] = {"enabled": True, "raft_protocol": spec.raft_protocol}
-        beginning: dict[str, Any]
-        if node in first:
+        bootstrap: dict[str, Any]
+        if node in initial_nodes:
             server["bootstrap_expect"] = spec.nodes
-            servers = [{"id": peer.id, "address": peer.rpc_address, "name": peer.name} for peer in first]
-            beginning = {"servers": servers}
+            servers = [{"id": peer.id, "address": peer.rpc_address, "name": peer.name} for peer in initial_nodes]
+            bootstrap = {"servers": servers}
             if self.cluster_id:
-                beginning["cluster_id"] = self.cluster_id
+                bootstrap["cluster_id"] = self.cluster_id
         else:
-            beginning = {"join": True, "cluster_id": cluster_id}
+            bootstrap = {"join": True, "cluster_id": cluster_id}
         config: dict[str, Any] = {
             "name": node.name,
             "data_dir": node.data_dir,
@@ -109,7 +109,7 @@ class Plan:
             "server": server,
             **({"acl": {"enabled": True}} if spec.acl else {}),
             "raftsim": {
-                **beginning,
+                **bootstrap,
                 "election_timeout_min": format_duration(spec.election_timeout_min_s),
                 "election_timeout_max": format_duration(spec.election_timeout_max_s),
                 "heartbeat_interval": format_duration(spec.heartbeat_interval_s),
@@ -147,9 +147,9 @@ class Plan:
         return replace(self, nodes=tuple(nodes))
 
     def save(self, directory: Path) -> None:
-        unfinished = directory / f"{_FILE}.tmp"
-        unfinished.write_text(json.dumps(asdict(self), indent=2) + "\n")
-        unfinished.replace(directory / _FILE)
+        temp_path = directory / f"{_FILE}.tmp"
+        temp_path.write_text(json.dumps(asdict(self), indent=2) + "\n")
+        temp_path.replace(directory / _FILE)
 
 
 def make_plan(spec: ClusterSpec, directory: Path, *, ids_are_names: bool = False) -> Plan:

@@ -38,10 +38,10 @@ class NodeStatus:
 
     def plain(self) -> dict[str, Any]:
         """Return this node's entry in `raftsim cluster status -json`. The Raft fields are null if it didn't respond."""
-        of_process = asdict(self)
-        said = of_process.pop("raft") or {}
+        process_fields = asdict(self)
+        raft_fields = process_fields.pop("raft") or {}
         keys = ("id", "role", "term", "leader", "commit_index", "applied_index")
-        return of_process | {key: said.get(key) for key in keys}
+        return process_fields | {key: raft_fields.get(key) for key in keys}
 
 
 def ask_all(nodes: Sequence[ClusterNode], credentials: Credentials) -> list[NodeStatus]:

@@ -42,11 +42,11 @@ class HistoryEvent:
 
 def moments(directory: Path, plan: Plan) -> list[HistoryEvent]:
     """Return the cluster's full history in chronological order."""
-    events = [HistoryEvent(doing.time, doing.what, doing.node) for doing in action_log.read(directory)]
+    events = [HistoryEvent(action.time, action.what, action.node) for action in action_log.read(directory)]
     for node in plan.nodes:
         for name in ("agent.log.1", "agent.log"):  # oldest first
             events += _logged(directory / node.name / name, node.name)
-    return sorted(events, key=lambda moment: moment.time)
+    return sorted(events, key=lambda event: event.time)
 
 
 def _logged(path: Path, node: str) -> Iterator[HistoryEvent]:

@@ -116,13 +116,13 @@ class ClusterNode:
 
     def sockets(self) -> set[str]:
         """Return the process's sockets in Linux's `socket:[INODE]` notation."""
-        found = set()
+        targets = set()
         process = self.process()
         with suppress(OSError), os.scandir(f"/proc/{process.pid if process else 0}/fd") as files:
             for file in files:
                 with suppress(OSError):  # the file may have been closed since it was listed
-                    found.add(os.readlink(file.path))
-        return {name for name in found if name.startswith("socket:")}
+                    targets.add(os.readlink(file.path))
+        return {name for name in targets if name.startswith("socket:")}
 
     def launch(self, start: Start = execute) -> None:
         """Start the process without waiting for it. The caller must then call `await_ready`.
@@ -143,16 +143,16 @@ class ClusterNode:
             arguments.append("-die-with-parent")
         if '"same_origin"' not in config:
             arguments.append("-same-origin")
-        ready, theirs = os.pipe()
+        ready, child_fd = os.pipe()
         try:
             with log_path.open("ab") as log:
                 self._log_start = log.tell()
-                self._child = start(arguments, log, theirs)
+                self._child = start(arguments, log, child_fd)
         except OSError:
             os.close(ready)
             raise
         finally:
-            os.close(theirs)
+            os.close(child_fd)
         self._ready = ready
         (self.directory / "pid").write_text(f"{ProcessId.of(self._child.pid)}\n")
 
@@ -192,10 +192,10 @@ class ClusterNode:
     def wait(self, timeout_s: float) -> bool:
         """Wait for the process to exit. Return False if it's still alive after `timeout_s`."""
         process = self.process()
-        ended = process is None or process.wait(timeout_s)
-        if ended and self._child is not None and process is not None and self._child.pid == process.pid:
+        exited = process is None or process.wait(timeout_s)
+        if exited and self._child is not None and process is not None and self._child.pid == process.pid:
             self._child.wait()
-        return ended
+        return exited
 
     def ending(self) -> str:
         """Briefly describe how the process started by this object exited, giving its exit code or signal."""
@@ -217,8 +217,8 @@ class ClusterNode:
     def stop_reason(self) -> str:
         """Return why the server last failed to start or stopped on its own, or "" if an operator stopped it."""
         last_run = self._tail().rpartition(STARTING)[2]
-        marks = [mark for mark in (ERROR_PREFIX, STOPS, OLD_STOPS) if mark in last_run]
-        return last_run.rpartition(marks[0])[2].partition("\n")[0] if marks else ""
+        markers = [marker for marker in (ERROR_PREFIX, STOPS, OLD_STOPS) if marker in last_run]
+        return last_run.rpartition(markers[0])[2].partition("\n")[0] if markers else ""
 
     def status(self, credentials: Credentials) -> dict[str, Any] | None:
         """Return the body of /v1/raftsim/status, or None if there's no valid response."""
@@ -253,14 +253,14 @@ class ClusterNode:
         self, path: str, body: Mapping[str, Any] | None, credentials: Credentials, timeout_s: float = _FAULTS_TIMEOUT_S
     ) -> Any:
         """Send a PUT with `body`, or a GET if it's None, and return the decoded JSON response. Raises ClusterError."""
-        deed = "inject faults into" if path.startswith(_FAULTS) else "query"
-        failure = f"can't {deed} the server on port {self.plan.http_port}"
+        action = "inject faults into" if path.startswith(_FAULTS) else "query"
+        failure = f"can't {action} the server on port {self.plan.http_port}"
         try:
-            method, sent = ("GET", None) if body is None else ("PUT", json.dumps(body))
-            status, answer, _ = self.send(method, path, sent, credentials, timeout_s)
+            method, payload = ("GET", None) if body is None else ("PUT", json.dumps(body))
+            status, content, _ = self.send(method, path, payload, credentials, timeout_s)
             if status != 200:
-                raise ClusterError(f"{failure}: {answer.decode(errors='replace')}")
-            return json.loads(answer)
+                raise ClusterError(f"{failure}: {content.decode(errors='replace')}")
+            return json.loads(content)
         except (OSError, HTTPException, ValueError) as error:
             raise ClusterError(f"{failure}: {error}") from None
 
@@ -327,6 +327,6 @@ def blocked_peers(node: ClusterNode) -> list[str]:
 
 def write_whole(path: Path, text: str) -> None:
     """Atomically write a file that other threads and processes may be reading."""
-    unfinished = path.with_suffix(".tmp")
-    unfinished.write_text(text)
-    unfinished.replace(path)
+    temp_path = path.with_suffix(".tmp")
+    temp_path.write_text(text)
+    temp_path.replace(path)

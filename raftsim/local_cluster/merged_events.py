@@ -127,7 +127,7 @@ class MergedEvents:
 
     def _look_at_faults(self) -> None:
         """Report changes to link and server faults as `fault` events, as the simulator does in its traces."""
-        began = time.monotonic()
+        start_time = time.monotonic()
         links: LinkFaults = {}
         servers: dict[str, ServerFaults] = {}
         while not self._ended.wait(FAULTS_S if self._kept.followed else IDLE_FAULTS_S):
@@ -136,9 +136,9 @@ class MergedEvents:
             for name, node in list(self._cluster.nodes.items()):
                 before = servers.get(name, ServerFaults())
                 servers[name] = server_faults(node)
-                changes += server_changes(name, before, servers[name], began, time.monotonic())
-            for words in changes:
-                self._received.put(("", _seen("", FAULT, words, time.time())))
+                changes += server_changes(name, before, servers[name], start_time, time.monotonic())
+            for fault in changes:
+                self._received.put(("", _seen("", FAULT, fault, time.time())))
 
     def _listen(self, node: ClusterNode) -> None:
         """Queue a server's events whenever it's running."""
@@ -152,23 +152,23 @@ class MergedEvents:
 
     def _poll(self, node: ProductNode) -> None:
         """Derive events from status changes, because other products don't have an event stream."""
-        told: dict[str, Any] = {}
+        reported: dict[str, Any] = {}
         process = None
         while not self._ended.wait(POLL_S if self._kept.followed else IDLE_FAULTS_S):
             if node.state() == RUNNING and (status := node.status(self._cluster.credentials)):
-                facts = _facts(cast("ServerStatus", status))
+                events = _facts(cast("ServerStatus", status))
                 previous_process = process
                 process = node.process()
                 if process != previous_process:
-                    told = {}
+                    reported = {}
                     hard = {"type": "HardState", "term": status["term"], "vote": None}
                     log = {"entries": [], "base_index": 0, "base_term": 0, "snapshot": None}
-                    facts = {START: {"type": "Restored", "hard": hard, **log}, **facts}
-                for kind, fields in facts.items():
-                    if told.get(kind) != fields:
+                    events = {START: {"type": "Restored", "hard": hard, **log}, **events}
+                for kind, fields in events.items():
+                    if reported.get(kind) != fields:
                         self._received.put((node.plan.name, _seen(node.plan.name, kind, fields, time.time())))
                         self.news.set()
-                told |= facts
+                reported |= events
 
     def _listen_from(self, node: ClusterNode, last: str | None) -> str | None:
         """Stream the events after the ID `last`.
@@ -178,22 +178,22 @@ class MergedEvents:
         running an idle cluster.
         """
         followed = self._kept.followed
-        asked = time.monotonic()
+        read_started = time.monotonic()
         for lines in _said(node.plan.http_port, self._cluster.credentials, last, heartbeats=followed):
             for line in lines:
                 if line.startswith(b"data: "):
-                    said = json.loads(line.removeprefix(b"data: "))
-                    self._received.put((node.plan.name, said))
-                    if said.get("kind") in _NEWS:
+                    message = json.loads(line.removeprefix(b"data: "))
+                    self._received.put((node.plan.name, message))
+                    if message.get("kind") in _NEWS:
                         self.news.set()
                 elif line.startswith(b"id: "):
                     last = line.removeprefix(b"id: ").decode()
             if followed != self._kept.followed:
                 return last
-            is_behind = time.monotonic() - asked < AT_ONCE_S  # more events may be waiting
+            is_behind = time.monotonic() - read_started < AT_ONCE_S  # more events may be waiting
             if self._ended.wait(0 if followed or is_behind else IDLE_WINDOW_S):
                 break
-            asked = time.monotonic()
+            read_started = time.monotonic()
         return None
 
 
@@ -248,10 +248,10 @@ def _facts(status: ServerStatus) -> dict[str, Any]:
         "servers": [{"type": "Server", "id": server["id"], "address": server["address"]} for server in servers],
     }
     changed = {"type": "ConfigChanged", "index": status["configuration"]["index"], "config": config}
-    facts: dict[str, Any] = {CONFIG: changed} if servers else {}
-    facts[ROLE] = {"type": "RoleChanged", **role, "leader": status["leader"]}
-    facts[COMMIT] = {"type": "Committed", "index": status["commit_index"], **role}
-    return facts
+    events: dict[str, Any] = {CONFIG: changed} if servers else {}
+    events[ROLE] = {"type": "RoleChanged", **role, "leader": status["leader"]}
+    events[COMMIT] = {"type": "Committed", "index": status["commit_index"], **role}
+    return events
 
 
 def _seen(name: str, kind: str, fields: object, time_s: float) -> dict[str, Any]:
@@ -263,8 +263,8 @@ def _said(port: int, credentials: Credentials, last: str | None, *, heartbeats: 
     with closing(credentials.connection(port, SILENT_S)) as connection:
         headers = {**credentials.headers, "Last-Event-ID": last or ""}
         connection.request("GET", PATH if heartbeats else f"{PATH}?heartbeats=false", headers=headers)
-        answer = connection.getresponse()
+        response = connection.getresponse()
         rest = b""
-        while answer.status == 200 and len(rest) <= _MAX_LINE_BYTES and (some := answer.read1(_AT_ONCE_BYTES)):
-            complete, _, rest = (rest + some).rpartition(b"\n\n")
+        while response.status == 200 and len(rest) <= _MAX_LINE_BYTES and (chunk := response.read1(_AT_ONCE_BYTES)):
+            complete, _, rest = (rest + chunk).rpartition(b"\n\n")
             yield complete.split(b"\n")

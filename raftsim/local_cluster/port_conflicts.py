@@ -19,16 +19,16 @@ FREE_PORTS: Final = "choose free ports with -http-port=0 -rpc-port=0"
 
 def explain_start(directory: Path, plan: Plan, failure: str) -> str:
     """Return the startup error `failure`, replaced by a clearer one if another cluster is using a port in `plan`."""
-    wanted = {port for node in plan.nodes for port in (node.http_port, node.rpc_port)}
+    ports = {port for node in plan.nodes for port in (node.http_port, node.rpc_port)}
     for name in cluster_names():
         other = cluster_dir(name)
         if other == directory:
             continue
         with suppress(ClusterError):  # skip clusters whose plan is corrupt
             for node in load_plan(other).nodes:
-                taken = wanted & {node.http_port, node.rpc_port}
+                taken = ports & {node.http_port, node.rpc_port}
                 if taken and ClusterNode(node, other / node.name, tied=False).state() != DEAD:
                     is_tied = (other / "owner").exists()
-                    end = "press Ctrl-C in its terminal" if is_tied else f"run 'raftsim cluster stop -name={name}'"
-                    return f"port {min(taken)} is in use by cluster {name}; {end}, or {FREE_PORTS}"
+                    advice = "press Ctrl-C in its terminal" if is_tied else f"run 'raftsim cluster stop -name={name}'"
+                    return f"port {min(taken)} is in use by cluster {name}; {advice}, or {FREE_PORTS}"
     return f"{failure}; {FREE_PORTS}" if os.strerror(errno.EADDRINUSE) in failure else failure

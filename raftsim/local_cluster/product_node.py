@@ -143,18 +143,18 @@ class ProductNode(ClusterNode, ABC):
         """Return the environment variables that point the product's CLI at this server."""
 
     @classmethod
-    def election_s(cls, wanted_s: float) -> float:
+    def election_s(cls, requested_s: float) -> float:
         """Return the supported minimum election timeout that best fits `requested_s`. The maximum is twice as long."""
-        return min(10, ceil(wanted_s))  # hashicorp/raft uses multiples of 1 s
+        return min(10, ceil(requested_s))  # hashicorp/raft uses multiples of 1 s
 
     @classmethod
     @cache
     def version(cls, program: str) -> str:
         """Return the program's version. Raises ClusterError if the program isn't this product."""
         with suppress(OSError, ValueError, subprocess.SubprocessError):
-            said = subprocess.check_output([program, "--version"], env=_environment(), text=True, timeout=PATIENCE_S)
-            if found := re.match(rf"(?i){re.escape(cls.version_banner)}\D+(\d+\.\d+\.\d+)", said):
-                return found[1]
+            output = subprocess.check_output([program, "--version"], env=_environment(), text=True, timeout=PATIENCE_S)
+            if match := re.match(rf"(?i){re.escape(cls.version_banner)}\D+(\d+\.\d+\.\d+)", output):
+                return match[1]
         raise ClusterError(
             f"{program} doesn't appear to be {cls.product}: unexpected output from '{program} --version'"
         )
@@ -231,10 +231,10 @@ class ProductNode(ClusterNode, ABC):
         return True
 
     def wait(self, timeout_s: float) -> bool:
-        ended = super().wait(timeout_s)
-        if ended and self.relay is not None:
+        exited = super().wait(timeout_s)
+        if exited and self.relay is not None:
             self.relay.join()
-        return ended
+        return exited
 
     def move_to(self, plan: NodePlan) -> None:
         self.plan = plan
@@ -273,8 +273,8 @@ class ProductNode(ClusterNode, ABC):
 
         This approximates the index of the entry that changed it, which no product reports.
         """
-        seen, index = self._first_seen.get(fact, (None, 0))
-        index = min(index, state.last_log_index) if seen == value else state.last_log_index
+        previous, index = self._first_seen.get(fact, (None, 0))
+        index = min(index, state.last_log_index) if previous == value else state.last_log_index
         self._first_seen[fact] = value, index
         return index
 
@@ -310,12 +310,12 @@ class ProductNode(ClusterNode, ABC):
         status, content = self.request(method, path, body, timeout_s)
         return None if status == none else decoded(status, content)
 
-    def retry(self, act: Callable[[], T], failure: str, within_s: float = PATIENCE_S) -> T:
+    def retry(self, function: Callable[[], T], failure: str, within_s: float = PATIENCE_S) -> T:
         """Call `function` until it stops raising FAILURES. Raises ClusterError on timeout or if the server exits."""
         deadline = time.monotonic() + within_s
         while True:
             try:
-                return act()
+                return function()
             except FAILURES as error:
                 if self.state() == DEAD:
                     raise ClusterError(f"{self.plan.name} {failure}: {self.failure()}") from None

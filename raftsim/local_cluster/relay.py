@@ -118,13 +118,13 @@ class Relay(Thread):
         source = writer.get_extra_info("peername")
         target = writer.get_extra_info("sockname")
         with suppress(OSError, ExceptionGroup):  # one side reset or abandoned the connection
-            there = await asyncio.to_thread(self._sender, source, target), self._node.plan.id
-            back = there[1], there[0]
-            await asyncio.wait_for(self._await_open(there, back), _CONNECT_S)
-            far_reader, far_writer = await asyncio.open_connection(BEHIND, target[1])
-            with closing(far_writer):
+            forward = await asyncio.to_thread(self._sender, source, target), self._node.plan.id
+            reverse = forward[1], forward[0]
+            await asyncio.wait_for(self._await_open(forward, reverse), _CONNECT_S)
+            server_reader, server_writer = await asyncio.open_connection(BEHIND, target[1])
+            with closing(server_writer):
                 async with asyncio.TaskGroup() as tasks:
-                    for stream, sink, link in (reader, far_writer, there), (far_reader, writer, back):
+                    for stream, sink, link in (reader, server_writer, forward), (server_reader, writer, reverse):
                         chunks: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue(_CHUNKS)
                         tasks.create_task(self._receive(stream, chunks, link))
                         tasks.create_task(self._deliver(chunks, sink, link))
@@ -174,9 +174,9 @@ class Relay(Thread):
 
     def _sender(self, source: tuple[str, int], target: tuple[str, int]) -> str:
         """Return the ID of the server that opened this connection, or "" if another program did. Raises OSError."""
-        wanted = f"socket:[{_inode(source, target)}]"
+        socket_name = f"socket:[{_inode(source, target)}]"
         for node in self._nodes():
-            if wanted in node.sockets():
+            if socket_name in node.sockets():
                 return node.plan.id
         _inode(source, target)  # raises if a server closed the connection during the search
         return ""

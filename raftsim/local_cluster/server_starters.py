@@ -109,13 +109,13 @@ class ForkingProcess(AbstractContextManager["ForkingProcess"]):
             self._process.wait()
 
     def _open(self, arguments: Sequence[str], log: IO[bytes]) -> subprocess.Popen[bytes]:
-        self._requests, theirs = socket.socketpair(system.AF_UNIX, socket.SOCK_SEQPACKET)
+        self._requests, child_socket = socket.socketpair(system.AF_UNIX, socket.SOCK_SEQPACKET)
         self._requests.settimeout(_IMPORT_TIMEOUT_S)
-        with theirs:
+        with child_socket:
             return subprocess.Popen(
                 # Each server overwrites these arguments with its own for `ps`, so they must be at least as long.
                 [*RUN_MODULE, "raftsim.cli.forked_agents", *arguments],
-                stdin=theirs.fileno(),
+                stdin=child_socket.fileno(),
                 stdout=log,
                 stderr=log,
                 start_new_session=True,
@@ -127,10 +127,10 @@ def _adopting_orphans() -> Iterator[None]:
     """Make this process adopt any descendants that are orphaned inside the block."""
     prctl = ctypes.CDLL(None).prctl
     with _adopting:
-        before = ctypes.c_int()
-        prctl(_PR_GET_CHILD_SUBREAPER, ctypes.byref(before), 0, 0, 0)
+        previous = ctypes.c_int()
+        prctl(_PR_GET_CHILD_SUBREAPER, ctypes.byref(previous), 0, 0, 0)
         prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
         try:
             yield
         finally:
-            prctl(_PR_SET_CHILD_SUBREAPER, before.value, 0, 0, 0)
+            prctl(_PR_SET_CHILD_SUBREAPER, previous.value, 0, 0, 0)

@@ -27,13 +27,13 @@ def existing_cluster(name: str | None) -> Path:
 
     If `name` is None, use the only cluster if there's just one, and `default` otherwise.
     """
-    found = cluster_names()
+    names = cluster_names()
     if name is None:
         name = only_cluster() or DEFAULT_NAME
     directory = cluster_dir(name)
-    if name in found:
+    if name in names:
         return directory
-    others = f" (existing clusters: {', '.join(found)})" if found else ""
+    others = f" (existing clusters: {', '.join(names)})" if names else ""
     raise ClusterError(f"cluster {name!r} not found{others}. To start it, run 'raftsim cluster start -name={name}'")
 
 

@@ -47,39 +47,39 @@ class StatusChanges:
     def _names(self) -> dict[str, str]:
         return {node.id: node.name for node in self._cluster.plan.nodes}
 
-    def _process(self, now: NodeStatus) -> Iterator[str]:
-        if now.name not in self._processes:  # a newly added node
-            if now.pid is not None:
-                self._processes[now.name] = (now.pid, now.process)
-                yield _line(now.name, "STARTED", f"pid {now.pid}")
+    def _process(self, status: NodeStatus) -> Iterator[str]:
+        if status.name not in self._processes:  # a newly added node
+            if status.pid is not None:
+                self._processes[status.name] = (status.pid, status.process)
+                yield _line(status.name, "STARTED", f"pid {status.pid}")
             return
-        old_pid, old_state = self._processes[now.name]
-        self._processes[now.name] = (now.pid, now.process)
-        if now.pid != old_pid:
-            self._roles.pop(now.name, None)
-            if now.pid is None:
-                yield _line(now.name, "DOWN", self._cluster.nodes[now.name].ending())
+        old_pid, old_state = self._processes[status.name]
+        self._processes[status.name] = (status.pid, status.process)
+        if status.pid != old_pid:
+            self._roles.pop(status.name, None)
+            if status.pid is None:
+                yield _line(status.name, "DOWN", self._cluster.nodes[status.name].ending())
             else:
-                yield _line(now.name, "RESTARTED", f"pid {now.pid}")
-        elif (old_state, now.process) == (RUNNING, PAUSED):
-            yield _line(now.name, "PAUSED")
-        elif (old_state, now.process) == (PAUSED, RUNNING):
-            yield _line(now.name, "RESUMED")
+                yield _line(status.name, "RESTARTED", f"pid {status.pid}")
+        elif (old_state, status.process) == (RUNNING, PAUSED):
+            yield _line(status.name, "PAUSED")
+        elif (old_state, status.process) == (PAUSED, RUNNING):
+            yield _line(status.name, "RESUMED")
 
-    def _role(self, now: NodeStatus) -> Iterator[str]:
-        if now.raft is None:  # the server didn't respond, so its role is unknown
+    def _role(self, status: NodeStatus) -> Iterator[str]:
+        if status.raft is None:  # the server didn't respond, so its role is unknown
             return
-        old_role, old_term = self._roles.get(now.name, ("FOLLOWER", now.term))
-        role = _shown(now)
-        self._roles[now.name] = (role, now.term)
-        if role == "LEADER" and (old_role, old_term) != (role, now.term):
-            yield _line(now.name, role, f"term {now.term}  commit {now.raft['commit_index']}")
+        old_role, old_term = self._roles.get(status.name, ("FOLLOWER", status.term))
+        role = _shown(status)
+        self._roles[status.name] = (role, status.term)
+        if role == "LEADER" and (old_role, old_term) != (role, status.term):
+            yield _line(status.name, role, f"term {status.term}  commit {status.raft['commit_index']}")
         elif role == "FOLLOWER" and old_role != role:
-            leader_id = now.raft["leader"] or ""
+            leader_id = status.raft["leader"] or ""
             leader = self._names.get(leader_id, leader_id)
-            yield _line(now.name, role, f"term {now.term}" + (f"  leader {leader}" if leader else ""))
+            yield _line(status.name, role, f"term {status.term}" + (f"  leader {leader}" if leader else ""))
         elif role != old_role:
-            yield _line(now.name, role, f"term {now.term}")
+            yield _line(status.name, role, f"term {status.term}")
 
     def _membership(self, statuses: Sequence[NodeStatus]) -> Iterator[str]:
         leader = leader_of(statuses)
@@ -88,14 +88,14 @@ class StatusChanges:
         members = frozenset(server["id"] for server in leader.raft["configuration"]["servers"])
         before, self._members = self._members, members
         size = "1 server" if len(members) == 1 else f"{len(members)} servers"
-        for word, ids in (("REMOVED", before - members), ("ADDED", members - before)):
+        for label, ids in (("REMOVED", before - members), ("ADDED", members - before)):
             for id in sorted(ids):
-                yield _line(self._names.get(id, id), word, f"the cluster has {size}")
+                yield _line(self._names.get(id, id), label, f"the cluster has {size}")
 
 
 def _shown(status: NodeStatus) -> str:
     return _SHOWN_ROLES.get(status.role or "", "")
 
 
-def _line(name: str, word: str, detail: str = "") -> str:
-    return f"{name:<3} {word:<9} {detail}".rstrip()
+def _line(name: str, label: str, detail: str = "") -> str:
+    return f"{name:<3} {label:<9} {detail}".rstrip()
