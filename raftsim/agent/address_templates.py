@@ -31,7 +31,10 @@ _IPV6_TABLE: Final = Path("/proc/net/if_inet6")
 _IFF_UP: Final = 1
 _NAME_BYTES: Final = 15
 _ASKS_FOR_IPV6: Final = ("include type ipv6", "exclude type ipv4")
-_KNOWN: Final = 'use GetPrivateIP, GetInterfaceIP "NAME", GetPublicIP, or Get(All|Default|Private|Public)Interfaces with optional | include, | exclude, and | limit filters, ending in | attr "address" or | join "address" " "'
+_KNOWN: Final = (
+    'use GetPrivateIP, GetInterfaceIP "NAME", GetPublicIP, or Get(All|Default|Private|Public)Interfaces with optional '
+    '| include, | exclude, and | limit filters, ending in | attr "address" or | join "address" " "'
+)
 
 
 class Interface(NamedTuple):

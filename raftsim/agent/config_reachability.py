@@ -27,7 +27,8 @@ def unlikely(resolved: Resolved) -> Iterator[str]:
     region = resolved.said["region"]
     default_region = str(KEYS["region"].default)
     if not region.value.startswith(default_region) and get_close_matches(region.value, [default_region], 1, 0.8):
-        yield f'{region.place}: region: {region.value}: did you mean "{default_region}"? Servers in different regions can\'t form a cluster'
+        hint = f'did you mean "{default_region}"?'
+        yield f"{region.place}: region: {region.value}: {hint} Servers in different regions can't form a cluster"
     name = resolved.said.get("name")
     port = resolved.said.get("ports.rpc")
     servers = resolved.said.get("raftsim.servers")

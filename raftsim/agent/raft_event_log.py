@@ -35,7 +35,7 @@ class EventLog:
 
     def _memory_lost(self, loss: DiskLost) -> None:
         self._logger.warning(
-            "this server has lost its data: %s knew it before its disk was emptied. It can't vote until it catches up",
+            "this server has lost its data: %s reports that the cluster predates its disk. It can't vote until it catches up",
             loss.witness,
         )
 
