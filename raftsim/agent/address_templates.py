@@ -26,12 +26,12 @@ from raftsim.network.addresses import LOOPBACK
 _TEMPLATE: Final = re.compile(r"\{\{(.*?)\}\}", re.DOTALL)
 _CALL: Final = re.compile(r"""\s*(\w+)((?:\s+(?:"[^"]*"|`[^`]*`|[0-9]{1,9}))*)\s*""")
 # This address is reserved for documentation (RFC 5737). Connecting a UDP socket to it doesn't send any packets.
-_ELSEWHERE: Final = ("192.0.2.1", 9)
+_DOCUMENTATION_ADDRESS: Final = ("192.0.2.1", 9)
 _IPV6_TABLE: Final = Path("/proc/net/if_inet6")
 _IFF_UP: Final = 1
 _NAME_BYTES: Final = 15
-_ASKS_FOR_IPV6: Final = ("include type ipv6", "exclude type ipv4")
-_KNOWN: Final = (
+_IPV6_FILTERS: Final = ("include type ipv6", "exclude type ipv4")
+_SYNTAX_HINT: Final = (
     'use GetPrivateIP, GetInterfaceIP "NAME", GetPublicIP, or Get(All|Default|Private|Public)Interfaces with optional '
     '| include, | exclude, and | limit filters, ending in | attr "address" or | join "address" " "'
 )
@@ -46,11 +46,11 @@ class Interface(NamedTuple):
     is_default: bool
 
 
-class _Unknown(ValueError):
+class _Unsupported(ValueError):
     """The template uses an unsupported function or argument."""
 
 
-class NotHere(ValueError):
+class AddressNotFound(ValueError):
     """The template is valid, but this host has no matching address."""
 
 
@@ -70,13 +70,13 @@ def _address(template: re.Match[str], anywhere: bool) -> str:
     calls = [_CALL.fullmatch(call) for call in re.findall(r'(?:"[^"]*"|`[^`]*`|[^|"`])+', template[1])]
     try:
         parsed = [(call[1], _arguments(call[2])) for call in calls if call]
-        return _evaluated(parsed, len(calls))
-    except _Unknown:
-        raise ValueError(f"unsupported template {template[0]}: {_KNOWN}") from None
-    except NotHere:
+        return _evaluate(parsed, len(calls))
+    except _Unsupported:
+        raise ValueError(f"unsupported template {template[0]}: {_SYNTAX_HINT}") from None
+    except AddressNotFound:
         if not anywhere:
             raise
-        return _ELSEWHERE[0]
+        return _DOCUMENTATION_ADDRESS[0]
 
 
 def _arguments(text: str) -> list[str]:
@@ -84,23 +84,23 @@ def _arguments(text: str) -> list[str]:
     return [word.strip('"`') for word in re.findall(r'"[^"]*"|`[^`]*`|[0-9]+', text)]
 
 
-def _evaluated(calls: list[tuple[str, list[str]]], count: int) -> str:
+def _evaluate(calls: list[tuple[str, list[str]]], count: int) -> str:
     """Evaluate a template pipeline and return the resulting address.
 
     Raises _Unsupported for an unknown function or argument, or if fewer than `count` calls could be parsed.
     """
     if not calls or len(calls) < count:
-        raise _Unknown
+        raise _Unsupported
     (source, arguments), *filters = calls
     if not filters and source == "GetPrivateIP" and not arguments:
-        return _private()
+        return _private_ip()
     if not filters and source == "GetInterfaceIP" and len(arguments) == 1 and arguments[0]:
-        return _of_interface(arguments[0])
+        return _interface_ip(arguments[0])
     if not filters and source == "GetPublicIP":
         source, filters = "GetPublicInterfaces", [("attr", ["address"])]
     if source not in _SOURCES or arguments or not filters:
-        raise _Unknown
-    ipv6 = any(f"{name} {' '.join(args)}".lower() in _ASKS_FOR_IPV6 for name, args in filters)
+        raise _Unsupported
+    ipv6 = any(f"{name} {' '.join(args)}".lower() in _IPV6_FILTERS for name, args in filters)
     candidates = _ipv6_interfaces() if ipv6 else _interfaces()
     interfaces = [interface for interface in candidates if _SOURCES[source](interface)]
     *filters, (last, last_args) = filters
@@ -109,15 +109,15 @@ def _evaluated(calls: list[tuple[str, list[str]]], count: int) -> str:
             del interfaces[int(args[0]) :]
             continue
         if name not in ("include", "exclude") or len(args) != 2 or args[0] not in _FILTERS:
-            raise _Unknown
+            raise _Unsupported
         matches = _FILTERS[args[0]]
         # Validate the argument even if this host has no interfaces left to filter.
         matches(Interface("", LOOPBACK, is_up=True, is_default=True), args[1])
         interfaces = [interface for interface in interfaces if matches(interface, args[1]) == (name == "include")]
     if last_args[:1] != ["address"] or (last, len(last_args)) not in (("attr", 1), ("join", 2)):
-        raise _Unknown
+        raise _Unsupported
     if not interfaces:
-        raise NotHere(f"{source}: no interface on this host matches the filters")
+        raise AddressNotFound(f"{source}: no interface on this host matches the filters")
     return interfaces[0].address if last == "attr" else last_args[1].join(interface.address for interface in interfaces)
 
 
@@ -134,7 +134,7 @@ def _has_flags(interface: Interface, required: str) -> bool:
         "forwardable": not (address.is_loopback or address.is_link_local or address.is_multicast),
     }
     if not flags.keys() >= set(required.split("|")):
-        raise _Unknown
+        raise _Unsupported
     return all(flags[flag] for flag in required.split("|"))
 
 
@@ -166,7 +166,7 @@ _FILTERS: Final[dict[str, Callable[[Interface, str], bool]]] = {
 
 def _interfaces() -> list[Interface]:
     """Return the interfaces that have an IPv4 address, with the default interface first."""
-    default = _own_address()
+    default = _outbound_address()
     interfaces = []
     for _, name in socket.if_nameindex():
         try:
@@ -188,31 +188,31 @@ def _ipv6_interfaces() -> list[Interface]:
     return [Interface(name, address, is_up=True, is_default=name in default) for name, address in addresses]
 
 
-def _own_address() -> str:
+def _outbound_address() -> str:
     """Return this host's outbound address, or "" if it has no route to other hosts."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         try:
-            probe.connect(_ELSEWHERE)
+            probe.connect(_DOCUMENTATION_ADDRESS)
         except OSError:
             return ""
         address: str = probe.getsockname()[0]
     return address
 
 
-def _private() -> str:
-    address = _own_address()
+def _private_ip() -> str:
+    address = _outbound_address()
     if not address:
-        raise NotHere("GetPrivateIP: this host has no default route")
+        raise AddressNotFound("GetPrivateIP: this host has no default route")
     if not ip_address(address).is_private:
-        raise NotHere(f"GetPrivateIP: this host's address, {address}, isn't private")
+        raise AddressNotFound(f"GetPrivateIP: this host's address, {address}, isn't private")
     return address
 
 
-def _of_interface(name: str) -> str:
+def _interface_ip(name: str) -> str:
     try:
         return socket.inet_ntoa(_ioctl(name, SIOCGIFADDR)[20:24])
     except OSError as error:
-        raise NotHere(f'GetInterfaceIP "{name}": {error.strerror}') from None
+        raise AddressNotFound(f'GetInterfaceIP "{name}": {error.strerror}') from None
 
 
 def _ioctl(name: str, request: int) -> bytes:

@@ -8,11 +8,11 @@ from typing import Final
 
 from raftsim.network.addresses import LOOPBACK
 
-_PROXIES: Final = frozenset({"http_proxy", "https_proxy", "all_proxy"})
-_EXCEPTIONS: Final = ("NO_PROXY", "no_proxy")  # programs disagree on which one takes precedence
+_PROXY_VARIABLES: Final = frozenset({"http_proxy", "https_proxy", "all_proxy"})
+_NO_PROXY_VARIABLES: Final = ("NO_PROXY", "no_proxy")  # programs disagree on which one takes precedence
 _LOCAL: Final = (LOOPBACK, "localhost")
 # The variables that Nomad clients read, except for the address and the token from `acl bootstrap`.
-_OF_CLIENTS: Final = (
+_CLIENT_VARIABLES: Final = (
     "NOMAD_REGION",
     "NOMAD_NAMESPACE",
     "NOMAD_HTTP_AUTH",
@@ -30,17 +30,18 @@ def client_environment(address: str, **certificates: str) -> dict[str, str]:
 
     Variables that were set for another cluster are cleared.
     """
-    cleared = {name: "" for name in _OF_CLIENTS if os.environ.get(name)}
+    cleared = {name: "" for name in _CLIENT_VARIABLES if os.environ.get(name)}
     return {"NOMAD_ADDR": address, **cleared, **certificates, **reach_loopback(os.environ)}
 
 
 def reach_loopback(environment: Mapping[str, str]) -> dict[str, str]:
     """Return the variables that make requests to 127.0.0.1 bypass the proxy, if `environment` configures one."""
-    if not any(value and name.lower() in _PROXIES for name, value in environment.items()):
+    if not any(value and name.lower() in _PROXY_VARIABLES for name, value in environment.items()):
         return {}
-    upper, lower = (environment.get(name, "") for name in _EXCEPTIONS)
+    upper, lower = (environment.get(name, "") for name in _NO_PROXY_VARIABLES)
     return {
-        name: _with_loopback(hosts) for name, hosts in zip(_EXCEPTIONS, (upper or lower, lower or upper), strict=True)
+        name: _with_loopback(hosts)
+        for name, hosts in zip(_NO_PROXY_VARIABLES, (upper or lower, lower or upper), strict=True)
     }
 
 

@@ -29,7 +29,7 @@ def read_cluster_file(server_dir: Path) -> Decision | None:
     path = server_dir / CLUSTER_FILE
     content = read_file(path, MAX_FILE_BYTES)
     try:
-        return None if content is None else _decision(json.loads(content))
+        return None if content is None else _parse_decision(json.loads(content))
     except (ValueError, Impossible):
         raise ConfigError(f"{path}: not a valid cluster file") from None
 
@@ -56,16 +56,16 @@ def write_cluster_file(server_dir: Path, decision: Decision, settings: Mapping[s
     write_durably(server_dir / CLUSTER_FILE, json.dumps(document, indent=2) + "\n")
 
 
-def _decision(document: Any) -> Decision:
+def _parse_decision(document: Any) -> Decision:
     """Parse the contents of a cluster file. Raises ValueError."""
     match document:
         case {"cluster_id": str(cluster_id), "first_servers": list(listed)} if cluster_id:
-            servers = [_server(server) for server in listed]
+            servers = [_parse_server(server) for server in listed]
             return Decision(cluster_id, initial(servers) if servers else None)
     raise ValueError
 
 
-def _server(row: Any) -> Server:
+def _parse_server(row: Any) -> Server:
     match row:
         case {"id": str(id), "address": str(address)} if id and address:
             return Server(id, address)

@@ -11,16 +11,16 @@ from raftsim.agent.config_sources import Resolved
 from raftsim.network.addresses import RPC_PORT, split_address
 
 
-def unreachable(resolved: Resolved) -> Iterator[str]:
+def unreachable_addresses(resolved: Resolved) -> Iterator[str]:
     """Yield a message for each advertised address that other hosts can't connect to."""
     for key in ("advertise.rpc", "advertise.http"):
         setting = resolved.said.get(key)
-        if setting and _is_any(split_address(setting.value, 1)[0]):
+        if setting and _is_wildcard(split_address(setting.value, 1)[0]):
             problem = f"other hosts can't connect to {setting.value}"
             yield f"{setting.place}: {key}: {problem}; specify an address they can reach, or omit this key"
 
 
-def unlikely(resolved: Resolved) -> Iterator[str]:
+def likely_mistakes(resolved: Resolved) -> Iterator[str]:
     """Yield a warning for each setting that is probably a mistake."""
     from difflib import get_close_matches
 
@@ -41,7 +41,7 @@ def unlikely(resolved: Resolved) -> Iterator[str]:
             yield f"{servers.place}: {mismatch}; if that port is forwarded, set advertise.rpc"
 
 
-def _is_any(host: str) -> bool:
+def _is_wildcard(host: str) -> bool:
     try:
         return ip_address(host).is_unspecified
     except ValueError:

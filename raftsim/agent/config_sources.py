@@ -12,9 +12,9 @@ from pathlib import Path
 from typing import Any, Final
 
 from raftsim.agent import ConfigError
-from raftsim.agent.address_templates import NotHere
+from raftsim.agent.address_templates import AddressNotFound
 from raftsim.agent.config_ignored_keys import UNUSED
-from raftsim.agent.config_schema import ADDED, ALIASES, BLOCKS, KEYS, check_value
+from raftsim.agent.config_schema import ALIASES, APPENDED_KEYS, BLOCKS, KEYS, check_value
 from raftsim.agent.config_values import format_duration, show
 from raftsim.agent.formats.config_files import files_of, read_document
 from raftsim.agent.formats.document import Unreadable
@@ -25,7 +25,7 @@ DEFAULT: Final = "default"
 NOMAD: Final = "Nomad default"
 REDACTED: Final = "<redacted>"
 _EMPTY: Final = ("", ("",))  # as in Nomad, a flag with an empty value is treated as unset: -region=$REGION
-_DIALECT: Final = "server.raft_protocol"
+_PROTOCOL_KEY: Final = "server.raft_protocol"
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +73,7 @@ def read_all(paths: Sequence[Path], flags: Mapping[str, Any], *, nomad: bool = F
     """
     layers = [layer for path in paths for layer in read_layers(path, lenient=nomad)]
     if nomad:
-        layers.insert(0, Layer(NOMAD, {_DIALECT: SourcedValue(3, 3, NOMAD)}))
+        layers.insert(0, Layer(NOMAD, {_PROTOCOL_KEY: SourcedValue(3, 3, NOMAD)}))
     unused = check_layer(FLAGS, {key: value for key, value in flags.items() if key not in KEYS})
     values = {key: _checked(FLAGS, key, value) for key, value in flags.items() if key in KEYS and value not in _EMPTY}
     return [*layers, Layer(FLAGS, values, unused.warnings, unused.problems)]
@@ -83,7 +83,7 @@ def _checked(place: str, key: str, value: object) -> SourcedValue:
     try:
         return SourcedValue(check_value(place, key, value), REDACTED if KEYS[key].secret else value, place)
     except ConfigError as error:
-        if not isinstance(error.__cause__, NotHere):
+        if not isinstance(error.__cause__, AddressNotFound):
             raise
         return SourcedValue(check_value(place, key, value, anywhere=True), value, place, not_here=str(error))
 
@@ -112,7 +112,7 @@ def resolve(layers: Sequence[Layer]) -> Resolved:
     warnings = [warning for layer in layers for warning in layer.warnings]
     if "client.enabled" in merged and merged["client.enabled"].value:
         warnings.append("client.enabled: raftsim doesn't support client nodes, so only the server will start")
-    warnings += _weak_tls(merged)
+    warnings += _weak_tls_warnings(merged)
     return Resolved(
         _defaults(merged) | merged,
         tuple(layer.source for layer in layers if layer.source not in {FLAGS, NOMAD}),
@@ -120,7 +120,7 @@ def resolve(layers: Sequence[Layer]) -> Resolved:
     )
 
 
-def _weak_tls(merged: Mapping[str, SourcedValue]) -> Iterator[str]:
+def _weak_tls_warnings(merged: Mapping[str, SourcedValue]) -> Iterator[str]:
     """Yield warnings about weak TLS versions and cipher suites that Nomad would accept."""
     version = merged.get("tls.tls_min_version")
     suites = merged.get("tls.tls_cipher_suites")
@@ -205,9 +205,9 @@ class _Reader:
             key = ALIASES.get(full_name, full_name)
             if key in KEYS:
                 if value != "" or not isinstance(KEYS[key].default, str | None):  # as in Nomad, "" means unset
-                    self._take(where, key, value, adds=full_name in ADDED)
+                    self._add_value(where, key, value, adds=full_name in APPENDED_KEYS)
             elif key not in BLOCKS:
-                self._unknown(where, prefix + name)
+                self._report_unknown(where, prefix + name)
             elif (blocks := _blocks(value)) is not None:
                 for inner in blocks:
                     self.block(f"{written}{name}.", f"{key}.", inner)
@@ -215,14 +215,14 @@ class _Reader:
                 hint = "; in YAML, indent the block's keys under it" if value is None else ""
                 self.problems.append(f"{where}: {key}: must be an object, got {show(value)}{hint}")
 
-    def _take(self, where: str, key: str, value: object, *, adds: bool) -> None:
+    def _add_value(self, where: str, key: str, value: object, *, adds: bool) -> None:
         try:
             self.said[key] = replace(_checked(where, key, value), adds=adds)
         except ConfigError as error:
             self.problems.append(str(error))
 
-    def _unknown(self, where: str, key: str) -> None:
-        suggestion = _closest(key)
+    def _report_unknown(self, where: str, key: str) -> None:
+        suggestion = _suggest_key(key)
         hint = f'; did you mean "{suggestion}"?' if suggestion else ""
         parts = key.split(".")
         enclosing = [".".join(parts[:end]) for end in range(1, len(parts) + 1)]
@@ -240,7 +240,7 @@ def _blocks(value: object) -> list[dict[str, Any]] | None:
     return blocks if all(isinstance(block, dict) for block in blocks) else None
 
 
-def _closest(key: str) -> str:
+def _suggest_key(key: str) -> str:
     """Return the known key or block that was most likely intended, or "" if nothing is close.
 
     A unique exact match on the last component is preferred. Otherwise, look for a similar name in the same block, and

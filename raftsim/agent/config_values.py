@@ -30,9 +30,9 @@ MIN_TIMEOUT_S = 1
 MAX_TIMEOUT_S = 86_400
 RETRY_INTERVAL = "30s"  # also used when the interval is set to 0s
 _SHOWN_CHARS = 64  # how much of an invalid duration to quote in the error
-_FLAGS = {"true": True, "1": True, "false": False, "0": False}
+_BOOLEANS = {"true": True, "1": True, "false": False, "0": False}
 # Headers that frame a response or identify the server.
-_OWN_HEADERS = {"connection", "content-encoding", "content-length", "date", "raftsim", "transfer-encoding"}
+_RESERVED_HEADERS = {"connection", "content-encoding", "content-length", "date", "raftsim", "transfer-encoding"}
 
 
 def expand_home(path: str) -> str:
@@ -137,14 +137,14 @@ def advertised(value: object) -> str:
     return address
 
 
-def flag(value: object) -> bool:
+def boolean(value: object) -> bool:
     lowered = str(value).lower()
-    if lowered not in _FLAGS:
+    if lowered not in _BOOLEANS:
         raise ValueError(f"must be true or false, got {show(value)}")
-    return _FLAGS[lowered]
+    return _BOOLEANS[lowered]
 
 
-def whole(lowest: int, highest: int) -> Callable[[object], int]:
+def integer(lowest: int, highest: int) -> Callable[[object], int]:
     def check(value: object) -> int:
         number = _number(value)
         if type(number) is not int or not lowest <= number <= highest:  # bool is a subclass of int
@@ -224,7 +224,7 @@ def headers(value: object) -> dict[str, str]:
             raise ValueError(f"{show(name)} isn't a valid header name")
         if not (isinstance(text, str) and text.isascii() and (text.isprintable() or not text)):
             raise ValueError(f"{name}: must be a single line of ASCII text, got {show(text)}")
-        if name.lower() in _OWN_HEADERS:
+        if name.lower() in _RESERVED_HEADERS:
             raise ValueError(f"{name} is set by the server and can't be overridden")
     return dict(value)
 
@@ -240,7 +240,7 @@ def conns(value: object) -> int:
     number = _number(value)
     if type(number) is int and number < 0:
         raise ValueError("must be >= 0")
-    return whole(0, MAX_CONNECTIONS)(value)
+    return integer(0, MAX_CONNECTIONS)(value)
 
 
 def handshake_timeout(value: object) -> float:

@@ -12,7 +12,7 @@ from raftsim.network.discovery_request import addresses_of
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import unresolved
 
-LOOK_S: Final = 1.0  # how often to check whether this server is isolated
+CHECK_INTERVAL_S: Final = 1.0  # how often to check whether this server is isolated
 
 _logger: Final = logging.getLogger("raftsim.agent")
 
@@ -22,7 +22,7 @@ class Contacts:
 
     def __init__(self) -> None:
         self._tasks: set[asyncio.Task[None]] = set()
-        self._unanswered: dict[Callable[[dict[str, Any]], None], tuple[str, ...]] = {}  # pending calls to `meet`
+        self._pending: dict[Callable[[dict[str, Any]], None], tuple[str, ...]] = {}  # pending calls to `meet`
 
     async def contact(self, address: str) -> str:
         """Contact the server at `address` and return its reason for rejecting this server, or "" on success.
@@ -35,21 +35,21 @@ class Contacts:
         """Contact the given servers in the background, then call `done` with the result for `ContactServers`."""
 
         async def meet_all() -> None:
-            errors = await self.errors_of(self.contact, addresses)
-            del self._unanswered[done]
+            errors = await self.contact_each(self.contact, addresses)
+            del self._pending[done]
             done({"joined": errors.count(""), "errors": [error for error in errors if error]})
 
-        self._unanswered[done] = addresses
+        self._pending[done] = addresses
         self.run(meet_all())
 
     async def replace_by(self, successor: Contacts) -> None:
         """Cancel all tasks and pass the pending requests to `successor`, which retries and completes them."""
-        pending, self._unanswered = self._unanswered, {}
+        pending, self._pending = self._pending, {}
         await self.cancel()
         for done, addresses in pending.items():
             successor.meet(addresses, done)
 
-    async def errors_of(self, contact: Callable[[str], Awaitable[str]], addresses: tuple[str, ...]) -> list[str]:
+    async def contact_each(self, contact: Callable[[str], Awaitable[str]], addresses: tuple[str, ...]) -> list[str]:
         """Call `contact` for every resolved address. Return an error message for each, or "" where it succeeded."""
         outcomes = await asyncio.gather(*(contact_all(contact, target, {}) for target in addresses))
         return [error for errors in outcomes for error in errors.values()]
@@ -81,11 +81,11 @@ async def contact_all(
         resolve_errors[target] = _reason(error)
         return {target: unresolved({target: resolve_errors[target]})[0]}
     resolve_errors.pop(target, None)
-    errors = await asyncio.gather(*(_error_of(contact, target, address) for address in addresses))
+    errors = await asyncio.gather(*(_try_contact(contact, target, address) for address in addresses))
     return dict(zip(addresses, errors, strict=True))
 
 
-async def _error_of(contact: Callable[[str], Awaitable[str]], target: str, address: str) -> str:
+async def _try_contact(contact: Callable[[str], Awaitable[str]], target: str, address: str) -> str:
     try:
         refusal = await contact(address)
     except ConnectionRefusedError:
@@ -107,7 +107,7 @@ async def log_progress(waits_for: Callable[[], str | None]) -> None:
     """Log what the bootstrap is waiting for whenever that changes, until `waits_for` returns None."""
     logged = ""
     while True:
-        await asyncio.sleep(LOOK_S)
+        await asyncio.sleep(CHECK_INTERVAL_S)
         text = waits_for()
         if text is None:
             return

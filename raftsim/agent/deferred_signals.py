@@ -25,37 +25,37 @@ class DeferredSignals:
     """
 
     def __init__(self) -> None:
-        self._came: int | None = None
-        self._heeded = False
-        self._before: dict[int, Any] = {}
+        self._pending: int | None = None
+        self._interruptible = False
+        self._old_handlers: dict[int, Any] = {}
 
     def __enter__(self) -> Self:
         if threading.current_thread() is threading.main_thread():
             for number in system.ENDING_SIGNALS:
                 # None means the handler wasn't installed from Python.
                 if signal.getsignal(number) not in (signal.SIG_IGN, None):
-                    self._before[number] = signal.signal(number, self._note)
+                    self._old_handlers[number] = signal.signal(number, self._handle)
         return self
 
     def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, _: TracebackType | None) -> bool:
-        for number, handler in self._before.items():
+        for number, handler in self._old_handlers.items():
             signal.signal(number, handler)
-        if self._came is not None:
-            signal.raise_signal(self._came)
+        if self._pending is not None:
+            signal.raise_signal(self._pending)
         return kind is _Interrupted
 
     def during(self, function: Callable[[], T]) -> T:
         """Call `function` and return its result, allowing a signal to interrupt it."""
         try:
-            self._heeded = True
-            if self._came is not None:
+            self._interruptible = True
+            if self._pending is not None:
                 raise _Interrupted
             return function()
         finally:
-            self._heeded = False
+            self._interruptible = False
 
-    def _note(self, number: int, _: FrameType | None) -> None:
-        self._came = self._came or number
-        if self._heeded:
-            self._heeded = False  # a second signal must not interrupt the cleanup
+    def _handle(self, number: int, _: FrameType | None) -> None:
+        self._pending = self._pending or number
+        if self._interruptible:
+            self._interruptible = False  # a second signal must not interrupt the cleanup
             raise _Interrupted

@@ -24,25 +24,25 @@ class GossipPort:
         self._listen = listen
         self._rpc = rpc
         self._server: asyncio.Server | None = None
-        self._open: set[asyncio.StreamWriter] = set()
+        self._connections: set[asyncio.StreamWriter] = set()
 
     async def start(self) -> None:
         """Start listening. If the port is in use, only log a warning, because earlier versions ignored this setting."""
         try:
-            self._server = await asyncio.start_server(self._pass_on, *self._listen)
+            self._server = await asyncio.start_server(self._forward, *self._listen)
         except OSError as error:
             _logger.warning("ports.serf: can't listen on %s: %s", join_address(*self._listen), error.strerror)
 
     def stop(self) -> None:
         if self._server is not None:
             stop_listening(self._server)
-        for writer in self._open:
+        for writer in self._connections:
             writer.transport.abort()
 
-    async def _pass_on(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        self._open.add(writer)
+    async def _forward(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self._connections.add(writer)
         try:
-            if len(self._open) <= MAX_CONNECTIONS:
+            if len(self._connections) <= MAX_CONNECTIONS:
                 rpc_reader, rpc_writer = await asyncio.open_connection(*self._rpc)
                 try:
                     await asyncio.gather(_copy(reader, rpc_writer), _copy(rpc_reader, writer))
@@ -51,7 +51,7 @@ class GossipPort:
         except OSError as error:
             _logger.debug("gossip port connection closed: %s", error)
         finally:
-            self._open.discard(writer)
+            self._connections.discard(writer)
             writer.transport.abort()
 
 

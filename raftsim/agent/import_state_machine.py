@@ -24,7 +24,7 @@ from raftsim.machine.base import Machine, sample_requests
 from raftsim.machine.sessions import Sessions
 
 SUFFIX: Final = ".py"
-_PARTS: Final = ("check_command", "apply", "query", "snapshot", "restore", "replace")
+_REQUIRED_METHODS: Final = ("check_command", "apply", "query", "snapshot", "restore", "replace")
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,15 +90,15 @@ def absolute(name: str) -> str:
 def import_state_machine(name: str) -> Machine:
     """Create the named state machine and check that it has all required methods. Raises ConfigError."""
     module_name, _, factory_name = name.rpartition(":")
-    module = _module(module_name)
+    module = _import_module(module_name)
     factory: Callable[[], Machine] | None = getattr(module, factory_name, None)
     if not callable(factory):
         raise ConfigError(f"raftsim.machine: {module_name} has no class or factory named {factory_name}")
     try:
         machine = factory()
     except Exception as error:  # user code can raise anything
-        raise ConfigError(f"raftsim.machine: {name} failed: {_in_words(error)}") from error
-    missing = [method for method in _PARTS if not callable(getattr(machine, method, None))]
+        raise ConfigError(f"raftsim.machine: {name} failed: {_describe_error(error)}") from error
+    missing = [method for method in _REQUIRED_METHODS if not callable(getattr(machine, method, None))]
     if missing:
         kind = type(machine).__name__
         raise ConfigError(
@@ -112,18 +112,18 @@ def with_sessions(factory: Callable[[], Machine], machine: Machine) -> Machine:
     return Sessions(machine) if isinstance(factory, type) and not isinstance(machine, Sessions) else machine
 
 
-def _module(name: str) -> ModuleType:
+def _import_module(name: str) -> ModuleType:
     try:
         if name.endswith(SUFFIX):
-            return _from_file(Path(name).absolute())
+            return _import_file(Path(name).absolute())
         if "" not in sys.path:  # the working directory
             sys.path.append("")
         return importlib.import_module(name)
     except (Exception, SystemExit) as error:  # user code can raise anything or call sys.exit()
-        raise ConfigError(f"raftsim.machine: can't import {name}: {_in_words(error)}") from error
+        raise ConfigError(f"raftsim.machine: can't import {name}: {_describe_error(error)}") from error
 
 
-def _from_file(path: Path) -> ModuleType:
+def _import_file(path: Path) -> ModuleType:
     """Import the module at `path`, executing it only once. Like a script, it can import modules from its directory."""
     name = f"{path.stem} in {path.parent}"  # two files may have the same stem
     if name in sys.modules:
@@ -152,9 +152,9 @@ def _check_samples(name: str, machine: Machine) -> None:
             machine.query(query)
     except Exception as error:  # user code can raise anything
         raise ConfigError(
-            f"raftsim.machine: {name} rejected one of its own sample_requests: {_in_words(error)}"
+            f"raftsim.machine: {name} rejected one of its own sample_requests: {_describe_error(error)}"
         ) from error
 
 
-def _in_words(error: BaseException) -> str:
+def _describe_error(error: BaseException) -> str:
     return f"{type(error).__name__}: {error}"

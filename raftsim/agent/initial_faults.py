@@ -32,8 +32,8 @@ def read_initial_faults(
     try:
         document = json.loads(path.read_bytes())
         overrides = document.pop("settings", {})
-        settings = _changed(settings, overrides)
-        node_settings = _changed(node_settings, overrides)
+        settings = _with_overrides(settings, overrides)
+        node_settings = _with_overrides(node_settings, overrides)
         faults.change(document)
     except FileNotFoundError:
         pass
@@ -42,7 +42,7 @@ def read_initial_faults(
     return faults, settings, node_settings
 
 
-def _changed(settings: T, overrides: Mapping[str, Any]) -> T:
+def _with_overrides(settings: T, overrides: Mapping[str, Any]) -> T:
     changes = {field.name: overrides[field.name] for field in fields(settings) if field.name in overrides}
     for name, value in changes.items():
         if not isinstance(value, int | float):

@@ -22,7 +22,7 @@ class LogFollower:
         self.layout = layout
         self._close = close
         self._lock = threading.Lock()
-        self._waiting: list[bytes] = []
+        self._lines: list[bytes] = []
         self._size = 0
         self._dropped = 0
 
@@ -32,15 +32,15 @@ class LogFollower:
             if self._dropped or self._size + len(line) > MAX_WAITING_BYTES:
                 self._dropped += 1
                 return
-            self._waiting.append(line)
+            self._lines.append(line)
             self._size += len(line)
 
     def take(self) -> bytes:
         """Return the lines buffered since the last call, followed by a count of any dropped lines."""
         with self._lock:
-            lines = self._waiting
+            lines = self._lines
             dropped = self._dropped
-            self._waiting = []
+            self._lines = []
             self._size = 0
             self._dropped = 0
         if dropped:
@@ -61,22 +61,22 @@ class LogFollowers(logging.Handler):
     def __init__(self, changed: Callable[[], None]) -> None:
         super().__init__()
         self._changed = changed
-        self._open: tuple[LogFollower, ...] = ()  # never modified in place, because other threads iterate over it
+        self._followers: tuple[LogFollower, ...] = ()  # never modified in place, because other threads iterate over it
 
     def open(self, level: int, layout: logging.Formatter) -> LogFollower:
-        follower = LogFollower(level, layout, self._shut)
-        self._open = (*self._open, follower)
+        follower = LogFollower(level, layout, self._remove)
+        self._followers = (*self._followers, follower)
         self._changed()
         return follower
 
     def lowest(self, level: int) -> int:
         """Return the minimum of `level` and all clients' levels."""
-        return min([level, *(follower.level for follower in self._open)])
+        return min([level, *(follower.level for follower in self._followers)])
 
     def emit(self, record: logging.LogRecord) -> None:
         lines: dict[logging.Formatter, bytes] = {}
         try:
-            for follower in self._open:
+            for follower in self._followers:
                 if record.levelno >= follower.level:
                     if follower.layout not in lines:
                         lines[follower.layout] = (
@@ -86,6 +86,6 @@ class LogFollowers(logging.Handler):
         except Exception:  # noqa: BLE001 - a malformed record must not raise where it is logged
             self.handleError(record)
 
-    def _shut(self, follower: LogFollower) -> None:
-        self._open = tuple(other for other in self._open if other is not follower)
+    def _remove(self, follower: LogFollower) -> None:
+        self._followers = tuple(other for other in self._followers if other is not follower)
         self._changed()

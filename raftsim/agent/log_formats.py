@@ -31,7 +31,7 @@ class _LineFormatter(logging.Formatter):
 
     def format(self, record: logging.LogRecord) -> str:
         level = f"[{_level_name(record)}]"
-        place = f"{_place(record)}: " if self._location else ""
+        place = f"{_caller(record)}: " if self._location else ""
         line = f"{_timestamp(record)} {level:<7} {place}{record.name}: {record.getMessage()}"
         return f"{line}\n{self.formatException(record.exc_info)}" if record.exc_info else line
 
@@ -45,7 +45,7 @@ class _JsonFormatter(_LineFormatter):
             "@timestamp": _timestamp(record),
         }
         if self._location:
-            line["@caller"] = _place(record)
+            line["@caller"] = _caller(record)
         if record.exc_info:
             line["error"] = self.formatException(record.exc_info)
         return json.dumps(line)
@@ -59,7 +59,7 @@ LAYOUTS: Final = {  # indexed by (as_json, location)
 }
 
 
-def _place(record: logging.LogRecord) -> str:
+def _caller(record: logging.LogRecord) -> str:
     """Return the record's source file and line, such as `http/responder.py:42`."""
     return f"{'/'.join(Path(record.pathname).parts[-2:])}:{record.lineno}"
 

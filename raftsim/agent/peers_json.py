@@ -93,7 +93,7 @@ def recover(server_dir: Path, raft_protocol: int, identity: Identity) -> list[st
     return [*notes, *result.notes]
 
 
-def refuse_misplaced(data_dir: Path | None, server_dir: Path) -> None:
+def reject_misplaced(data_dir: Path | None, server_dir: Path) -> None:
     """Raise ConfigError if there's a peers.json in the wrong place.
 
     This checks the location that Consul and Vault use, and the parents of the correct directory.
@@ -107,7 +107,7 @@ def refuse_misplaced(data_dir: Path | None, server_dir: Path) -> None:
             raise ConfigError(f"{path}: this file is in the wrong directory; move it to {expected.parent} or delete it")
 
 
-def explain(server_dir: Path) -> None:
+def write_peers_info(server_dir: Path) -> None:
     """Write peers.info if it doesn't exist. Raises OSError."""
     raft = server_dir / "raft"
     if not (raft / PEERS_INFO).exists():
@@ -146,7 +146,7 @@ def _members(document: Any, raft_protocol: int) -> Config:
         raise ValueError("expected a list of servers")
     if len(document) > MAX_SERVERS:
         raise ValueError(f"too many servers: got {len(document)}, but the maximum is {MAX_SERVERS}")
-    parse = _address_alone if raft_protocol == 2 else _object
+    parse = _parse_address if raft_protocol == 2 else _parse_object
     servers: list[Server] = []
     learners: list[str] = []
     for number, entry in enumerate(document, 1):
@@ -166,14 +166,14 @@ def _members(document: Any, raft_protocol: int) -> Config:
     return check(Config(tuple(sorted(voters)), learners=tuple(sorted(learners)), servers=tuple(servers)))
 
 
-def _address_alone(entry: Any) -> tuple[Server, bool]:
+def _parse_address(entry: Any) -> tuple[Server, bool]:
     if not isinstance(entry, str):
         raise ValueError('with raft_protocol 2, each server must be an address, such as "127.0.0.1:4647"')
     endpoint(entry)
     return Server(entry, entry), False
 
 
-def _object(entry: Any) -> tuple[Server, bool]:
+def _parse_object(entry: Any) -> tuple[Server, bool]:
     if not isinstance(entry, dict):
         raise ValueError('with raft_protocol 3, each server must be an object with "id", "address", and "non_voter"')
     # Keys are case-insensitive, as they are in the Go JSON decoder that Nomad uses.

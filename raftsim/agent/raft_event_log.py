@@ -28,12 +28,12 @@ class EventLog:
         self.acts: Mapping[str, Callable[[Any], None]] = {
             events.ROLE: self._role_changed,
             events.CONFIG: self._config_changed,
-            events.MEMORY: self._memory_lost,
+            events.MEMORY: self._disk_lost,
             events.AUTOPILOT_CHANGE: self._autopilot_acted,
             events.ROLLBACK: self._rolled_back,
         }
 
-    def _memory_lost(self, loss: DiskLost) -> None:
+    def _disk_lost(self, loss: DiskLost) -> None:
         self._logger.warning(
             "this server has lost its data: %s reports that the cluster predates its disk. It can't vote until it catches up",
             loss.witness,
@@ -52,7 +52,7 @@ class EventLog:
         )
 
     def _config_changed(self, change: ConfigChanged) -> None:
-        self._logger.info("%s index=%d %s", log_markers.CONFIG_IN_EFFECT, change.index, _members(change.config))
+        self._logger.info("%s index=%d %s", log_markers.CONFIG_IN_EFFECT, change.index, _format_members(change.config))
         for id in change.config.returning:
             self._logger.warning("%s rejoined without its data and can't vote until it catches up", id)
 
@@ -65,7 +65,7 @@ class EventLog:
         self._role = change.role
 
 
-def _members(config: Config) -> str:
+def _format_members(config: Config) -> str:
     fields = [f"voters={','.join(config.voters)}"]
     if config.outgoing:
         fields.append(f"outgoing={','.join(config.outgoing)}")

@@ -31,7 +31,7 @@ from raftsim.server.status_types import ServerStatus
 _logger: Final = logging.getLogger("raftsim.agent")
 
 
-class _Nothing:
+class _NullPorts:
     """A no-op disk and network for a node that has no members."""
 
     def submit(self, write: Write) -> None:
@@ -86,7 +86,7 @@ class WaitingServer(Contacts):
         self.met: list[str] = []
         self._config = config
         self._clock = LoopClock()
-        null_ports = _Nothing()
+        null_ports = _NullPorts()
         self._node = Node(
             info,
             Restored(),
@@ -107,7 +107,7 @@ class WaitingServer(Contacts):
         self._has_plan = plan is not None
         self._max_tries = _max_discovery_tries(config, info, plan)
         # With a plan, `log_progress` reports every change, so the periodic reports would only repeat it.
-        self._tell: Callable[[str], None] = _logger.debug if self._has_plan else _logger.info
+        self._on_progress: Callable[[str], None] = _logger.debug if self._has_plan else _logger.info
         self._port = DiscoveryPort(self._assembly, config.retry_interval_s, self._report, tls, regions, config.key)
 
     async def start(self) -> None:
@@ -138,12 +138,12 @@ class WaitingServer(Contacts):
         can't be opened. May also raise StorageError.
         """
         config = self._config
-        self._tell = on_progress or self._tell
+        self._on_progress = on_progress or self._on_progress
         decision = await self._port.run(config.rpc_bind, self._max_tries)
         if decision is None:
             attempts = "attempt" if config.retry_max == 1 else "attempts"
             raise ConfigError(f"gave up after {config.retry_max} {attempts}: {self._assembly.waits_for}")
-        decision = _as_named(decision, config.cluster_id)
+        decision = _with_configured_id(decision, config.cluster_id)
         identity.record_decision(config, server_dir, decision)
         if decision.running:
             _logger.warning(
@@ -155,7 +155,7 @@ class WaitingServer(Contacts):
         return decision
 
     def _report(self, text: str) -> None:
-        self._tell(text)
+        self._on_progress(text)
 
     async def contact(self, address: str) -> str:
         refusal = await self._port.meet(address)
@@ -181,7 +181,7 @@ def _max_discovery_tries(config: AgentConfig, info: PeerInfo, plan: Config | Non
     return config.retry_max if are_same else 0
 
 
-def _as_named(decision: Decision, configured_id: str) -> Decision:
+def _with_configured_id(decision: Decision, configured_id: str) -> Decision:
     """Apply the configured cluster ID to the decision if this server is bootstrapping a cluster.
 
     Raises ConfigError if the decision is to join a cluster with a different ID.

@@ -33,14 +33,14 @@ from raftsim.base import system
 from raftsim.local_cluster import action_log
 from raftsim.local_cluster.certificates import Certificates
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan, load_plan, make_plan
-from raftsim.local_cluster.cluster_status import NodeStatus, ask_all
+from raftsim.local_cluster.cluster_status import NodeStatus, query_all
 from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, Credentials, read_secret, write_secret
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
-from raftsim.local_cluster.port_conflicts import FREE_PORTS, explain_start
+from raftsim.local_cluster.port_conflicts import FREE_PORTS, explain_start_failure
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.local_cluster.server_starters import CAN_FORK, ForkingProcess, execute
-from raftsim.local_cluster.state_folder import other_folder, unwritable
+from raftsim.local_cluster.state_folder import state_dir_hint, unwritable
 from raftsim.machine.acl_records import digest
 
 READY_TIMEOUT_S = 30.0
@@ -99,7 +99,7 @@ class LocalCluster:
             raise ClusterError(system.NO_SERVERS)
         data = Path(spec.data_dir or directory)
         if _NOT_UTF_8.search(str(data)):  # the path is written to configuration files, which must be UTF-8
-            raise ClusterError(f"the path {data} isn't valid UTF-8{other_folder(data)}")
+            raise ClusterError(f"the path {data} isn't valid UTF-8{state_dir_hint(data)}")
         try:
             directory.mkdir(mode=0o700, parents=True)
         except FileExistsError:
@@ -139,26 +139,26 @@ class LocalCluster:
 
     def start(self) -> list[str]:
         """Start all stopped nodes and return their names. If any of them fails to start, they're all stopped again."""
-        self._refuse_if_owned()
-        with self._alone():
+        self._require_unowned()
+        with self._locked():
             dead = [node for node in self.nodes.values() if node.state() == DEAD]
             try:
                 self._start(dead)
                 if dead and isinstance(dead[0], ProductNode):
                     dead[0].await_formed()
             except ClusterError as error:
-                raise ClusterError(explain_start(self.directory, self.plan, str(error))) from None
+                raise ClusterError(explain_start_failure(self.directory, self.plan, str(error))) from None
         names = [node.plan.name for node in dead]
-        self._note(action_log.START, *names)
+        self._log_action(action_log.START, *names)
         return names
 
     def stop(self) -> None:
         """Stop all nodes with SIGTERM, falling back to SIGKILL after `STOP_TIMEOUT_S`."""
-        self._refuse_if_owned()
-        with self._alone():
+        self._require_unowned()
+        with self._locked():
             running = [name for name, node in self.nodes.items() if node.state() != DEAD]
             self._stop(list(self.nodes.values()))
-        self._note(action_log.STOP, *running)
+        self._log_action(action_log.STOP, *running)
 
     def kill_all(self) -> None:
         for node in self.nodes.values():
@@ -175,26 +175,28 @@ class LocalCluster:
         node = self.select(selector)
         if not node.kill():
             raise ClusterError(f"{node.plan.name} is not running")
-        return self._done(action_log.KILL, node)
+        return self._log_node_action(action_log.KILL, node)
 
     def stop_node(self, selector: str) -> str:
         """Stop one node with SIGTERM, falling back to SIGKILL after `STOP_TIMEOUT_S`."""
         node = self.select(selector)
-        with self._alone():
+        with self._locked():
             self._stop([node])
-        return self._done(action_log.STOP, node)
+        return self._log_node_action(action_log.STOP, node)
 
     def add(self, name: str = "", prepare: Callable[[], object] = lambda: None) -> NodePlan:
         """Start a new node, which waits for an operator to add it to the cluster.
 
         `prepare` is called after the node's files are written but before it starts.
         """
-        self._refuse_if_owned()
+        self._require_unowned()
         cluster_id = next((status.raft["cluster_id"] for status in self.status() if status.raft), None)
         if cluster_id is None:
             raise ClusterError("can't get the cluster ID: no server is responding")
-        with self._alone():
-            self.plan = load_plan(self.directory).with_one_more(self.directory, name, ids_are_names=self._ids_are_names)
+        with self._locked():
+            self.plan = load_plan(self.directory).with_added_node(
+                self.directory, name, ids_are_names=self._ids_are_names
+            )
             added = self.plan.nodes[-1]
             node = self.nodes[added.name] = self._make_node(added, self.directory / added.name)
             try:
@@ -206,15 +208,15 @@ class LocalCluster:
             except OSError as error:
                 raise ClusterError(f"{error.filename or self.directory}: {error.strerror}") from None
             self._start([node])
-        self._note(action_log.START, added.name)
+        self._log_action(action_log.START, added.name)
         return added
 
     def readdress(self, selector: str, rpc_port: int = 0) -> NodePlan:
         """Restart a node on a different RPC port, keeping its data. Pass 0 to use any free port."""
-        self._refuse_if_owned()
+        self._require_unowned()
         node = self.select(selector)
-        with self._alone():
-            self.plan = load_plan(self.directory).with_moved(node.plan.name, rpc_port)
+        with self._locked():
+            self.plan = load_plan(self.directory).with_new_rpc_port(node.plan.name, rpc_port)
             self._stop([node])
             try:
                 node.move_to(next(plan for plan in self.plan.nodes if plan.name == node.plan.name))
@@ -222,7 +224,7 @@ class LocalCluster:
             except OSError as error:
                 raise ClusterError(f"{error.filename or self.directory}: {error.strerror}") from None
             self._start([node])
-        self._note(action_log.READDRESS, node.plan.name)
+        self._log_action(action_log.READDRESS, node.plan.name)
         return node.plan
 
     def wipe(self, selector: str) -> str:
@@ -230,7 +232,7 @@ class LocalCluster:
         node = self.select(selector)
         node.kill()
         node.wipe()
-        return self._done(action_log.WIPE, node)
+        return self._log_node_action(action_log.WIPE, node)
 
     def restart(self, selector: str) -> str:
         """Restart a node with its existing data, or start it if it's down."""
@@ -238,25 +240,25 @@ class LocalCluster:
         if self.owner():
             self._ask_owner_to_restart(node)  # the owner logs the action
             return node.plan.name
-        with self._alone():
+        with self._locked():
             self._stop([node])
             self._start([node])
-        return self._done(action_log.RESTART, node)
+        return self._log_node_action(action_log.RESTART, node)
 
     def pause(self, selector: str) -> str:
         """Pause a node's process with SIGSTOP. Its connections stay open."""
-        return self._done(action_log.PAUSE, self._signal(selector, system.SIGSTOP, RUNNING, PAUSED))
+        return self._log_node_action(action_log.PAUSE, self._signal(selector, system.SIGSTOP, RUNNING, PAUSED))
 
     def resume(self, selector: str) -> str:
         """Resume a paused node."""
-        return self._done(action_log.RESUME, self._signal(selector, system.SIGCONT, PAUSED, RUNNING))
+        return self._log_node_action(action_log.RESUME, self._signal(selector, system.SIGCONT, PAUSED, RUNNING))
 
     def isolate(self, selector: str) -> str:
         """Isolate a node from all other nodes until `heal` is called or it restarts. Clients can still reach it."""
         node = self.select(selector)
         others = [other.plan.id for other in self.nodes.values() if other is not node]
         node.block(others, self.credentials)
-        return self._done(action_log.ISOLATE, node)
+        return self._log_node_action(action_log.ISOLATE, node)
 
     def heal(self) -> list[str]:
         """Clear all link faults between running nodes and return the nodes' names."""
@@ -266,7 +268,7 @@ class LocalCluster:
             node.faults_path.unlink(missing_ok=True)  # otherwise the next start would restore the faults
             node.block([], self.credentials)
             node.change_faults({"links": {"cuts": [], "clogs": [], "models": {}}}, self.credentials)
-        self._note(action_log.HEAL, *running[:1])
+        self._log_action(action_log.HEAL, *running[:1])
         return running
 
     def select(self, selector: str) -> ClusterNode:
@@ -284,7 +286,7 @@ class LocalCluster:
 
     def status(self) -> list[NodeStatus]:
         """Return the status of every node, in plan order."""
-        return ask_all(list(self.nodes.values()), self.credentials)
+        return query_all(list(self.nodes.values()), self.credentials)
 
     @cached_property
     def credentials(self) -> Credentials:
@@ -307,7 +309,7 @@ class LocalCluster:
         while True:
             statuses = self.status()
             leader = leader_of(statuses)
-            if (leader and has_met(leader, statuses)) or time.monotonic() > deadline:
+            if (leader and knows_all_members(leader, statuses)) or time.monotonic() > deadline:
                 return leader
             time.sleep(_POLL_S)
 
@@ -321,14 +323,14 @@ class LocalCluster:
                     self.restart(name)
                 request.unlink(missing_ok=True)
 
-    def _note(self, what: str, *names: str) -> None:
+    def _log_action(self, what: str, *names: str) -> None:
         """Log an action. `raftsim record` turns this log into a scenario."""
         for name in names:
             action_log.note(self.directory, action_log.Action(time.time(), what, name))
 
-    def _done(self, what: str, node: ClusterNode) -> str:
+    def _log_node_action(self, what: str, node: ClusterNode) -> str:
         """Log an action on one node and return the node's name."""
-        self._note(what, node.plan.name)
+        self._log_action(what, node.plan.name)
         return node.plan.name
 
     def _write_config(self, node: ClusterNode, cluster_id: str = "") -> None:
@@ -407,7 +409,7 @@ class LocalCluster:
             if not node.wait(max(0.0, deadline - time.monotonic())):
                 node.kill()
 
-    def _refuse_if_owned(self) -> None:
+    def _require_unowned(self) -> None:
         owner = self.owner()
         if owner:
             command = "drill" if self.directory.name.startswith("drill-") else "demo"
@@ -417,7 +419,7 @@ class LocalCluster:
             )
 
     @contextmanager
-    def _alone(self) -> Iterator[None]:
+    def _locked(self) -> Iterator[None]:
         with (self.directory / "lock").open("w") as file:
             system.fcntl.flock(file, system.fcntl.LOCK_EX)
             yield
@@ -458,7 +460,7 @@ def leader_of(statuses: Sequence[NodeStatus]) -> NodeStatus | None:
     return max(leaders, key=lambda status: status.term, default=None)
 
 
-def has_met(leader: NodeStatus, statuses: Sequence[NodeStatus]) -> bool:
+def knows_all_members(leader: NodeStatus, statuses: Sequence[NodeStatus]) -> bool:
     """Return whether the leader knows the names of all reachable members, which it learns when they connect."""
     assert leader.raft is not None
     reachable = {status.rpc_address for status in statuses if status.raft is not None}

@@ -16,8 +16,8 @@ from raftsim.server.faults.clock_model import TRUE, ClockModel
 from raftsim.server.faults.fault_json import difference, model_of
 
 CUT: Final = "cut"
-_PERFECT: Final = model_of({})
-_EVER_S: Final = 1e9  # a stall longer than this is treated as indefinite
+_NO_FAULTS: Final = model_of({})
+_INDEFINITE_S: Final = 1e9  # a stall longer than this is treated as indefinite
 LinkFaults = Mapping[tuple[str, str], str]  # maps (source name, target name) to CUT or a description of the fault
 
 
@@ -86,7 +86,7 @@ def _links_of(node: ClusterNode, cluster: LocalCluster) -> Iterator[tuple[tuple[
     """
     links = faults_file_of(node).get("links", {})
     id = node.plan.id
-    models = {peer: difference(model_of(model), _PERFECT) for peer, model in links.get("models", {}).items()}
+    models = {peer: difference(model_of(model), _NO_FAULTS) for peer, model in links.get("models", {}).items()}
     yield from (((id, peer), description) for peer, description in models.items() if description)
     yield from (((src, dst), CUT) for src, dst in links.get("cuts", []))
     if node.state() == RUNNING:
@@ -97,7 +97,7 @@ def _links_of(node: ClusterNode, cluster: LocalCluster) -> Iterator[tuple[tuple[
 def _disk_faults(disk: Mapping[str, Any], time: float) -> Iterator[list[str]]:
     remaining_s = disk.get("stalled_until", 0.0) - time
     if remaining_s > 0:
-        yield ["stall", f"{remaining_s:.3f}" if remaining_s < _EVER_S else "inf"]
+        yield ["stall", f"{remaining_s:.3f}" if remaining_s < _INDEFINITE_S else "inf"]
     if "slow" in disk:
         yield ["slow", str(disk["slow"])]
     failing = disk.get("failing", {})

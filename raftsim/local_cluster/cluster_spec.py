@@ -23,7 +23,7 @@ PORT_STEP = 10  # node i listens on the base ports + 10 * (i - 1)
 MACHINE = "raftsim.machine"  # the agent configuration key for the state machine
 BEHIND = "127.0.0.2"  # another product's server listens for peers on this address (see relay.py)
 _FILE = "cluster.json"
-_TIMES = Settings()
+_DEFAULTS = Settings()
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,9 +42,9 @@ class ClusterSpec:
     tls: bool = False  # uses certificates generated for this cluster
     acl: bool = False
     autopilot: bool = False  # off by default, because it would undo faults that the user injects
-    election_timeout_min_s: float = _TIMES.election_timeout_min_s
-    election_timeout_max_s: float = _TIMES.election_timeout_max_s
-    heartbeat_interval_s: float = _TIMES.heartbeat_interval_s
+    election_timeout_min_s: float = _DEFAULTS.election_timeout_min_s
+    election_timeout_max_s: float = _DEFAULTS.election_timeout_max_s
+    heartbeat_interval_s: float = _DEFAULTS.heartbeat_interval_s
     names: tuple[str, ...] = ()  # names for the first nodes; the rest are numbered n1, n2, and so on
     config: Mapping[str, Any] = field(default_factory=dict)  # extra settings for every agent, by dotted key
     program: str = ""  # another product's server to run instead of raftsim's (see products/)
@@ -123,7 +123,7 @@ class Plan:
             section[name] = value
         return config
 
-    def with_one_more(self, directory: Path, name: str = "", *, ids_are_names: bool = False) -> Plan:
+    def with_added_node(self, directory: Path, name: str = "", *, ids_are_names: bool = False) -> Plan:
         """Return the plan with a new node, which is numbered unless `name` is given. Raises ClusterError."""
         ordinal = len(self.nodes) + 1
         if ordinal > MAX_SERVERS:
@@ -135,7 +135,7 @@ class Plan:
         added = _node(self.spec, directory, name, ports, ids_are_names=ids_are_names)
         return replace(self, nodes=(*self.nodes, added))
 
-    def with_moved(self, name: str, port: int = 0) -> Plan:
+    def with_new_rpc_port(self, name: str, port: int = 0) -> Plan:
         """Return the plan with a new RPC port for one node. Pass 0 to use any free port. Raises ClusterError."""
         if self.spec.raft_protocol == 2:
             raise ClusterError(

@@ -44,7 +44,7 @@ class NodeStatus:
         return process_fields | {key: raft_fields.get(key) for key in keys}
 
 
-def ask_all(nodes: Sequence[ClusterNode], credentials: Credentials) -> list[NodeStatus]:
+def query_all(nodes: Sequence[ClusterNode], credentials: Credentials) -> list[NodeStatus]:
     """Return the status of each node, in order. This takes roughly `STATUS_TIMEOUT_S` at most.
 
     Ctrl-C is deferred during the call. An interrupt that arrives while Python is starting a thread can leave a lock
@@ -52,16 +52,16 @@ def ask_all(nodes: Sequence[ClusterNode], credentials: Credentials) -> list[Node
     """
     statuses: list[NodeStatus] = []
     with DeferredSignals():
-        statuses += _ask_each(nodes, credentials)
+        statuses += _query_each(nodes, credentials)
     return statuses
 
 
-def _ask_each(nodes: Sequence[ClusterNode], credentials: Credentials) -> list[NodeStatus]:
+def _query_each(nodes: Sequence[ClusterNode], credentials: Credentials) -> list[NodeStatus]:
     with ThreadPoolExecutor(max_workers=max(1, len(nodes))) as pool:
-        return list(pool.map(lambda node: _ask(node, credentials), nodes))
+        return list(pool.map(lambda node: _query(node, credentials), nodes))
 
 
-def _ask(node: ClusterNode, credentials: Credentials) -> NodeStatus:
+def _query(node: ClusterNode, credentials: Credentials) -> NodeStatus:
     process = node.process()
     state = process.state() if process else DEAD
     return NodeStatus(

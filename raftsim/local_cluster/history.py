@@ -45,11 +45,11 @@ def moments(directory: Path, plan: Plan) -> list[HistoryEvent]:
     events = [HistoryEvent(action.time, action.what, action.node) for action in action_log.read(directory)]
     for node in plan.nodes:
         for name in ("agent.log.1", "agent.log"):  # oldest first
-            events += _logged(directory / node.name / name, node.name)
+            events += _read_log(directory / node.name / name, node.name)
     return sorted(events, key=lambda event: event.time)
 
 
-def _logged(path: Path, node: str) -> Iterator[HistoryEvent]:
+def _read_log(path: Path, node: str) -> Iterator[HistoryEvent]:
     try:
         with path.open(encoding="utf-8", errors="replace") as log:
             for line in log:

@@ -29,17 +29,17 @@ from raftsim.trace.merge import Merge, Record
 from raftsim.trace.state_so_far import StateSoFar
 
 PATH: Final = "/v1/raftsim/events"
-LATE_S: Final = 0.09  # servers report an event within this time plus one window
+REPORT_DELAY_S: Final = 0.09  # servers report an event within this time plus one window
 WINDOW_S: Final = 0.03
 POLL_S: Final = 0.2  # how often another product's status is polled
-FAULTS_S: Final = 0.25  # how often to check for fault changes
+FAULT_POLL_S: Final = 0.25  # how often to check for fault changes
 IDLE_WINDOW_S: Final = 0.25  # with no web UI connected, fewer and larger batches save most of the CPU time
-AT_ONCE_S: Final = 0.005  # a response faster than this means that the server already had events waiting
-IDLE_FAULTS_S: Final = 1.0
-SILENT_S: Final = 40.0  # a server sends a keepalive at least every 15 s
-_NEWS: Final = (None, ROLE, CONFIG, COMMIT)  # None is a message with a server's full state
+BACKLOG_LATENCY_S: Final = 0.005  # a response faster than this means that the server already had events waiting
+IDLE_POLL_S: Final = 1.0
+READ_TIMEOUT_S: Final = 40.0  # a server sends a keepalive at least every 15 s
+_NEWS_KINDS: Final = (None, ROLE, CONFIG, COMMIT)  # None is a message with a server's full state
 _MAX_LINE_BYTES: Final = 64 << 20
-_AT_ONCE_BYTES: Final = 1 << 20
+_READ_BYTES: Final = 1 << 20
 
 Received = tuple[str, dict[str, Any]]  # a server's name and the data of one of its events
 
@@ -54,13 +54,13 @@ class MergedEvents:
 
     def __init__(self, cluster: LocalCluster) -> None:
         self._cluster = cluster
-        self._first = list(cluster.nodes.values())
+        self._initial_nodes = list(cluster.nodes.values())
         self._without_secrets = SecretFilter(secrets.token_bytes()) if cluster.plan.spec.acl else None
         self._state = StateSoFar()
-        servers = {node.plan.name: node.plan.id for node in self._first}
-        self._kept = KeptEvents(Header("", "", 0, servers, __version__), self._so_far)
+        servers = {node.plan.name: node.plan.id for node in self._initial_nodes}
+        self._buffer = KeptEvents(Header("", "", 0, servers, __version__), self._current_state)
         self._received: SimpleQueue[Received] = SimpleQueue()
-        self._ended = threading.Event()
+        self._stopped = threading.Event()
         self.news = threading.Event()
         self._now_s = 0.0  # the time of the newest event
         self._thread = threading.Thread(target=self._collect, daemon=True)
@@ -70,31 +70,31 @@ class MergedEvents:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._ended.set()
-        self._kept.close()
+        self._stopped.set()
+        self._buffer.close()
         self._thread.join()
 
     def follow(self) -> Generator[list[str], None, None]:
         """Stream the trace (see `KeptEvents.follow`). Multiple threads can do this concurrently."""
-        return self._kept.follow()
+        return self._buffer.follow()
 
     def recorded(self) -> Generator[list[str], None, None]:
         """Yield the lines of a complete trace of the last few minutes."""
-        return self._kept.recorded()
+        return self._buffer.recorded()
 
     @property
     def _window_s(self) -> float:
-        return WINDOW_S if self._kept.followed else IDLE_WINDOW_S
+        return WINDOW_S if self._buffer.followed else IDLE_WINDOW_S
 
     def _collect(self) -> None:
         merge = Merge(time.time())
-        watches: dict[str, _Watch] = {}
-        threading.Thread(target=self._look_at_faults, daemon=True).start()
-        while not self._ended.wait(self._window_s):
+        watchers: dict[str, _ProcessWatcher] = {}
+        threading.Thread(target=self._watch_faults, daemon=True).start()
+        while not self._stopped.wait(self._window_s):
             for name, node in list(self._cluster.nodes.items()):
                 # A newly added node is down at first, so wait for it to start.
-                if name not in watches and (node in self._first or node.state() != DEAD):
-                    watches[name] = _Watch(node)
+                if name not in watchers and (node in self._initial_nodes or node.state() != DEAD):
+                    watchers[name] = _ProcessWatcher(node)
                     listen = self._poll if isinstance(node, ProductNode) else self._listen
                     threading.Thread(target=listen, args=(node,), daemon=True).start()
             while not self._received.empty():  # this thread is the only consumer
@@ -105,32 +105,32 @@ class MergedEvents:
                     if self._without_secrets is not None:
                         record["fields"] = self._without_secrets(record["fields"])
                     if name:
-                        watches[name].heard(record)
+                        watchers[name].observe(record)
                     merge.add(record)
-            for watch in watches.values():
-                for record in watch.look():
+            for watcher in watchers.values():
+                for record in watcher.poll():
                     merge.add(record)
-            for record in merge.take(time.time() - LATE_S - self._window_s):
-                self._keep(record)
-            self._kept.turn()
+            for record in merge.take(time.time() - REPORT_DELAY_S - self._window_s):
+                self._store(record)
+            self._buffer.turn()
 
-    def _keep(self, record: Record) -> None:
+    def _store(self, record: Record) -> None:
         self._now_s = record["time"]
         event = record["time"], record["node"], record["kind"], record["fields"]
         self._state.note(*event)
-        self._kept.add(self._now_s, record["cause"], without_number(*event))
+        self._buffer.add(self._now_s, record["cause"], without_number(*event))
 
-    def _so_far(self) -> Iterator[str]:
+    def _current_state(self) -> Iterator[str]:
         """Return the events that recreate the current state."""
         now_s = self._now_s
         return (without_number(now_s, *event) for event in self._state.told(now_s))
 
-    def _look_at_faults(self) -> None:
+    def _watch_faults(self) -> None:
         """Report changes to link and server faults as `fault` events, as the simulator does in its traces."""
         start_time = time.monotonic()
         links: LinkFaults = {}
         servers: dict[str, ServerFaults] = {}
-        while not self._ended.wait(FAULTS_S if self._kept.followed else IDLE_FAULTS_S):
+        while not self._stopped.wait(FAULT_POLL_S if self._buffer.followed else IDLE_POLL_S):
             links_before, links = links, cluster_faults.link_faults(self._cluster)
             changes = list(cluster_faults.link_changes(links_before, links))
             for name, node in list(self._cluster.nodes.items()):
@@ -138,11 +138,11 @@ class MergedEvents:
                 servers[name] = server_faults(node)
                 changes += server_changes(name, before, servers[name], start_time, time.monotonic())
             for fault in changes:
-                self._received.put(("", _seen("", FAULT, fault, time.time())))
+                self._received.put(("", _observed_event("", FAULT, fault, time.time())))
 
     def _listen(self, node: ClusterNode) -> None:
         """Queue a server's events whenever it's running."""
-        while not self._ended.wait(WINDOW_S):
+        while not self._stopped.wait(WINDOW_S):
             if node.state() != RUNNING:
                 continue
             with suppress(OSError, HTTPException, ValueError):  # the server has stopped or is starting
@@ -154,9 +154,9 @@ class MergedEvents:
         """Derive events from status changes, because other products don't have an event stream."""
         reported: dict[str, Any] = {}
         process = None
-        while not self._ended.wait(POLL_S if self._kept.followed else IDLE_FAULTS_S):
+        while not self._stopped.wait(POLL_S if self._buffer.followed else IDLE_POLL_S):
             if node.state() == RUNNING and (status := node.status(self._cluster.credentials)):
-                events = _facts(cast("ServerStatus", status))
+                events = _status_events(cast("ServerStatus", status))
                 previous_process = process
                 process = node.process()
                 if process != previous_process:
@@ -166,7 +166,7 @@ class MergedEvents:
                     events = {START: {"type": "Restored", "hard": hard, **log}, **events}
                 for kind, fields in events.items():
                     if reported.get(kind) != fields:
-                        self._received.put((node.plan.name, _seen(node.plan.name, kind, fields, time.time())))
+                        self._received.put((node.plan.name, _observed_event(node.plan.name, kind, fields, time.time())))
                         self.news.set()
                 reported |= events
 
@@ -177,27 +177,27 @@ class MergedEvents:
         reconnect. Heartbeats are only requested while a client is connected, because streaming them costs more than
         running an idle cluster.
         """
-        followed = self._kept.followed
+        followed = self._buffer.followed
         read_started = time.monotonic()
-        for lines in _said(node.plan.http_port, self._cluster.credentials, last, heartbeats=followed):
+        for lines in _read_stream(node.plan.http_port, self._cluster.credentials, last, heartbeats=followed):
             for line in lines:
                 if line.startswith(b"data: "):
                     message = json.loads(line.removeprefix(b"data: "))
                     self._received.put((node.plan.name, message))
-                    if message.get("kind") in _NEWS:
+                    if message.get("kind") in _NEWS_KINDS:
                         self.news.set()
                 elif line.startswith(b"id: "):
                     last = line.removeprefix(b"id: ").decode()
-            if followed != self._kept.followed:
+            if followed != self._buffer.followed:
                 return last
-            is_behind = time.monotonic() - read_started < AT_ONCE_S  # more events may be waiting
-            if self._ended.wait(0 if followed or is_behind else IDLE_WINDOW_S):
+            is_behind = time.monotonic() - read_started < BACKLOG_LATENCY_S  # more events may be waiting
+            if self._stopped.wait(0 if followed or is_behind else IDLE_WINDOW_S):
                 break
             read_started = time.monotonic()
         return None
 
 
-class _Watch:
+class _ProcessWatcher:
     """Watch a server's process and report crashes, pauses, and resumes.
 
     The other servers may elect a leader before the next poll, and that election must not appear before the crash that
@@ -208,35 +208,35 @@ class _Watch:
     def __init__(self, node: ClusterNode) -> None:
         self._node = node
         self._state = RUNNING
-        self._looked_s = time.time()
+        self._polled_s = time.time()
         # The earliest and latest possible times of a crash that hasn't been reported yet.
-        self._ended: tuple[float, float] | None = None
+        self._pending_crash: tuple[float, float] | None = None
         self._last_s = 0.0  # the time of the server's last event
         self._durable = 0  # the last write that the server reported as durable
 
-    def heard(self, record: dict[str, Any]) -> None:
+    def observe(self, record: dict[str, Any]) -> None:
         self._last_s = record["time"]
         if record["kind"] == SYNCED:
             self._durable = record["fields"]
 
-    def look(self) -> Iterator[dict[str, Any]]:
+    def poll(self) -> Iterator[dict[str, Any]]:
         name = self._node.plan.name
         now_s = time.time()
-        if self._ended is not None:
-            earliest_s, latest_s = self._ended
-            yield _seen(name, CRASH, self._durable, min(max(earliest_s, self._last_s), latest_s))
-            self._ended = None
+        if self._pending_crash is not None:
+            earliest_s, latest_s = self._pending_crash
+            yield _observed_event(name, CRASH, self._durable, min(max(earliest_s, self._last_s), latest_s))
+            self._pending_crash = None
         before, self._state = self._state, self._node.state()
         if self._state == DEAD and before != DEAD:
-            self._ended = self._looked_s, now_s
+            self._pending_crash = self._polled_s, now_s
         elif self._state == PAUSED and before != PAUSED:
-            yield _seen(name, PAUSE, None, now_s)
+            yield _observed_event(name, PAUSE, None, now_s)
         elif self._state == RUNNING and before == PAUSED:
-            yield _seen(name, RESUME, None, now_s)
-        self._looked_s = now_s
+            yield _observed_event(name, RESUME, None, now_s)
+        self._polled_s = now_s
 
 
-def _facts(status: ServerStatus) -> dict[str, Any]:
+def _status_events(status: ServerStatus) -> dict[str, Any]:
     """Return the fields of the events that would produce `status`, indexed by event kind."""
     role = {"role": status["role"], "term": status["term"]}
     servers = status["configuration"]["servers"]
@@ -254,17 +254,17 @@ def _facts(status: ServerStatus) -> dict[str, Any]:
     return events
 
 
-def _seen(name: str, kind: str, fields: object, time_s: float) -> dict[str, Any]:
+def _observed_event(name: str, kind: str, fields: object, time_s: float) -> dict[str, Any]:
     return {"time": time_s, "seq": 0, "node": name, "kind": kind, "cause": None, "fields": fields}
 
 
-def _said(port: int, credentials: Credentials, last: str | None, *, heartbeats: bool) -> Iterator[list[bytes]]:
+def _read_stream(port: int, credentials: Credentials, last: str | None, *, heartbeats: bool) -> Iterator[list[bytes]]:
     """Yield the lines of the server's event stream in batches of complete events. Raises OSError or HTTPException."""
-    with closing(credentials.connection(port, SILENT_S)) as connection:
+    with closing(credentials.connection(port, READ_TIMEOUT_S)) as connection:
         headers = {**credentials.headers, "Last-Event-ID": last or ""}
         connection.request("GET", PATH if heartbeats else f"{PATH}?heartbeats=false", headers=headers)
         response = connection.getresponse()
         rest = b""
-        while response.status == 200 and len(rest) <= _MAX_LINE_BYTES and (chunk := response.read1(_AT_ONCE_BYTES)):
+        while response.status == 200 and len(rest) <= _MAX_LINE_BYTES and (chunk := response.read1(_READ_BYTES)):
             complete, _, rest = (rest + chunk).rpartition(b"\n\n")
             yield complete.split(b"\n")

@@ -17,7 +17,7 @@ from raftsim.local_cluster.state_folder import cluster_dir, cluster_names
 FREE_PORTS: Final = "choose free ports with -http-port=0 -rpc-port=0"
 
 
-def explain_start(directory: Path, plan: Plan, failure: str) -> str:
+def explain_start_failure(directory: Path, plan: Plan, failure: str) -> str:
     """Return the startup error `failure`, replaced by a clearer one if another cluster is using a port in `plan`."""
     ports = {port for node in plan.nodes for port in (node.http_port, node.rpc_port)}
     for name in cluster_names():

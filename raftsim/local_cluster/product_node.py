@@ -38,13 +38,13 @@ Answer = tuple[int, bytes]  # a response's status and body
 FAILURES: Final = (OSError, HTTPException, ValueError, LookupError, TypeError)  # a missing or unexpected response
 PATIENCE_S: Final = 60.0  # how long a product may take to form its cluster or add a server
 REQUEST_S: Final = 15.0  # longer than the products wait for a leader
-PROBE: Final = "raftsim/probe"  # a key that raftsim deletes to check that a majority is responding
-_AGAIN_S: Final = 0.1
+PROBE_KEY: Final = "raftsim/probe"  # a key that raftsim deletes to check that a majority is responding
+_RETRY_S: Final = 0.1
 # Other variables could point to proxies, cloud accounts, or real clusters.
 _INHERITED: Final = ("PATH", "HOME", "TMPDIR", "TZ")
-_SILENT: Final = {"CHECKPOINT_DISABLE": "1", "OPTOUT_LICENSE_REPORTING": "true"}
+_NO_TELEMETRY: Final = {"CHECKPOINT_DISABLE": "1", "OPTOUT_LICENSE_REPORTING": "true"}
 # Runs a program so that it exits with the thread that started it, even after kill -9.
-_TIED: Final = (
+_TIED_LAUNCHER: Final = (
     "import os, sys; from raftsim.base.system import die_with_parent; die_with_parent();"
     " os.getppid() == int(sys.argv[1]) and os.execv(sys.argv[2], sys.argv[2:])"
 )
@@ -97,7 +97,7 @@ class ProductNode(ClusterNode, ABC):
         self.relay: Relay | None = None
         self.has_moved = False  # if so, its configuration doesn't list the other servers
         self._nodes = nodes
-        self._followed = 0  # the term before it started campaigning; a pre-vote doesn't increase it
+        self._follower_term = 0  # the term before it started campaigning; a pre-vote doesn't increase it
         self._first_seen: dict[str, tuple[object, int]] = {}
 
     # Methods for adapters to implement
@@ -188,7 +188,7 @@ class ProductNode(ClusterNode, ABC):
         with self.log_path.open("ab") as log:
             self._log_start = log.tell()
             self._child = subprocess.Popen(
-                [sys.executable, "-P", "-c", _TIED, str(os.getpid()), *command],
+                [sys.executable, "-P", "-c", _TIED_LAUNCHER, str(os.getpid()), *command],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
@@ -219,13 +219,13 @@ class ProductNode(ClusterNode, ABC):
         self.retry(self._probe_write, "isn't accepting writes")
 
     def _probe_write(self) -> None:
-        self.put(PROBE, "-", None)
-        self.delete(PROBE)
+        self.put(PROBE_KEY, "-", None)
+        self.delete(PROBE_KEY)
 
     def has_majority(self, timeout_s: float) -> bool:
         """Return whether this server can commit a change within the timeout. The change leaves no data behind."""
         try:
-            self.delete(PROBE, timeout_s)
+            self.delete(PROBE_KEY, timeout_s)
         except FAILURES:
             return False
         return True
@@ -254,9 +254,9 @@ class ProductNode(ClusterNode, ABC):
         term_at = self._appended_by("term", (state.term, state.last_log_term), state)
         has_committed = state.last_log_term == state.term and state.commit_index >= term_at
         if state.role != CANDIDATE:
-            self._followed = state.term
+            self._follower_term = state.term
         return state._asdict() | {
-            "role": PRE_CANDIDATE if state.role == CANDIDATE and state.term == self._followed else state.role,
+            "role": PRE_CANDIDATE if state.role == CANDIDATE and state.term == self._follower_term else state.role,
             "id": self.plan.id,
             "cluster_id": self.product,
             "ready": state.role == LEADER and state.serves and has_committed,
@@ -321,7 +321,7 @@ class ProductNode(ClusterNode, ABC):
                     raise ClusterError(f"{self.plan.name} {failure}: {self.failure()}") from None
                 if time.monotonic() > deadline:
                     raise ClusterError(f"{self.plan.name} {failure}: {error}") from None
-            time.sleep(_AGAIN_S)
+            time.sleep(_RETRY_S)
 
     def leader(self) -> tuple[ProductNode, RaftState]:
         """Return the leader with the highest term, along with its state."""
@@ -363,4 +363,4 @@ def decoded(status: int, content: bytes) -> Any:
 
 
 def _environment() -> dict[str, str]:
-    return {name: os.environ[name] for name in _INHERITED if name in os.environ} | _SILENT
+    return {name: os.environ[name] for name in _INHERITED if name in os.environ} | _NO_TELEMETRY

@@ -27,14 +27,14 @@ from raftsim.network.addresses import LOOPBACK
 from raftsim.server.faults.fault_json import model_of
 from raftsim.server.faults.link_model import CLOG, CUT, SENT, THIN, Link, NetworkModel
 
-_LOOK_S: Final = 0.05
-_READ_S: Final = 0.5  # how often to reload the faults that other commands set
+_POLL_S: Final = 0.05
+_RELOAD_S: Final = 0.5  # how often to reload the faults that other commands set
 _AF_NETLINK: Final = 16
 _NETLINK_SOCK_DIAG: Final = 4
 _SOCK_DIAG_BY_FAMILY: Final = 20
 _CONNECT_S: Final = 15.0  # the products give up on a connection before this
 _CHUNK_BYTES: Final = 1 << 16
-_CHUNKS: Final = 64  # the most chunks in flight in each direction of a connection
+_QUEUE_CHUNKS: Final = 64  # the most chunks in flight in each direction of a connection
 
 
 class Relay(Thread):
@@ -51,7 +51,7 @@ class Relay(Thread):
         self._rng = Random()
         self._free_at: defaultdict[Link, float] = defaultdict(float)  # when each link's queue will be empty
         self._connections: set[asyncio.Task[None]] = set()
-        self._reading = Lock()  # keeps an older read from overwriting a newer one
+        self._reload_lock = Lock()  # keeps an older read from overwriting a newer one
         with ExitStack() as opened:
             ports = filter(None, (node.plan.rpc_port, node.plan.gossip_port))
             self._listeners = [opened.enter_context(socket.create_server((LOOPBACK, port))) for port in ports]
@@ -65,7 +65,7 @@ class Relay(Thread):
         cuts: set[Link] = set()
         clogs: dict[Link, float] = {}
         models: dict[Link, NetworkModel] = {}
-        with self._reading:
+        with self._reload_lock:
             for node in self._nodes():
                 links = faults_file_of(node).get("links", {})
                 id = node.plan.id
@@ -86,17 +86,17 @@ class Relay(Thread):
     async def _serve(self) -> None:
         process = self._node.process()
         read_at = 0.0
-        asyncio.get_running_loop().add_reader(self.packets, self._pass_packet)
+        asyncio.get_running_loop().add_reader(self.packets, self._forward_packet)
         servers = [await asyncio.start_server(self._connected, sock=listener) for listener in self._listeners]
         while process is not None and process.state() != DEAD:
-            await asyncio.sleep(_LOOK_S)
-            if time.monotonic() > read_at + _READ_S:
+            await asyncio.sleep(_POLL_S)
+            if time.monotonic() > read_at + _RELOAD_S:
                 read_at = time.monotonic()
                 await asyncio.to_thread(self.read_faults)
         for server in servers:
             server.close()
 
-    def _pass_packet(self) -> None:
+    def _forward_packet(self) -> None:
         """Forward a packet through its sender's relay, so that the reply goes back to that relay."""
         with suppress(OSError):
             data, (_, port) = self.packets.recvfrom(_CHUNK_BYTES)
@@ -109,12 +109,12 @@ class Relay(Thread):
                     asyncio.get_running_loop().call_at(self._arrival(link, len(data)), send)
 
     def _connected(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        task = asyncio.create_task(self._pass_connection(reader, writer))
+        task = asyncio.create_task(self._forward_connection(reader, writer))
         self._connections.add(task)
         task.add_done_callback(self._connections.discard)
         task.add_done_callback(lambda _: writer.close())
 
-    async def _pass_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _forward_connection(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         source = writer.get_extra_info("peername")
         target = writer.get_extra_info("sockname")
         with suppress(OSError, ExceptionGroup):  # one side reset or abandoned the connection
@@ -125,7 +125,7 @@ class Relay(Thread):
             with closing(server_writer):
                 async with asyncio.TaskGroup() as tasks:
                     for stream, sink, link in (reader, server_writer, forward), (server_reader, writer, reverse):
-                        chunks: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue(_CHUNKS)
+                        chunks: asyncio.Queue[tuple[float, bytes]] = asyncio.Queue(_QUEUE_CHUNKS)
                         tasks.create_task(self._receive(stream, chunks, link))
                         tasks.create_task(self._deliver(chunks, sink, link))
 
@@ -149,7 +149,7 @@ class Relay(Thread):
         counts = True
         while [link for link in links if self._is_held(link, counts=counts)]:
             counts = False
-            await asyncio.sleep(_LOOK_S)
+            await asyncio.sleep(_POLL_S)
 
     def _is_held(self, link: Link, *, counts: bool = True) -> bool:
         if link in self._cuts:

@@ -59,10 +59,10 @@ def state_folder() -> Path:
 
 def unwritable(path: Path, error: OSError) -> str:
     """Return an error message for a failed write to `path`, with a hint if it's in the state directory."""
-    return f"can't write {error.filename or path}: {error.strerror}{other_folder(path)}"
+    return f"can't write {error.filename or path}: {error.strerror}{state_dir_hint(path)}"
 
 
-def other_folder(path: Path) -> str:
+def state_dir_hint(path: Path) -> str:
     """Return a hint about RAFTSIM_HOME if the unusable `path` is in the state directory, or "" otherwise."""
     return ". Set RAFTSIM_HOME to use a different directory" if path.is_relative_to(state_folder()) else ""
 

@@ -11,7 +11,7 @@ from raftsim.local_cluster.cluster import LEADER, LocalCluster, leader_of
 from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, PRE_CANDIDATE
 
-_SHOWN_ROLES = {LEADER: "LEADER", FOLLOWER: "FOLLOWER", CANDIDATE: "CANDIDATE", PRE_CANDIDATE: "CANDIDATE"}
+_ROLE_LABELS = {LEADER: "LEADER", FOLLOWER: "FOLLOWER", CANDIDATE: "CANDIDATE", PRE_CANDIDATE: "CANDIDATE"}
 
 
 QUIET_S: Final = 3.0
@@ -23,9 +23,9 @@ class StatusChanges:
     def __init__(self, cluster: LocalCluster, first: Sequence[NodeStatus]) -> None:
         self._cluster = cluster
         self._processes = {status.name: (status.pid, status.process) for status in first}
-        self._roles = {status.name: (_shown(status), status.term) for status in first if status.raft}
+        self._roles = {status.name: (_role_label(status), status.term) for status in first if status.raft}
         self._members = frozenset(node.id for node in cluster.plan.nodes)
-        self._ask_again = 0.0
+        self._next_query_s = 0.0
 
     def changes(self, *, news: bool = True) -> list[str]:
         """Return one line for each change since the last call.
@@ -33,13 +33,13 @@ class StatusChanges:
         Pass `news=False` if the servers haven't reported any change. They're then queried only if a process's state has
         changed or the last status is QUIET_S old, because constant polling costs more than running an idle cluster.
         """
-        if not news and time.monotonic() < self._ask_again:
+        if not news and time.monotonic() < self._next_query_s:
             states = {name: state for name, (_, state) in self._processes.items()}
             if all(node.state() == states.get(name, DEAD) for name, node in list(self._cluster.nodes.items())):
                 return []
         statuses = self._cluster.status()
         is_complete = all(status.raft or status.process != RUNNING for status in statuses)
-        self._ask_again = time.monotonic() + (QUIET_S if is_complete else 0.0)
+        self._next_query_s = time.monotonic() + (QUIET_S if is_complete else 0.0)
         lines = [line for status in statuses for line in (*self._process(status), *self._role(status))]
         return lines + list(self._membership(statuses))
 
@@ -70,7 +70,7 @@ class StatusChanges:
         if status.raft is None:  # the server didn't respond, so its role is unknown
             return
         old_role, old_term = self._roles.get(status.name, ("FOLLOWER", status.term))
-        role = _shown(status)
+        role = _role_label(status)
         self._roles[status.name] = (role, status.term)
         if role == "LEADER" and (old_role, old_term) != (role, status.term):
             yield _line(status.name, role, f"term {status.term}  commit {status.raft['commit_index']}")
@@ -93,8 +93,8 @@ class StatusChanges:
                 yield _line(self._names.get(id, id), label, f"the cluster has {size}")
 
 
-def _shown(status: NodeStatus) -> str:
-    return _SHOWN_ROLES.get(status.role or "", "")
+def _role_label(status: NodeStatus) -> str:
+    return _ROLE_LABELS.get(status.role or "", "")
 
 
 def _line(name: str, label: str, detail: str = "") -> str:

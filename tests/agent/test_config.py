@@ -11,7 +11,14 @@ from typing import Any
 import pytest
 
 from raftsim.agent import ConfigError
-from raftsim.agent.config import AgentConfig, changed, choose_ports, load, with_live_keys, with_room_for_files
+from raftsim.agent.config import (
+    AgentConfig,
+    choose_ports,
+    keys_needing_restart,
+    load,
+    with_live_keys,
+    with_room_for_files,
+)
 from raftsim.machine.autopilot_config import AutopilotConfig
 from raftsim.network.limits import HttpLimits
 from raftsim.network.tls.settings import TlsSettings
@@ -245,8 +252,8 @@ def test_what_a_running_agent_takes_over(tmp_path: Path) -> None:
     assert (taken.log_level, taken.leave_on_terminate, taken.http_limits) == ("DEBUG", True, told.http_limits)
     assert taken.http_response_headers == {"A": "b"}
     assert (taken.log_json, taken.region) == (False, "global")
-    assert changed(running, told) == ("region", "log_json")
-    assert changed(running, running) == ()
+    assert keys_needing_restart(running, told) == ("region", "log_json")
+    assert keys_needing_restart(running, running) == ()
 
 
 def test_clients_get_half_of_the_files_that_may_be_open(tmp_path: Path) -> None:

@@ -20,9 +20,9 @@ class Nodes(list):
             yield node
 
 asked = []
-cluster_status._ask = lambda node, tls: asked.append(node)
+cluster_status._query = lambda node, tls: asked.append(node)
 try:
-    cluster_status.ask_all(Nodes(["n1", "n2", "n3"]), None)
+    cluster_status.query_all(Nodes(["n1", "n2", "n3"]), None)
 except KeyboardInterrupt:
     print(*sorted(asked))
 """

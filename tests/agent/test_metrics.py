@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from raftsim.agent.metric_intervals import INTERVAL_S, Aggregate, Intervals
-from raftsim.agent.metrics import COUNTERS, MAX_ON_THEIR_WAY, Metrics
+from raftsim.agent.metrics import COUNTERS, MAX_IN_FLIGHT, Metrics
 from raftsim.agent.observers import combined
 from raftsim.raft.log import COMMAND, NOOP, Entry
 from raftsim.raft.output import Committed, RoleChanged, Write
@@ -31,7 +31,7 @@ class Told:
     def __init__(self) -> None:
         self.clock = Clock()
         self.used = 0.0  # processor time
-        self.metrics = Metrics(clock=self.clock, wall=self.clock, processor=lambda: self.used)
+        self.metrics = Metrics(clock=self.clock, wall=self.clock, cpu_clock=lambda: self.used)
         self.observe = combined(self.metrics.acts)
 
     def after(self, seconds: float, kind: str, subject: object) -> None:
@@ -174,12 +174,12 @@ def test_what_the_autopilot_sees_is_told_by_the_leader_alone() -> None:
 
 
 def test_what_is_not_answered_is_bounded(leader: Told) -> None:
-    for seq in range(2 * MAX_ON_THEIR_WAY):
+    for seq in range(2 * MAX_IN_FLIGHT):
         leader.after(0, WRITE, Write(seq, None, seq + 1, entries(COMMAND)))
-    leader.after(0, SYNCED, 2 * MAX_ON_THEIR_WAY)
+    leader.after(0, SYNCED, 2 * MAX_IN_FLIGHT)
     view = leader.view()
-    assert view["samples"]["raft.leader.dispatchLog"]["Count"] == MAX_ON_THEIR_WAY
-    assert view["counted"]["raft.apply"] == 2 * MAX_ON_THEIR_WAY
+    assert view["samples"]["raft.leader.dispatchLog"]["Count"] == MAX_IN_FLIGHT
+    assert view["counted"]["raft.apply"] == 2 * MAX_IN_FLIGHT
 
 
 def test_what_nobody_counts_is_let_go(leader: Told) -> None:

@@ -16,10 +16,10 @@ from raftsim.agent.peers_json import (
     MAX_FILE_BYTES,
     PEERS_INFO,
     PEERS_JSON,
-    explain,
     read_peers,
     recover,
-    refuse_misplaced,
+    reject_misplaced,
+    write_peers_info,
 )
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan
 from raftsim.local_cluster.history import RECOVERY, moments
@@ -318,11 +318,11 @@ def test_a_file_at_another_place_is_not_ignored(tmp_path: Path, place: str) -> N
     for directory in (tmp_path / "raft", server / "raft"):
         directory.mkdir(parents=True)
     (server / "raft" / PEERS_JSON).touch()
-    refuse_misplaced(tmp_path, server)
-    refuse_misplaced(server, server)  # server.data_dir can be data_dir
+    reject_misplaced(tmp_path, server)
+    reject_misplaced(server, server)  # server.data_dir can be data_dir
     (tmp_path / place / PEERS_JSON).touch()
     with pytest.raises(ConfigError, match=f"this file is read in {server}/raft: move it there"):
-        refuse_misplaced(tmp_path, server)
+        reject_misplaced(tmp_path, server)
 
 
 def test_it_is_read_as_nomad_reads_it(tmp_path: Path) -> None:
@@ -335,7 +335,7 @@ def test_it_is_read_as_nomad_reads_it(tmp_path: Path) -> None:
 
 def test_the_explanation_is_written_once_and_its_examples_are_right(tmp_path: Path) -> None:
     (tmp_path / "raft").mkdir()
-    explain(tmp_path)
+    write_peers_info(tmp_path)
     file = tmp_path / "raft" / PEERS_INFO
     text = file.read_text()
     assert max(map(len, text.split("\n"))) <= 120
@@ -346,5 +346,5 @@ def test_the_explanation_is_written_once_and_its_examples_are_right(tmp_path: Pa
         assert members is not None
         assert (len(members.voters), len(members.learners)) == ((2, 0) if raft_protocol == 2 else (1, 1))
     file.write_text("kept")
-    explain(tmp_path)
+    write_peers_info(tmp_path)
     assert file.read_text() == "kept"

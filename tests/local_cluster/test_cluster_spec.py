@@ -111,7 +111,7 @@ def test_names_stay_within_the_folder(name: str) -> None:
 
 def test_a_node_that_moves_keeps_all_but_its_port_for_peers(tmp_path: Path) -> None:
     plan = make_plan(ClusterSpec(nodes=2, raft_protocol=3), tmp_path)
-    moved = plan.with_moved("n2")
+    moved = plan.with_new_rpc_port("n2")
     assert moved.nodes[0] == plan.nodes[0]
     assert moved.nodes[1] == replace(plan.nodes[1], rpc_port=moved.nodes[1].rpc_port) != plan.nodes[1]
 
@@ -119,4 +119,4 @@ def test_a_node_that_moves_keeps_all_but_its_port_for_peers(tmp_path: Path) -> N
 def test_an_address_that_is_an_id_cannot_change(tmp_path: Path) -> None:
     plan = make_plan(ClusterSpec(nodes=2, raft_protocol=2), tmp_path)
     with pytest.raises(ClusterError, match="at another one it is another server"):
-        plan.with_moved("n2")
+        plan.with_new_rpc_port("n2")

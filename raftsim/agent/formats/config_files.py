@@ -13,7 +13,7 @@ from raftsim.agent.formats.yaml import read_yaml
 from raftsim.base.text_files import decode_text, with_plain_line_ends
 
 MAX_FILE_BYTES: Final = 1 << 20
-_FORMS: Final[dict[str, Callable[[str], Document]]] = {
+_PARSERS: Final[dict[str, Callable[[str], Document]]] = {
     ".hcl": read_hcl,
     ".json": read_hcl,
     ".toml": read_toml,
@@ -32,7 +32,7 @@ def files_of(path: Path) -> list[Path]:
     return [
         file
         for file in sorted(path.iterdir())
-        if file.suffix in _FORMS and not file.name.startswith((".", "#")) and file.is_file()
+        if file.suffix in _PARSERS and not file.name.startswith((".", "#")) and file.is_file()
     ]
 
 
@@ -48,4 +48,4 @@ def read_document(file: Path) -> Document:
         raise Unreadable(error.strerror or str(error)) from None
     except UnicodeDecodeError as error:
         raise Unreadable("invalid encoding: save the file as UTF-8", data.count(b"\n", 0, error.start) + 1) from None
-    return _FORMS.get(file.suffix.lower(), read_hcl)(text)
+    return _PARSERS.get(file.suffix.lower(), read_hcl)(text)

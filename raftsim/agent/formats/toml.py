@@ -14,8 +14,8 @@ _DOTTED: Final = rf"{_NAME}(?:[ \t]*\.[ \t]*{_NAME})*"
 _TABLE: Final = re.compile(rf"[ \t]*\[\[?[ \t]*({_DOTTED})[ \t]*\]")
 _ENTRY: Final = re.compile(rf"[ \t]*({_DOTTED})[ \t]*=")
 _QUOTED: Final = re.compile(r""""[^"]*"|'[^']*'""")
-_LONG: Final = re.compile('"""|' + "'''")
-_PLACE: Final = re.compile(r"\s*\(at (?:line (\d+), column \d+|end of document)\)$")
+_TRIPLE_QUOTE: Final = re.compile('"""|' + "'''")
+_POSITION: Final = re.compile(r"\s*\(at (?:line (\d+), column \d+|end of document)\)$")
 
 
 def read_toml(text: str) -> Document:
@@ -23,10 +23,10 @@ def read_toml(text: str) -> Document:
     try:
         values = tomllib.loads(text)
     except (tomllib.TOMLDecodeError, RecursionError) as error:
-        position = _PLACE.search(str(error))
+        position = _POSITION.search(str(error))
         line = int(position[1]) if position and position[1] else None
         unquoted_line = _QUOTED.sub("", text.splitlines()[line - 1]) if line else ""
-        raise Unreadable(f"invalid TOML: {lookalike(unquoted_line) or _PLACE.sub('', str(error))}", line) from None
+        raise Unreadable(f"invalid TOML: {lookalike(unquoted_line) or _POSITION.sub('', str(error))}", line) from None
     return Document(values, _lines(text))
 
 
@@ -43,7 +43,7 @@ def _lines(text: str) -> dict[str, int]:
             lines.setdefault(current_table, number)
         elif not in_multiline_string and entry:
             lines.setdefault(joined(current_table, _key(entry[1])), number)
-        if len(_LONG.findall(line)) % 2 == 1:
+        if len(_TRIPLE_QUOTE.findall(line)) % 2 == 1:
             in_multiline_string = not in_multiline_string
     return lines
 

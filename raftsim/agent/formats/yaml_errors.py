@@ -87,7 +87,7 @@ def explain_error(error: Any, text: str) -> Unreadable:
     mark = error.problem_mark or error.context_mark
     if mark is None:
         return Unreadable(f"invalid YAML: {error.problem or error.context}", 1)
-    if cause := _character(text, mark.line + 1):
+    if cause := _find_bad_whitespace(text, mark.line + 1):
         return Unreadable(f"invalid YAML: {cause[1]}", cause[0])
     context = error.context_mark or mark
     before = "".join(text.split("\n")[mark.line : mark.line + 1])[: mark.column]
@@ -102,7 +102,7 @@ def error_at(mark: Any, text: str) -> Unreadable:
     return Unreadable(text, mark.line + 1, mark.column + 1)
 
 
-def _character(text: str, line: int) -> tuple[int, str] | None:
+def _find_bad_whitespace(text: str, line: int) -> tuple[int, str] | None:
     """Find a tab or Unicode space that could have caused a parse error at the 1-based `line`.
 
     Returns the character's line number and a description of the problem, or None if there's no such character.
