@@ -216,6 +216,6 @@ def _interface_ip(name: str) -> str:
 
 
 def _ioctl(name: str, request: int) -> bytes:
-    """Run an interface ioctl and return the resulting `struct ifreq`. Raises OSError, which always happens on Windows."""
+    """Run an interface ioctl and return the resulting `struct ifreq`. Raises OSError (always, on Windows)."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
         return bytes(system.fcntl.ioctl(probe, request, name.encode()[:_NAME_BYTES].ljust(40, b"\0")))

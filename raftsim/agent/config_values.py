@@ -47,7 +47,7 @@ def parse_duration(text: str) -> float:
     """Parse a duration such as `1m30s` or `250ms` into seconds. Raises ValueError if it's invalid or negative."""
     ns = go_values.parse_duration(text)
     if ns is None or text.startswith("-"):
-        raise ValueError(f"must be a duration such as 500ms or 1m30s, got {text[:_SHOWN_CHARS]!r}")
+        raise ValueError(f"not a valid duration: {text[:_SHOWN_CHARS]!r} (examples: 500ms, 1m30s)")
     return ns / 1e9
 
 

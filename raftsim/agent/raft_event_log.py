@@ -35,7 +35,8 @@ class EventLog:
 
     def _disk_lost(self, loss: DiskLost) -> None:
         self._logger.warning(
-            "this server has lost its data: %s reports that the cluster predates its disk. It can't vote until it catches up",
+            "this server has lost its data: %s reports that the cluster predates its disk. "
+            "It can't vote until it catches up",
             loss.witness,
         )
 

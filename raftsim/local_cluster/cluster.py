@@ -134,7 +134,7 @@ class LocalCluster:
         return cls(directory, load_plan(directory), tied=False, adapter_of=adapter_of)
 
     def owner(self) -> ProcessId | None:
-        """Return the running process that this cluster's nodes are tied to, or None if there's none or it's this one."""
+        """Return the process that the nodes are tied to, if it's running and isn't the current process."""
         return None if self._tied else owner_of(self.directory)
 
     def start(self) -> list[str]:
@@ -272,7 +272,7 @@ class LocalCluster:
         return running
 
     def select(self, selector: str) -> ClusterNode:
-        """Return the node with the given name, the current leader for `leader`, or the first follower for `follower`."""
+        """Look up a node by name. `leader` selects the current leader, and `follower` the first running follower."""
         if selector not in SELECTORS:
             if selector not in self.nodes:
                 raise ClusterError(f"unknown server {selector!r} (choose from {', '.join([*self.nodes, *SELECTORS])})")

@@ -89,7 +89,7 @@ class ClusterNode:
         self.plan = plan
 
     def write_id(self) -> None:
-        """Write the node-id file for a node that was added later. Without it, the agent would generate a different ID."""
+        """Write the node-id file for a node that was added later, so its agent doesn't generate a different ID."""
         if self.plan.id != self.plan.rpc_address:
             server_dir = Path(self.plan.data_dir) / "server"
             server_dir.mkdir(parents=True, exist_ok=True)
@@ -157,7 +157,7 @@ class ClusterNode:
         (self.directory / "pid").write_text(f"{ProcessId.of(self._child.pid)}\n")
 
     def await_ready(self, deadline: float) -> None:
-        """Wait until the server accepts requests. Raises ClusterError with the reason if it isn't ready by `deadline`."""
+        """Wait until the server accepts requests. Raises ClusterError if it isn't ready by `deadline`."""
         line = _read_line(self._ready, deadline)
         os.close(self._ready)
         self._ready = -1
