@@ -58,7 +58,7 @@ def test_another_kind_of_cluster(raftsim_cluster):
     assert raftsim_cluster.names == ["n1"]
     [server] = client(raftsim_cluster).operator.get_configuration()["Servers"]
     assert (server["ID"], server["RaftProtocol"]) == (raftsim_cluster.raft_id("n1"), "3")
-    with pytest.raises(ClusterError, match="no node 'n9'"):
+    with pytest.raises(ClusterError, match="unknown server 'n9'"):
         raftsim_cluster.kill("n9")
     with pytest.raises(ClusterError, match="there is no leader other than n1 after 0.1 s"):
         raftsim_cluster.wait_for_leader(other_than="n1", timeout_s=0.1)

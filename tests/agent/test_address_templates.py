@@ -45,27 +45,27 @@ class Probe:
 
 def test_the_private_address(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(socket, "socket", Probe)
-    with pytest.raises(ValueError, match="this machine has no way to others"):
+    with pytest.raises(ValueError, match="this host has no default route"):
         expand_templates("{{ GetPrivateIP }}")
     monkeypatch.setattr(Probe, "own", "10.1.2.3")
     assert expand_templates("{{ GetPrivateIP }}") == "10.1.2.3"
     monkeypatch.setattr(Probe, "own", "8.8.8.8")
-    with pytest.raises(ValueError, match=r"is 8\.8\.8\.8, which is not private"):
+    with pytest.raises(ValueError, match=r"address, 8\.8\.8\.8, isn't private"):
         expand_templates("{{ GetPrivateIP }}")
 
 
 @pytest.mark.parametrize(
     ("text", "problem"),
     [
-        ("{{ GetOtherIP }}", "the template {{ GetOtherIP }} is not known: there are GetPrivateIP, GetInterfaceIP"),
-        ("{{ GetInterfaceIP }}", "is not known"),
-        ('{{ GetPrivateInterfaces | include "network" "10.0.0.0/8" }}', "is not known"),
-        ('{{ GetAllInterfaces | sort "size" | attr "address" }}', "is not known"),
+        ("{{ GetOtherIP }}", "unsupported template {{ GetOtherIP }}: use GetPrivateIP, GetInterfaceIP"),
+        ("{{ GetInterfaceIP }}", "unsupported template"),
+        ('{{ GetPrivateInterfaces | include "network" "10.0.0.0/8" }}', "unsupported template"),
+        ('{{ GetAllInterfaces | sort "size" | attr "address" }}', "unsupported template"),
         ('{{ GetAllInterfaces | include "network" "ten" | attr "address" }}', "'ten' does not appear to be"),
-        ('{{ GetAllInterfaces | include "name" "(" | attr "address" }}', r"'\(' is no regular expression"),
-        ('{{ GetAllInterfaces | include "name" "^none0$" | attr "address" }}', "no interface of this machine passes"),
-        ('{{ GetInterfaceIP "lo }}', "is not known"),
-        ("{{", "has a template that cannot be read"),
+        ('{{ GetAllInterfaces | include "name" "(" | attr "address" }}', r"invalid regular expression '\('"),
+        ('{{ GetAllInterfaces | include "name" "^none0$" | attr "address" }}', "no interface on this host matches"),
+        ('{{ GetInterfaceIP "lo }}', "unsupported template"),
+        ("{{", "malformed template"),
     ],
 )
 def test_what_is_not_known_is_named(text: str, problem: str) -> None:

@@ -37,7 +37,7 @@ def test_a_server_that_reaches_no_other_server_gives_up(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 3)
     with running(*machines.agent(1, server=server(3, start_join=machines.rpc))) as agent:
         assert agent.wait() == 1
-    assert "gave up after 1 tries" in agent.output
+    assert "gave up after 1 attempt:" in agent.output
 
 
 def test_one_try_is_enough_if_the_other_server_is_the_coordinator(tmp_path: Path) -> None:

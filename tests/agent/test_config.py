@@ -166,7 +166,7 @@ def test_leases_and_their_bound(tmp_path: Path) -> None:
         ),
         (
             SERVER | {"raftsim": {"dead_after": "2s"}},
-            "raftsim.dead_after must be more than two election timeouts, 2 s",
+            "raftsim.dead_after must be longer than two election timeouts (2 s)",
         ),
     ],
 )
@@ -199,7 +199,7 @@ def test_ports_of_zero_are_chosen_unless_the_file_names_the_addresses(tmp_path: 
     assert config.http_bind[1] not in {0, config.rpc_bind[1]}
     assert config.rpc_address == f"127.0.0.1:{config.rpc_bind[1]}"
     listed = load_one(tmp_path, SERVER | zero | {"raftsim": {"servers": [{"address": "127.0.0.1:1"}]}})
-    with pytest.raises(ConfigError, match=r"ports\.rpc cannot be 0"):
+    with pytest.raises(ConfigError, match=r"ports\.rpc can't be 0"):
         choose_ports(listed)
 
 

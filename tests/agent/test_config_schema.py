@@ -111,7 +111,7 @@ def test_files_in_the_style_of_the_documentation(file: Path, capsys: pytest.Capt
     out, err = capsys.readouterr()
     assert out == "Configuration is valid!\n"
     assert err
-    reason = r":\d+: \S+ is not used by raftsim.*|client\.enabled: there are no clients.*|ACLs are on, but .*"
+    reason = r":\d+: \S+ is not used by raftsim.*|client\.enabled: .* client nodes.*|ACLs are enabled, but .*"
     for line in err.splitlines():
         assert re.fullmatch(reason, line.removeprefix("WARNING: ").removeprefix(str(file)))
 
@@ -123,8 +123,8 @@ def test_weak_tls_is_left_out(tmp_path: Path) -> None:
     config = load([file], {}, dev=True)
     assert (config.tls.min_version, config.tls.cipher_suites) == ("tls12", (strong,))
     assert config.warnings == (
-        f"{file}:2: tls.tls_min_version: tls10 is too old, so tls12 is used",
-        f"{file}:3: tls.tls_cipher_suites: {weak} is too weak, and left out",
+        f"{file}:2: tls.tls_min_version: tls10 is too old; using tls12 instead",
+        f"{file}:3: tls.tls_cipher_suites: ignoring weak cipher suite {weak}",
     )
     file.write_text(f'tls {{ tls_cipher_suites = "{weak}" }}')
     with pytest.raises(ConfigError, match=f'unsupported TLS cipher "{weak}"'):

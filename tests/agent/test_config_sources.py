@@ -20,11 +20,11 @@ def test_keys_raftsim_does_not_use_are_warnings_that_name_file_and_key(tmp_path:
     warnings = load_one(tmp_path, document).warnings
     file = tmp_path / "a.json"
     assert warnings == (
-        f"{file}:1: server.rejoin_after_leave is not used by raftsim: there is no gossip",
+        f"{file}:1: server.rejoin_after_leave is not used by raftsim: there's no gossip protocol",
         f"{file}:1: telemetry.statsd_address is not used by raftsim",
-        f"{file}:1: vault is not used by raftsim: there is no Vault",
-        f"{file}:1: client.options is not used by raftsim: there are no clients here",
-        "client.enabled: there are no clients in raftsim; only the server is started",
+        f"{file}:1: vault is not used by raftsim: there's no Vault integration",
+        f"{file}:1: client.options is not used by raftsim: client nodes aren't supported",
+        "client.enabled: raftsim doesn't support client nodes, so only the server will start",
     )
 
 

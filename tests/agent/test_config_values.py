@@ -21,7 +21,7 @@ def test_the_key_of_nomad_is_read(tmp_path: Path, size: int) -> None:
 
 @pytest.mark.parametrize("encrypt", ["topsecret", "dG9wc2VjcmV0"])
 def test_the_error_of_a_wrong_key_does_not_repeat_it(tmp_path: Path, encrypt: str) -> None:
-    with pytest.raises(ConfigError, match=r"server\.encrypt: must be 16, 24 or 32 bytes in base64") as caught:
+    with pytest.raises(ConfigError, match=r"server\.encrypt: must be 16, 24, or 32 bytes encoded in base64") as caught:
         load_one(tmp_path, SERVER | {"server": {"enabled": True, "encrypt": encrypt}})
     assert encrypt not in str(caught.value)
 
@@ -30,60 +30,72 @@ def test_the_error_of_a_wrong_key_does_not_repeat_it(tmp_path: Path, encrypt: st
     ("document", "expected"),
     [
         ({"name": True}, "name: must be a string"),
-        ({"name": "${HOSTNAME}"}, "name: an expression has no place in a configuration"),
-        ({"ports": {"http": ""}}, "ports.http: must be a whole number"),
-        ({"name": "a b"}, "name: must be one word"),
+        ({"name": "${HOSTNAME}"}, "name: expressions aren't supported in configuration files"),
+        ({"ports": {"http": ""}}, "ports.http: must be an integer"),
+        ({"name": "a b"}, "name: must be a single word"),
         ({"ports": 3}, "ports: must be an object, got 3"),
-        ({"ports": {"http": "4646x"}}, 'ports.http: must be a whole number from 0 to 65535, got "4646x"'),
-        ({"ports": {"http": 65536}}, "ports.http: must be a whole number from 0 to 65535, got 65536"),
-        ({"ports": {"rpc": True}}, "ports.rpc: must be a whole number from 0 to 65535, got true"),
+        ({"ports": {"http": "4646x"}}, 'ports.http: must be an integer from 0 to 65535, got "4646x"'),
+        ({"ports": {"http": 65536}}, "ports.http: must be an integer from 0 to 65535, got 65536"),
+        ({"ports": {"rpc": True}}, "ports.rpc: must be an integer from 0 to 65535, got true"),
         ({"server": {"enabled": "yes"}}, 'server.enabled: must be true or false, got "yes"'),
         ({"server": {"raft_protocol": 1}}, "server.raft_protocol: raft_protocol must be 2 or 3, got 1"),
         ({"server": {"raft_protocol": "4"}}, 'raft_protocol must be 2 or 3, got "4"'),
         ({"server": [{"enabled": True}, 3]}, 'server: must be an object, got [{"enabled": true}, 3]'),
         ({"server": {"raft_multiplier": 11}}, "raft_multiplier cannot be 11. Must be between 1 and 10"),
         ({"server": {"raft_multiplier": -1}}, "raft_multiplier cannot be -1. Must be between 1 and 10"),
-        ({"server": {"bootstrap_expect": -1}}, "server.bootstrap_expect: must be a whole number from 0"),
+        ({"server": {"bootstrap_expect": -1}}, "server.bootstrap_expect: must be an integer from 0"),
         ({"server": {"server_join": {"retry_join": "a"}}}, "server.server_join.retry_join: must be a list"),
         ({"server": {"retry_join": ["a:b"]}}, "server.server_join.retry_join: 'a:b' is not an address"),
         ({"server": {"retry_join": ["http://a:1"]}}, "retry_join: 'http://a:1' is not an address"),
         ({"server": {"retry_join": ["a:1,b:1"]}}, "retry_join: 'a:1,b:1' is not an address"),
-        ({"server": {"retry_join": ["provider=aws tag_key=a"]}}, "retry_join: there is no cloud auto-join here"),
+        ({"server": {"retry_join": ["provider=aws tag_key=a"]}}, "retry_join: cloud auto-join isn't supported"),
         ({"bind_addr": "127.0.0.1:4647"}, "bind_addr: '127.0.0.1:4647' is not a host"),
         ({"addresses": {"http": "127.0.0.1,127.0.0.2"}}, "addresses.http: '127.0.0.1,127.0.0.2' is not a host"),
         ({"advertise": {"rpc": "a:0"}}, "advertise.rpc: 'a:0' is not an address"),
         ({"log_level": "loud"}, 'log_level: Invalid log level: "loud". Valid log levels are: TRACE'),
         ({"raftsim": {"servers": []}}, "raftsim.servers: must be a list of 1 to 25 objects"),
-        ({"raftsim": {"servers": [{"id": "a"}]}}, "raftsim.servers: a server is an object with address"),
-        ({"raftsim": {"servers": [{"address": "x", "suffrage": "y"}]}}, "raftsim.servers: a server is an object"),
+        ({"raftsim": {"servers": [{"id": "a"}]}}, "raftsim.servers: each server must be an object with an address"),
+        (
+            {"raftsim": {"servers": [{"address": "x", "suffrage": "y"}]}},
+            "raftsim.servers: each server must be an object",
+        ),
         ({"raftsim": {"servers": [{"address": "here"}]}}, "raftsim.servers: 'here' is not an address"),
-        ({"nmae": "x"}, 'nmae: no such key; did you mean "name"?'),
+        ({"nmae": "x"}, 'nmae: unknown key; did you mean "name"?'),
         (
             {"server": {"bootstrap_expct": 3}},
-            'server.bootstrap_expct: no such key; did you mean "server.bootstrap_expect"',
+            'server.bootstrap_expct: unknown key; did you mean "server.bootstrap_expect"',
         ),
-        ({"bootstrap_expect": 3}, 'bootstrap_expect: no such key; did you mean "server.bootstrap_expect"?'),
-        ({"server_join": {"retry_max": 3}}, 'server_join: no such key; did you mean "server.server_join"?'),
-        ({"server": None}, "server: must be an object, got null; in YAML, its keys are indented below it"),
-        ({"serverr": {"enabled": True}}, 'serverr: no such key; did you mean "server"?'),
-        ({"xyzzy": 1}, "xyzzy: no such key"),
+        ({"bootstrap_expect": 3}, 'bootstrap_expect: unknown key; did you mean "server.bootstrap_expect"?'),
+        ({"server_join": {"retry_max": 3}}, 'server_join: unknown key; did you mean "server.server_join"?'),
+        ({"server": None}, "server: must be an object, got null; in YAML, indent the block's keys under it"),
+        ({"serverr": {"enabled": True}}, 'serverr: unknown key; did you mean "server"?'),
+        ({"xyzzy": 1}, "xyzzy: unknown key"),
         ({"limits": {"http_max_conns_per_client": -1}}, "limits.http_max_conns_per_client: must be >= 0"),
-        ({"raftsim": {"http_head_timeout": "0.5s"}}, "raftsim.http_head_timeout: must be from 1s to 86400s"),
+        ({"raftsim": {"http_head_timeout": "0.5s"}}, "raftsim.http_head_timeout: must be between 1s and 86400s"),
         ({"http_api_response_headers": {"X: y": "z"}}, '"X: y" cannot be the name of a header'),
-        ({"http_api_response_headers": {"X": "a\nb"}}, "X: must be one line of ASCII text"),
-        ({"http_api_response_headers": {"content-length": "3"}}, "content-length is set by the server itself"),
+        ({"http_api_response_headers": {"X": "a\nb"}}, "X: must be a single line of ASCII text"),
+        (
+            {"http_api_response_headers": {"content-length": "3"}},
+            "content-length is set by the server and can't be overridden",
+        ),
         ({"addresses": {"http": " "}}, "addresses.http: must be 1 to 16 addresses"),
-        ({"raftsim": {"election_timeout_min": 5}}, "raftsim.election_timeout_min: not a duration"),
-        ({"raftsim": {"heartbeat_interval": "5"}}, "raftsim.heartbeat_interval: not a duration"),
-        ({"raftsim": {"max_clock_drift": 0}}, "raftsim.max_clock_drift: must be a number more than 0 and at most 10"),
-        ({"raftsim": {"max_clock_drift": 10.5}}, "raftsim.max_clock_drift: must be a number more than 0"),
-        ({"raftsim": {"max_clock_drift": True}}, "raftsim.max_clock_drift: must be a number more than 0"),
-        ({"raftsim": {"max_clock_drift": "1%"}}, "raftsim.max_clock_drift: must be a number more than 0 and at most"),
-        ([], "not JSON: expected a key, got ["),
-        ("{", "not JSON: "),
-        ("[" * 100_000, "not JSON: "),
-        ('{"a":' * 100_000, "not JSON: blocks can't be nested more than 20 levels deep"),
-        ('"\udc80"'.encode("utf-8", "surrogatepass").decode("latin-1"), "not HCL: "),
+        ({"raftsim": {"election_timeout_min": 5}}, "raftsim.election_timeout_min: not a valid duration"),
+        ({"raftsim": {"heartbeat_interval": "5"}}, "raftsim.heartbeat_interval: not a valid duration"),
+        (
+            {"raftsim": {"max_clock_drift": 0}},
+            "raftsim.max_clock_drift: must be a number greater than 0 and at most 10",
+        ),
+        ({"raftsim": {"max_clock_drift": 10.5}}, "raftsim.max_clock_drift: must be a number greater than 0"),
+        ({"raftsim": {"max_clock_drift": True}}, "raftsim.max_clock_drift: must be a number greater than 0"),
+        (
+            {"raftsim": {"max_clock_drift": "1%"}},
+            "raftsim.max_clock_drift: must be a number greater than 0 and at most",
+        ),
+        ([], "invalid JSON: expected a key, got ["),
+        ("{", "invalid JSON: "),
+        ("[" * 100_000, "invalid JSON: "),
+        ('{"a":' * 100_000, "invalid JSON: blocks can't be nested more than 20 levels deep"),
+        ('"\udc80"'.encode("utf-8", "surrogatepass").decode("latin-1"), "invalid HCL: "),
     ],
 )
 def test_wrong_values_are_errors_that_name_file_and_key(tmp_path: Path, document: object, expected: str) -> None:
@@ -156,5 +168,5 @@ def test_durations(text: str, seconds: float) -> None:
 
 @pytest.mark.parametrize("text", ["", "5", "s", "-1s", "1 s", "1d", "1s\n", "1" * 80 + "s"])
 def test_no_durations(text: str) -> None:
-    with pytest.raises(ValueError, match="not a duration"):
+    with pytest.raises(ValueError, match="not a valid duration"):
         parse_duration(text)

@@ -20,7 +20,7 @@ from tests.agent.machines import Machines
 from tests.agent.processes import raftsim, running, wait_until
 
 pytestmark = [pytest.mark.live, pytest.mark.slow]
-WARNING = "any program that reaches the RPC port can join as a server"
+WARNING = "anyone who can reach the RPC port can join as a server"
 
 
 def test_a_stranger_without_the_key_gets_no_state(tmp_path: Path) -> None:

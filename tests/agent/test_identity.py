@@ -74,10 +74,10 @@ def test_a_server_that_waits_to_be_added_begins_no_cluster(tmp_path: Path) -> No
 @pytest.mark.parametrize(
     ("document", "why"),
     [
-        ({"raftsim": {"join": True}}, "raftsim.join needs raftsim.cluster_id"),
-        ({"raftsim": {"join": True, "cluster_id": "c", "servers": [{"address": A}]}}, "leave out raftsim.servers"),
-        ({"raftsim": {"join": True, "cluster_id": "c"}, "server": {"bootstrap_expect": 3}}, "leave out"),
-        ({"raftsim": {"join": True, "cluster_id": "c"}, "server": {"retry_join": [B]}}, "leave out"),
+        ({"raftsim": {"join": True}}, "raftsim.join requires raftsim.cluster_id"),
+        ({"raftsim": {"join": True, "cluster_id": "c", "servers": [{"address": A}]}}, "remove raftsim.servers"),
+        ({"raftsim": {"join": True, "cluster_id": "c"}, "server": {"bootstrap_expect": 3}}, "remove raftsim.servers"),
+        ({"raftsim": {"join": True, "cluster_id": "c"}, "server": {"retry_join": [B]}}, "remove raftsim.servers"),
     ],
 )
 def test_a_server_that_waits_is_told_of_a_cluster_and_of_no_beginning(
@@ -124,31 +124,31 @@ def test_in_protocol_3_the_listed_id_is_written_and_must_stay(tmp_path: Path) ->
     assert (found.id, voters(found)) == (ID_A, (ID_A, ID_B))
     assert (tmp_path / "node-id").read_text() == ID_A
     (tmp_path / "node-id").write_text(ID_B)
-    with pytest.raises(ConfigError, match=f"node-id says {ID_B}, but raftsim.servers says {ID_A}"):
+    with pytest.raises(ConfigError, match=f"node-id contains the ID {ID_B}, but raftsim.servers specifies {ID_A}"):
         identity_of(tmp_path, document)
 
 
 def test_a_node_id_that_is_none(tmp_path: Path) -> None:
     (tmp_path / "node-id").write_bytes(b"\xff\xff")
-    with pytest.raises(ConfigError, match="node-id: not a UUID"):
+    with pytest.raises(ConfigError, match="node-id: not a valid UUID"):
         identity_of(tmp_path, {"server": {"raft_protocol": 3, "bootstrap_expect": 1}})
 
 
 @pytest.mark.parametrize(
     ("document", "expected"),
     [
-        ({}, "who the first servers are is not known: set server.bootstrap_expect to 1"),
-        ({"server": {"bootstrap_expect": 3}}, "say whom to meet in server.server_join.retry_join"),
-        ({"raftsim": {"servers": [{"address": B}]}}, f"this server (name n1, address {A}) is not among them"),
+        ({}, "can't determine the initial servers: set server.bootstrap_expect to 1"),
+        ({"server": {"bootstrap_expect": 3}}, "list servers to contact in server.server_join.retry_join"),
+        ({"raftsim": {"servers": [{"address": B}]}}, f"this server (name n1, address {A}) isn't in the list"),
         ({"raftsim": {"servers": [{"address": A, "id": "x"}]}}, "with raft_protocol 2 the id of"),
-        ({"raftsim": {"servers": [{"address": A}, {"address": A}]}}, "raftsim.servers: the same address twice"),
+        ({"raftsim": {"servers": [{"address": A}, {"address": A}]}}, "raftsim.servers: duplicate address"),
         (
             {"raftsim": {"servers": [{"address": A, "id": "x"}]}, "server": {"raft_protocol": 3}},
-            "must be a lower-case UUID",
+            "must be a lowercase UUID",
         ),
         (
             {"raftsim": {"servers": [{"address": A, "id": ID_B.upper()}]}, "server": {"raft_protocol": 3}},
-            "must be a lower-case UUID",
+            "must be a lowercase UUID",
         ),
         (
             {"raftsim": {"servers": [{"address": B, "name": "n1"}]}, "advertise": {"rpc": A}},
@@ -197,7 +197,7 @@ def test_what_was_decided_stays(tmp_path: Path, first: Config | None) -> None:
 )
 def test_a_decision_that_is_none(tmp_path: Path, text: str) -> None:
     (tmp_path / "cluster.json").write_text(text)
-    with pytest.raises(ConfigError, match=r"cluster.json: not the decision"):
+    with pytest.raises(ConfigError, match=r"cluster.json: not a valid cluster file"):
         identity_of(tmp_path, {"server": {"retry_join": [B]}})
 
 
@@ -294,9 +294,9 @@ def test_a_recovery_by_an_operator_is_not_dropped(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("before", "after", "cause"),
     [
-        ({}, {"server": {"raft_protocol": 3}}, "server.raft_protocol was 2 when it was written, and is 3 now"),
-        ({"server": {"raft_protocol": 3}}, {}, "server.raft_protocol was 3 when it was written, and is 2 now"),
-        ({}, {"ports": {"rpc": 4657}}, "in raft protocol 2 the id of a server is its address"),
+        ({}, {"server": {"raft_protocol": 3}}, "server.raft_protocol is 3, but the data was written with protocol 2"),
+        ({"server": {"raft_protocol": 3}}, {}, "server.raft_protocol is 2, but the data was written with protocol 3"),
+        ({}, {"ports": {"rpc": 4657}}, "in Raft protocol 2, a server's ID is its address"),
     ],
 )
 def test_data_of_another_id_names_the_setting(
@@ -306,7 +306,7 @@ def test_data_of_another_id_names_the_setting(
         return {**document, "server": {"bootstrap_expect": 1} | document.get("server", {})}
 
     started(tmp_path, alone(before), hard=HardState(1))
-    with pytest.raises(ConfigError, match=f"raft: holds the data of server .*: {cause}"):
+    with pytest.raises(ConfigError, match=f"raft belongs to server .*: {cause}"):
         started(tmp_path, alone(after))
 
 
@@ -323,7 +323,7 @@ def test_a_copy_stops_and_a_server_that_returns_or_moves_does_not(tmp_path: Path
         with running(*machines.agent(3, 1, expect=3), f"-data-dir={tmp_path / 'copy'}", *elsewhere) as copy:
             assert copy.wait() == 1
         told = f"two servers run as n3.global, at {machines.rpc[2]} and at 127.0.0.1:{ports[1]}"
-        assert f"this server stops: {told}" in copy.output
+        assert f"stopping the server: {told}" in copy.output
         assert sum("closed the connection" in line for line in copy.lines) < 10
         agents[1].wait_for(told)
         assert told in raftsim("why", env={"NOMAD_ADDR": f"http://{machines.http[0]}"}).stdout

@@ -34,13 +34,19 @@ def test_what_is_no_path(path: object) -> None:
 @pytest.mark.parametrize(
     ("path", "why"),
     [
-        ("no_such_module:x", "cannot import no_such_module: ModuleNotFoundError: No module named 'no_such_module'"),
-        ("mine:nothing", "mine has no factory called nothing"),
-        ("mine:number", "mine has no factory called number"),
+        ("no_such_module:x", "can't import no_such_module: ModuleNotFoundError: No module named 'no_such_module'"),
+        ("mine:nothing", "mine has no class or factory named nothing"),
+        ("mine:number", "mine has no class or factory named number"),
         ("mine:fails", "mine:fails failed: ZeroDivisionError: division by zero"),
-        ("mine:half", "mine:half made a Half, which has no check_command, query, snapshot, restore, replace"),
-        ("broken:x", "cannot import broken: RuntimeError: no good"),
-        ("script:x", "cannot import script: SystemExit: 0"),
+        (
+            "mine:half",
+            (
+                "mine:half returned an object of type Half, which is missing check_command, query, snapshot, "
+                "restore, replace"
+            ),
+        ),
+        ("broken:x", "can't import broken: RuntimeError: no good"),
+        ("script:x", "can't import script: SystemExit: 0"),
     ],
 )
 def test_what_cannot_be_had(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, path: str, why: str) -> None:

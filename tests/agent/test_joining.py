@@ -52,7 +52,7 @@ def test_three_begin_one_cluster_a_fourth_joins_leaves_and_returns(tmp_path: Pat
     with running(*joins) as fourth:
         wait_until(lambda: machines.peers(2) == three | {"n4.global": False})
         assert fourth.end(signal.SIGTERM) == 0
-        assert "this server has left the cluster" in fourth.output
+        assert "raftsim.agent: left the cluster" in fourth.output
     assert machines.peers(1) == three
     wait_until(lambda: machines.statuses(3)["n4.global"] == "left")
     with running(*joins):
@@ -78,7 +78,7 @@ def test_an_operator_brings_two_servers_together(tmp_path: Path, stack: ExitStac
     apart = f"-data-dir={tmp_path / 'other'}", "-rpc-port=0", "-http-port=0"
     with running(*machines.agent(2, 1), "-cluster-id=mine", *apart) as picky:
         assert picky.wait() == 1
-    assert "the servers of retry_join belong to cluster" in picky.output
+    assert "the servers in retry_join belong to cluster" in picky.output
     met = raftsim("server", "join", machines.rpc[2], env={"NOMAD_ADDR": f"http://{machines.http[0]}"})
     assert (met.returncode, met.stdout) == (1, "")
     assert f"{machines.rpc[2]}: n3.global belongs to cluster" in met.stderr
@@ -149,7 +149,7 @@ def test_who_waits_can_be_stopped_and_gives_up_when_told_to(tmp_path: Path) -> N
     assert waiting.lines[-1] == "==> Caught signal: interrupt"
     with running(*machines.agent(1, 2, expect=2), "-retry-max=2", "-retry-interval=10ms") as impatient:
         assert impatient.wait() == 1
-    assert f"gave up after 2 tries: 1 of 2 servers have met; {machines.rpc[1]} is missing" in impatient.output
+    assert f"gave up after 2 attempts: 1 of 2 servers have met; {machines.rpc[1]} is missing" in impatient.output
     assert "Traceback" not in impatient.output
 
 
@@ -242,7 +242,7 @@ def test_a_corrected_list_takes_effect_before_the_cluster_has_begun(tmp_path: Pa
         return stack.enter_context(running(*machines.agent(number, server=server)))
 
     first = start(1, 3)
-    first.wait_for(f"the cluster has not begun: 1 of 2 servers have met; {machines.rpc[2]} is missing")
+    first.wait_for(f"waiting to bootstrap the cluster: 1 of 2 servers have met; {machines.rpc[2]} is missing")
     told = raftsim("why", env={"NOMAD_ADDR": f"http://{machines.http[0]}"}).stdout
     assert f"belongs to no cluster yet: 1 of 2 servers have met; {machines.rpc[2]} is missing." in told
     first.end(signal.SIGTERM)
@@ -327,7 +327,7 @@ def test_a_misspelt_name_in_a_complete_list(tmp_path: Path, stack: ExitStack) ->
     (tmp_path / "one.json").write_text('{"advertise": {"rpc": "one"}}')
     first = named.start(1, 2, "one", "tow", more=(f"-config={tmp_path}/one.json",))
     reason = f"1 of 2 servers have met; failed to resolve tow:{named.rpc}: "
-    first.wait_for(f"the cluster has not begun: {reason}")
+    first.wait_for(f"waiting to bootstrap the cluster: {reason}")
     assert reason in named.command("why").stdout
 
 

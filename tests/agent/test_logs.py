@@ -181,13 +181,16 @@ def test_changes_of_role_leader_and_configuration_are_logged() -> None:
     observe(events.ROLLBACK, RolledBack(9, 10, ("b", "c")))
     assert [line.partition(": ")[2] for line in stream.getvalue().splitlines()] == [
         "entering follower state: term=1 leader=none",
-        "leader known: term=1 leader=b",
+        "term or leader changed: term=1 leader=b",
         "entering leader state: term=2 leader=a",
         "configuration in force: index=7 voters=a non-voters=b",
-        "this server has lost its data: c knows of its past. It has no vote until it has caught up",
+        (
+            "this server has lost its data: c reports that the cluster predates its disk. It can't vote until it "
+            "catches up"
+        ),
         "configuration in force: index=8 voters=a non-voters=b",
-        "b came back without its data: it has no vote until it has caught up",
-        "the autopilot has promoted b: it has been healthy for 10.0 s",
-        "the autopilot has removed c: it was last heard 60.0 s ago",
+        "b rejoined without its data and can't vote until it catches up",
+        "autopilot promoted b: it has been healthy for 10.0 s",
+        "autopilot removed c: it was last heard 60.0 s ago",
         "rolling back a membership change that has no quorum: change-index=9 rollback-index=10 missing-voters=b,c",
     ]

@@ -91,7 +91,7 @@ def test_the_banner_comes_before_the_log_and_names_the_files(tmp_path: Path) -> 
     logged = [number for number, line in enumerate(agent.lines) if "[INFO]" in line]
     assert min(logged) > started
     assert agent.lines[:2] == [
-        f"==> WARNING: {path}:1: vault is not used by raftsim: there is no Vault",
+        f"==> WARNING: {path}:1: vault is not used by raftsim: there's no Vault integration",
         f"==> Loaded configuration from {path}",
     ]
     keys = [line.partition(":")[0] for line in agent.lines[5 : started - 1]]
@@ -110,7 +110,7 @@ def test_an_agent_that_is_to_leave_exits_with_0(tmp_path: Path, number: signal.S
         agent.wait_for("entering leader state")
         assert agent.end(number) == 0
     assert "==> Gracefully shutting down agent..." in agent.lines
-    assert "this server is still a member of the cluster: last voter" in agent.output
+    assert "failed to leave the cluster: last voter" in agent.output
 
 
 @pytest.mark.slow
@@ -159,7 +159,7 @@ def test_an_agent_nobody_waits_for_any_more_ends() -> None:
     with running("agent", "-dev", *ANY_PORTS, f"-ready-fd={write}", pass_fds=(write,)) as agent:
         os.close(write)
         assert agent.wait() == 1
-        assert "whoever started this agent does not wait for it any more" in agent.output
+        assert "the process that started this agent is no longer waiting for it" in agent.output
 
 
 def test_an_agent_can_die_with_its_parent() -> None:
@@ -211,7 +211,7 @@ def test_a_data_directory_of_another_server_is_refused(tmp_path: Path) -> None:
     (other,) = free_ports("127.0.0.1", 1)
     result = raftsim("agent", f"-config={path}", f"-rpc-port={other}")
     assert result.returncode == 1
-    assert result.stderr.startswith(f"==> Error starting agent: {tmp_path}/data/server/raft: holds the data of server ")
+    assert result.stderr.startswith(f"==> Error starting agent: {tmp_path}/data/server/raft belongs to server ")
 
 
 @pytest.mark.slow
@@ -236,7 +236,7 @@ def test_a_damaged_log_is_refused(tmp_path: Path) -> None:
         (("-server",), 'Must specify "data_dir" config option or "data-dir" CLI flag'),
         (("-config=/nowhere.json",), "/nowhere.json: No such file or directory"),
         (("-dev", "-raft-protocol=1"), "command line: server.raft_protocol: raft_protocol must be 2 or 3, got 1"),
-        (("-dev", "-ready-fd=77"), "-ready-fd=77: no such file descriptor is open"),
+        (("-dev", "-ready-fd=77"), "-ready-fd=77: file descriptor isn't open"),
         pytest.param(
             ("-dev", "-data-dir=/proc/nowhere"), "/proc/nowhere: No such file or directory", marks=pytest.mark.linux
         ),
@@ -260,7 +260,7 @@ def test_a_disk_that_fails_ends_the_agent(tmp_path: Path) -> None:
         connection.request("PUT", "/v1/var/x", '{"Items": {"a": "b"}}')
         assert agent.wait() == 1
         connection.close()
-    assert "[ERROR] raftsim.agent: this server stops: " in agent.output
+    assert "[ERROR] raftsim.agent: stopping the server: " in agent.output
     assert "File too large" in agent.output
     assert "Traceback" not in agent.output
 

@@ -50,7 +50,7 @@ def test_a_service_manager_is_told_of_start_reload_and_end(manager: socket.socke
         agent.process.send_signal(signal.SIGHUP)
         assert manager.recv(200).startswith(b"RELOADING=1")
         assert manager.recv(200) == b"READY=1"
-        agent.wait_for("nmae: no such key")
+        agent.wait_for("nmae: unknown key")
         assert agent.end(signal.SIGTERM) == 1
         assert manager.recv(200) == b"STOPPING=1"
 
@@ -69,7 +69,7 @@ def test_a_service_manager_that_is_gone_is_no_reason_to_stop(
 ) -> None:
     monkeypatch.setenv("NOTIFY_SOCKET", str(tmp_path / "nobody"))
     notify(READY)
-    assert "cannot tell the service manager READY: No such file or directory" in caplog.text
+    assert "can't send READY to the service manager: No such file or directory" in caplog.text
     monkeypatch.delenv("NOTIFY_SOCKET")
     notify(READY)
     assert len(caplog.records) == 1
@@ -83,7 +83,9 @@ def test_sighup_takes_over_what_it_can_and_names_the_rest(tmp_path: Path) -> Non
         assert json.loads(get(http, "/v1/agent/self")[1])["config"]["HTTPAPIResponseHeaders"] == {}
         config_file(tmp_path, "log_level: DEBUG\nregion: eu\nhttp_api_response_headers: {X-A: b}\n")
         agent.process.send_signal(signal.SIGHUP)
-        assert agent.wait_for("region") == ("==> WARNING: region has changed: not before this agent is restarted")
+        assert agent.wait_for("region") == (
+            "==> WARNING: region changed, but the new value won't take effect until the agent restarts"
+        )
         found: dict[str, object] = {}
 
         def taken_over() -> bool:

@@ -83,7 +83,7 @@ def test_every_configuration_becomes_the_new_one_and_nothing_else_changes(tmp_pa
     fill(tmp_path)
     file = order(tmp_path, [A, D])
     (note,) = recover(tmp_path, 2, whose())
-    assert f"{file}: followed. The members are {A}, {D}; the log ends at index 9 of term 3" in note
+    assert f"{file}: followed. Members: {A}, {D}. The log ends at index 9 in term 3" in note
     assert opened(tmp_path) == Restored(RECOVERED, with_members(of(A, D), LOG))
 
 
@@ -163,11 +163,11 @@ def test_it_is_followed_once(tmp_path: Path) -> None:
 def test_non_voters_and_a_server_that_is_left_out(tmp_path: Path) -> None:
     fill(tmp_path, id=ID_A)
     file = order(tmp_path, [{"id": ID_A, "address": A}, {"id": ID_B.upper(), "address": B, "non_voter": True}])
-    with pytest.raises(ConfigError, match=rf"peers\.json: this server, {C} with the id {C}, is not in it$"):
+    with pytest.raises(ConfigError, match=rf"peers\.json: this server \({C}, ID {C}\) isn't listed$"):
         recover(tmp_path, 3, whose(id=C))
     assert file.exists()
     (followed,) = recover(tmp_path, 3, whose(id=ID_A))
-    assert f"The members are {ID_A}, {ID_B} (non-voter);" in followed
+    assert f"Members: {ID_A}, {ID_B} (non-voter)." in followed
     members = inspect(tmp_path).restored.entries[0].data
     assert members == Config((ID_A,), learners=(ID_B,), servers=(Server(ID_A, A), Server(ID_B, B)))
 
@@ -202,7 +202,7 @@ def test_a_crash_between_any_two_steps_is_completed_by_the_next_start(
         except Crash:
             monkeypatch.setattr(quorum_recovery, "_move", really)
             (note,) = recover(path, 2, whose())
-            assert "had been interrupted is complete" in note
+            assert "completed an interrupted peers.json recovery" in note
         assert opened(path) == Restored(RECOVERED, LOG[6:], 6, 1, SnapshotMeta(6, 1, of(A), 1))
         assert inspect(aside(path)).restored == before
         names = {place.name for place in (path / "raft").iterdir()}
@@ -259,33 +259,37 @@ def test_a_running_server_and_the_data_of_others_are_left_alone(tmp_path: Path) 
 # refused files, and the explanation in peers.info
 
 WRONG_IN_2 = {
-    "": "line 1, column 1: not valid JSON",
-    f'["{A}",\n  {B}]': "line 2, column 8: not valid JSON",
-    f'["{A}"': "line 1, column 18: not valid JSON",
-    '["\udcff"]': "line 1: not UTF-8 text",
+    "": "line 1, column 1: invalid JSON",
+    f'["{A}",\n  {B}]': "line 2, column 8: invalid JSON",
+    f'["{A}"': "line 1, column 18: invalid JSON",
+    '["\udcff"]': "line 1: invalid UTF-8",
     "[" * 100_000: "nested too deeply",
-    "{}": "not a list of servers",
-    "[]": "there is no server in it",
-    "[4647]": "server 1: raft_protocol is 2, so each server is its address alone",
-    json.dumps([A, {"id": B, "address": B}]): "server 2: raft_protocol is 2, so each server is its address alone",
-    json.dumps([A, B, A]): f"server 3: the id {A} is there twice",
+    "{}": "expected a list of servers",
+    "[]": "the list of servers is empty",
+    "[4647]": "server 1: with raft_protocol 2, each server must be an address",
+    json.dumps([A, {"id": B, "address": B}]): "server 2: with raft_protocol 2, each server must be an address",
+    json.dumps([A, B, A]): f"server 3: duplicate id {A}",
     '["127.0.0.1"]': "server 1: '127.0.0.1' is not an address: host:port is expected",
     '["127.0.0.1:0"]': "server 1: '127.0.0.1:0' is not an address",
     f'["http://{A}"]': f"server 1: 'http://{A}' is not an address",
     f'[" {A}"]': f"server 1: ' {A}' is not an address",
     json.dumps([B]): f"this server, {A}, is not in it",
-    json.dumps([f"127.0.0.1:{port}" for port in range(1, 27)]): "26 servers; at most 25 are possible",
+    json.dumps([f"127.0.0.1:{port}" for port in range(1, 27)]): "too many servers: got 26, but the maximum is 25",
     " " * MAX_FILE_BYTES + "[]": "larger than 1048576 bytes",
 }
 WRONG_IN_3 = {
-    json.dumps([A]): 'server 1: raft_protocol is 3, so each server is an object with "id", "address" and "non_voter"',
-    json.dumps([{"address": A}]): "server 1: id and address must be text, non_voter true or false",
-    json.dumps([{"id": ID_A, "address": A, "non_voter": 1}]): "server 1: id and address must be text, non_voter true",
-    json.dumps([{"id": A, "address": A}]): f"server 1: the id '{A}' is not a UUID",
+    json.dumps(
+        [A]
+    ): 'server 1: with raft_protocol 3, each server must be an object with "id", "address" and "non_voter"',
+    json.dumps([{"address": A}]): "server 1: id and address must be strings, and non_voter must be true or false",
+    json.dumps(
+        [{"id": ID_A, "address": A, "non_voter": 1}]
+    ): "server 1: id and address must be strings, and non_voter must be true",
+    json.dumps([{"id": A, "address": A}]): f"server 1: id '{A}' isn't a UUID",
     json.dumps([{"id": ID_A, "address": "host"}]): "server 1: 'host' is not an address",
-    json.dumps([{"id": ID_A, "address": A, "non_voter": True}]): "no server in it has a vote",
-    json.dumps([{"id": i, "address": B} for i in (ID_B, ID_A)]): f"server 2: the address {B} is there twice",
-    json.dumps([{"id": i, "address": a} for i, a in ((ID_B, A), (ID_B.upper(), B))]): f"the id {ID_B} is there twice",
+    json.dumps([{"id": ID_A, "address": A, "non_voter": True}]): "at least one server must be a voter",
+    json.dumps([{"id": i, "address": B} for i in (ID_B, ID_A)]): f"server 2: duplicate address {B}",
+    json.dumps([{"id": i, "address": a} for i, a in ((ID_B, A), (ID_B.upper(), B))]): f"duplicate id {ID_B}",
 }
 
 
@@ -321,7 +325,7 @@ def test_a_file_at_another_place_is_not_ignored(tmp_path: Path, place: str) -> N
     reject_misplaced(tmp_path, server)
     reject_misplaced(server, server)  # server.data_dir can be data_dir
     (tmp_path / place / PEERS_JSON).touch()
-    with pytest.raises(ConfigError, match=f"this file is read in {server}/raft: move it there"):
+    with pytest.raises(ConfigError, match=f"wrong directory; move it to {server}/raft or delete it"):
         reject_misplaced(tmp_path, server)
 
 

@@ -97,7 +97,7 @@ def test_two_of_three_servers_are_lost_for_good(tmp_path: Path, raft_protocol: i
     address = servers.http[keeper]
     with ExitStack() as stack:
         agent = servers.start(stack, keeper)
-        agent.wait_for(f"followed. The members are {mine}; the log ends at index")
+        agent.wait_for(f"followed. Members: {mine}. The log ends at index")
         wait_until(lambda: servers.status(keeper)["ready"])
         assert [server["id"] for server in servers.status(keeper)["configuration"]["servers"]] == [mine]
         assert [value(address, f"a/{number}") for number in range(10)] == [str(number) for number in range(10)]
@@ -145,9 +145,7 @@ def test_a_server_with_a_wrong_file_does_not_start(tmp_path: Path) -> None:
     file.write_text('["127.0.0.1:4647"\n"127.0.0.1:4657"]')
     done = raftsim("agent", f"-config={servers.configs[0]}")
     assert done.returncode == 1
-    assert (
-        done.stderr == f"==> Error starting agent: {file}: line 2, column 1: not valid JSON: Expecting ',' delimiter\n"
-    )
+    assert done.stderr == f"==> Error starting agent: {file}: line 2, column 1: invalid JSON: Expecting ',' delimiter\n"
     file.write_text(json.dumps(servers.rpc))
     done = raftsim("agent", f"-config={servers.configs[0]}")
     assert done.stderr == f"==> Error starting agent: {servers.raft(0)}: there is no Raft state here to recover\n"

@@ -63,6 +63,6 @@ def test_empty_servers_never_bootstrap_again_under_the_id_of_a_survivor(site: Si
     site.start(survivor)
     for number in emptied:
         site.start(number)
-        site.agents[number].wait_for(f"joins the existing cluster {earlier_id!r}")
+        site.agents[number].wait_for(f"joining the existing cluster {earlier_id!r}")
     assert site.read(1) is None
     assert not any(site.status(number)["leader"] for number in site.agents)

@@ -135,7 +135,7 @@ def test_settings_reach_the_agents(tmp_path: Path) -> None:
 
 
 def test_an_unknown_setting_is_missing() -> None:
-    assert "raftsim.nonsense: no such key" in str(Raftsim(extra=(("nonsense", 1),)).missing())
+    assert "raftsim.nonsense: unknown key" in str(Raftsim(extra=(("nonsense", 1),)).missing())
 
 
 @pytest.mark.slow

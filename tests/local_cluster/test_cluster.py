@@ -108,9 +108,9 @@ def test_break_and_mend(cluster: LocalCluster) -> None:
 
     cluster.stop()
     assert states(cluster) == [DEAD] * 3
-    with pytest.raises(ClusterError, match="there is no leader now"):
+    with pytest.raises(ClusterError, match="the cluster currently has no leader"):
         cluster.select("leader")
-    with pytest.raises(ClusterError, match=r"no node 'n9' \(there are n1, n2, n3, leader, follower\)"):
+    with pytest.raises(ClusterError, match=r"unknown server 'n9' \(choose from n1, n2, n3, leader, follower\)"):
         cluster.kill("n9")
 
 
@@ -129,7 +129,7 @@ def test_a_node_that_does_not_start_takes_the_others_with_it(cluster: LocalClust
     with (
         socket.create_server(("127.0.0.1", port)),
         pytest.raises(
-            ClusterError, match=f"^n2 did not start: cannot listen for clients on 127.0.0.1:{port}: "
+            ClusterError, match=f"^n2 failed to start: cannot listen for clients on 127.0.0.1:{port}: "
         ) as raised,
     ):
         cluster.start()
@@ -146,7 +146,9 @@ def test_ports_of_another_cluster_are_explained(tmp_path: Path, monkeypatch: pyt
     second = LocalCluster.create(cluster_dir("second"), ClusterSpec(1, http_port=port, rpc_port=0))
     try:
         demo.start()
-        with pytest.raises(ClusterError, match=f"^cluster demo has port {port}: press Ctrl-C in its terminal, or "):
+        with pytest.raises(
+            ClusterError, match=f"^port {port} is in use by cluster demo; press Ctrl-C in its terminal, or "
+        ):
             second.start()
         demo.stop()
         assert second.start() == ["n1"]
@@ -164,7 +166,7 @@ def test_a_cluster_that_ends_before_a_restart_says_so(tmp_path: Path) -> None:
 
     ending = Thread(target=end)
     ending.start()
-    with pytest.raises(ClusterError, match=r"^cluster c has ended, and its servers with it$"):
+    with pytest.raises(ClusterError, match=r"^cluster c has shut down, along with its servers$"):
         LocalCluster.open(tmp_path / "c").restart("n1")
     ending.join()
 
@@ -176,7 +178,7 @@ def test_a_node_whose_data_is_not_its_own_says_so(cluster: LocalCluster) -> None
     data = [Path(node.data_dir) for node in cluster.plan.nodes]
     shutil.rmtree(data[0])
     shutil.copytree(data[1], data[0])
-    with pytest.raises(ClusterError, match=r"^n1 did not start: .*holds the data of"):
+    with pytest.raises(ClusterError, match=r"^n1 failed to start: .*belongs to server"):
         cluster.restart("n1")
 
 

@@ -62,12 +62,15 @@ def test_the_nodes_agree_on_the_first_configuration(tmp_path: Path, raft_protoco
 @pytest.mark.parametrize(
     ("spec", "expected"),
     [
-        (ClusterSpec(nodes=0), "a cluster has 1 to 25 nodes, not 0"),
-        (ClusterSpec(nodes=26), "a cluster has 1 to 25 nodes, not 26"),
+        (ClusterSpec(nodes=0), "a cluster must have 1 to 25 servers, got 0"),
+        (ClusterSpec(nodes=26), "a cluster must have 1 to 25 servers, got 26"),
         (ClusterSpec(raft_protocol=1), "raft_protocol must be 2 or 3, got 1"),
-        (ClusterSpec(http_port=65530), "the nodes would need the HTTP port 65550"),
-        (ClusterSpec(http_port=5000, rpc_port=5010), "two servers would need the same port: http 5000, rpc 5010"),
-        (ClusterSpec(http_port=-3), "choose other ports"),
+        (ClusterSpec(http_port=65530), "HTTP port 65550 is out of range"),
+        (
+            ClusterSpec(http_port=5000, rpc_port=5010),
+            "base ports 5000 (HTTP) and 5010 (RPC) would assign the same port twice",
+        ),
+        (ClusterSpec(http_port=-3), "port numbers must be positive"),
     ],
 )
 def test_what_cannot_be_made_leaves_nothing(tmp_path: Path, spec: ClusterSpec, expected: str) -> None:
@@ -85,18 +88,18 @@ def test_a_plan_is_found_again(tmp_path: Path) -> None:
 @pytest.mark.parametrize("content", ["", "{}", "[]", '{"spec": {"x": 1}, "nodes": []}', '{"spec": {}, "nodes": 3}'])
 def test_a_damaged_plan_is_said_to_be_one(tmp_path: Path, content: str) -> None:
     (tmp_path / "cluster.json").write_text(content)
-    with pytest.raises(ClusterError, match=r"cluster\.json: damaged: "):
+    with pytest.raises(ClusterError, match=r"cluster\.json: corrupt file: "):
         load_plan(tmp_path)
 
 
 def test_clusters_are_found_by_name_the_only_one_without() -> None:
-    with pytest.raises(ClusterError, match="there is no cluster called default"):
+    with pytest.raises(ClusterError, match="cluster 'default' not found"):
         existing_cluster(None)
     one = cluster_dir("one")
     LocalCluster.create(one, ClusterSpec())
     assert existing_cluster(None) == existing_cluster("one") == one
     LocalCluster.create(cluster_dir("two"), ClusterSpec())
-    with pytest.raises(ClusterError, match="there is no cluster called default; there are: one, two"):
+    with pytest.raises(ClusterError, match="cluster 'default' not found \\(existing clusters: one, two\\)"):
         existing_cluster(None)
     LocalCluster.create(cluster_dir("default"), ClusterSpec())
     assert existing_cluster(None) == cluster_dir("default")
@@ -105,7 +108,7 @@ def test_clusters_are_found_by_name_the_only_one_without() -> None:
 
 @pytest.mark.parametrize("name", ["", ".", "..", "a/b", "-x", "a" * 64])
 def test_names_stay_within_the_folder(name: str) -> None:
-    with pytest.raises(ClusterError, match="not a cluster name"):
+    with pytest.raises(ClusterError, match="invalid cluster name"):
         cluster_dir(name)
 
 
@@ -118,5 +121,5 @@ def test_a_node_that_moves_keeps_all_but_its_port_for_peers(tmp_path: Path) -> N
 
 def test_an_address_that_is_an_id_cannot_change(tmp_path: Path) -> None:
     plan = make_plan(ClusterSpec(nodes=2, raft_protocol=2), tmp_path)
-    with pytest.raises(ClusterError, match="at another one it is another server"):
+    with pytest.raises(ClusterError, match="the address is also its ID"):
         plan.with_new_rpc_port("n2")

@@ -87,7 +87,7 @@ def test_a_forking_process_that_ends_too_early_is_one_clear_line(
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(2, http_port=0, rpc_port=0), tied=True)
     log = cluster.nodes["n1"].log_path
     log.write_text("==> Error starting agent: this is of the last start\n")
-    with pytest.raises(ClusterError, match=r"^cannot start the servers: .*Python") as raised:
+    with pytest.raises(ClusterError, match=r"^can't start the servers: .*Python") as raised:
         cluster.start()
     assert str(raised.value).endswith(log.read_text().splitlines()[-1])
 
@@ -97,7 +97,7 @@ def test_the_message_names_no_empty_log(tmp_path: Path) -> None:
     node = cluster.nodes["n1"]
     with subprocess.Popen(["true"]) as child:  # it may end before the node has noted it
         node.launch(lambda *_: child)
-        with pytest.raises(ClusterError, match=r"^n1 did not start: its log says nothing$"):
+        with pytest.raises(ClusterError, match=r"^n1 failed to start: no log output$"):
             node.await_ready(time.monotonic() + PATIENCE_S)
         node.abandon()
 

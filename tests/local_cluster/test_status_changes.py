@@ -49,10 +49,10 @@ CALM = [status("n1", "leader"), status("n2")]
         ([status("n1", "leader", 3), status("n2", "follower", 3)], ["n1  LEADER    term 3  commit 5"]),
         ([CALM[0], status("n2", "pre-candidate")], ["n2  CANDIDATE term 1"]),
         ([CALM[0], status("n2", process=PAUSED)], ["n2  PAUSED"]),
-        ([status("n1", process=DEAD), CALM[1]], ["n1  DOWN      ended"]),
+        ([status("n1", process=DEAD), CALM[1]], ["n1  DOWN      exited"]),
         ([CALM[0], status("n2", pid=7)], ["n2  RESTARTED pid 7"]),
         ([*CALM, status("n3", pid=9)], ["n3  STARTED   pid 9"]),
-        ([status("n1", "leader", ids=IDS[:1]), CALM[1]], ["n2  REMOVED   the cluster has 1 servers"]),
+        ([status("n1", "leader", ids=IDS[:1]), CALM[1]], ["n2  REMOVED   the cluster has 1 server"]),
         ([status("n1", "leader", ids=(*IDS, "x")), CALM[1]], ["x   ADDED     the cluster has 3 servers"]),
     ],
 )

@@ -98,9 +98,9 @@ def test_measurement_errors(
     ("words", "told"),
     [
         (["-latency=0ms"], "a latency must be more than nothing"),
-        (["-latency=fast"], "the latency is not a duration such as 500ms or 1m30s: 'fast'"),
+        (["-latency=fast"], "the latency is not a valid duration: 'fast' (examples: 500ms, 1m30s)"),
         (["-latency=1ms", "-write=2s"], "a write of more than 1 s is no write to plan for"),
-        (["-latency=1ms", "-pause=soon"], "the pause is not a duration such as 500ms or 1m30s: 'soon'"),
+        (["-latency=1ms", "-pause=soon"], "the pause is not a valid duration: 'soon' (examples: 500ms, 1m30s)"),
         (["-latency=1ms", "-servers=1"], "advice is for 2 to 25 servers, not for 1"),
         (["-latency=1ms", "-failed=2"], "with 2 of 3 servers failed, nobody can be elected"),
     ],

@@ -77,7 +77,7 @@ def test_cluster_lifecycle(home: Path) -> None:
     assert nodes()[1]["process"] == "paused"
     assert ok("node", "resume", "n2") == "Resumed n2\n"
     assert "entering leader state" in ok("logs", first)
-    assert refused("logs", "n7") == "no node 'n7' (there are n1, n2, n3, leader, follower)\n"
+    assert refused("logs", "n7") == "unknown server 'n7' (choose from n1, n2, n3, leader, follower)\n"
 
     ok("node", "kill", "n3")
     assert ok("start").startswith("==> Cluster default: 1 of 3 servers started")
@@ -87,12 +87,12 @@ def test_cluster_lifecycle(home: Path) -> None:
     assert ok("stop") == "Stopped cluster default\n"
     assert not any(alive(pid) for pid in pids)
     assert ok("stop") == "Stopped cluster default\n"
-    assert refused("node", "pause", "leader") == "there is no leader now\n"
+    assert refused("node", "pause", "leader") == "the cluster currently has no leader\n"
     assert ok("start").startswith("==> Cluster default: 3 of 3 servers started")
     assert get(f"127.0.0.1:{http}", "/v1/raftsim/status")[0] == 200
     assert ok("destroy") == "Destroyed cluster default\n"
     assert not list((home / "clusters").iterdir())
-    assert refused("status").startswith("there is no cluster called default (start one: ")
+    assert refused("status").startswith("cluster 'default' not found. To start it, run ")
 
 
 @pytest.mark.slow
@@ -102,7 +102,9 @@ def test_failed_first_start_leaves_no_cluster(home: Path) -> None:
     assert get(f"127.0.0.1:{http}", "/v1/operator/raft/configuration")[0] == 200
     assert ok("start").startswith("==> Cluster one: 0 of 1 servers started")  # the only one
     message = refused("start", "-name=two", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}")
-    assert message.startswith(f"cluster one has port {min(http, rpc)}: run 'raftsim cluster stop -name=one', or ")
+    assert message.startswith(
+        f"port {min(http, rpc)} is in use by cluster one; run 'raftsim cluster stop -name=one', or "
+    )
     assert [path.name for path in (home / "clusters").iterdir()] == ["one"]
 
 
@@ -115,7 +117,7 @@ def test_destroy_keeps_a_custom_data_directory(tmp_path: Path) -> None:
 
 
 def test_invalid_cluster_name() -> None:
-    assert refused("start", "-name=../x").startswith("not a cluster name: '../x'")
+    assert refused("start", "-name=../x").startswith("invalid cluster name '../x'")
 
 
 # `raftsim advise`
@@ -211,7 +213,7 @@ def test_wiped_server_is_detected_and_rejoins(home: Path) -> None:
     ok("node", "kill", name)
     shutil.rmtree(home / "clusters" / "default" / name / "data")
     ok("node", "restart", name)
-    back = f"{victim['rpc_address']} came back without its data: it has no vote until it has caught up"
+    back = f"{victim['rpc_address']} rejoined without its data and can't vote until it catches up"
     wait_until(lambda: any(back in ok("logs", other["name"]) for other in others))
     wait_until(lambda: "this server has lost its data" in ok("logs", name))
     wait_until(lambda: members(http).get(f"{name}.global") and status(http)["why"]["memory"] is None)
@@ -242,7 +244,7 @@ def test_invalid_wipes_are_rejected(home: Path) -> None:
     start(2)
     ok("node", "wipe", "n3")
     assert "No such file" in refused("node", "wipe", "n3")
-    assert refused("node", "wipe", "n9").startswith("no node 'n9'")
+    assert refused("node", "wipe", "n9").startswith("unknown server 'n9'")
 
 
 @pytest.mark.slow
@@ -320,7 +322,7 @@ def test_a_dead_server_is_forced_to_leave_and_a_leader_leaves(home: Path) -> Non
     wait_until(lambda: set(configured(other)) == {f"{staying['name']}.global"})
     wait_until(lambda: statuses(other)[f"{leaving['name']}.global"] == "left")
     assert asked(other, "/v1/status/leader") == staying["rpc_address"]
-    assert "this server has left the cluster" in (config.parent / "agent.log").read_text()
+    assert "raftsim.agent: left the cluster" in (config.parent / "agent.log").read_text()
 
 
 @pytest.mark.slow

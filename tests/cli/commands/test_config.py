@@ -47,10 +47,10 @@ def test_all_errors_and_warnings_are_printed(tmp_path: Path, capsys: pytest.Capt
     out, err = capsys.readouterr()
     assert out == ""
     assert err.splitlines() == [
-        f"WARNING: {bad}:2: vault is not used by raftsim: there is no Vault",
-        f'Error loading configuration from {bad}: {bad}:1: nmae: no such key; did you mean "name"?',
+        f"WARNING: {bad}:2: vault is not used by raftsim: there's no Vault integration",
+        f'Error loading configuration from {bad}: {bad}:1: nmae: unknown key; did you mean "name"?',
         f'Error loading configuration from {bad}: {bad}:5: ports.http: must be a whole number from 0 to 65535, got "x"',
-        f'Error loading configuration from {worse}: {worse}:1: not JSON: "{{" is never closed',
+        f'Error loading configuration from {worse}: {worse}:1: invalid JSON: "{{" is never closed',
         f"Error loading configuration from {tmp_path}/absent: {tmp_path}/absent: No such file or directory",
         "Configuration is invalid",
     ]
@@ -150,7 +150,7 @@ def test_unusable_advertise_address(tmp_path: Path, capsys: pytest.CaptureFixtur
     for expect in (3, 1):  # a server that begins alone may stay alone
         file.write_text(f'advertise {{\n  {key} = "{address}"\n}}\n' + SERVER % expect)
         assert main(["config", "validate", str(file)]) == (expect != 1)
-        assert f"{file}:2: advertise.{key}: no other machine finds this one at {address}" in capsys.readouterr().err
+        assert f"{file}:2: advertise.{key}: other hosts can't connect to {address}" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
@@ -162,10 +162,10 @@ def test_unusable_advertise_address(tmp_path: Path, capsys: pytest.CaptureFixtur
         (
             'raftsim {\n  servers = [{name = "n1", address = "10.0.0.1:4657"}]\n}',
             0,
-            "10.0.0.1:4657 for this server, but ports.rpc is 4647",
+            "lists this server as 10.0.0.1:4657, but ports.rpc is 4647",
         ),
         ('raftsim {\n  servers = [{name = "n1", address = "10.0.0.1:4647"}]\n}', 0, ""),
-        ('raftsim {\n  servers = [{name = "n2", address = "10.0.0.1:4647"}]\n}', 1, "is not among them"),
+        ('raftsim {\n  servers = [{name = "n2", address = "10.0.0.1:4647"}]\n}', 1, "isn't in the list"),
     ],
 )
 def test_settings_that_leave_a_server_without_peers(
@@ -210,7 +210,7 @@ def test_only_the_agent_needs_the_interfaces(good: Path, line: str, capsys: pyte
     ("value", "problem"),
     [
         ('{{ GetInterfaceIP "none0" }}:port', "is not an address"),
-        ('{{ GetInterfaceIP "none0" }}{{ GetNothing }}', "is not known"),
+        ('{{ GetInterfaceIP "none0" }}{{ GetNothing }}', "unsupported template"),
         ('{{ GetAllInterfaces | include "name" "none0" | include "network" "ten" | attr "address" }}', "'ten'"),
     ],
 )
@@ -225,8 +225,8 @@ def test_error_is_reported_despite_a_missing_interface(
 @pytest.mark.parametrize(
     ("entry", "told"),
     [
-        ("exec=/bin/discover -key=hidden", "no command is run for addresses here"),
-        ("secret_access_key=hidden provider=aws tag_key=a", "there is no cloud auto-join here"),
+        ("exec=/bin/discover -key=hidden", "exec= isn't supported"),
+        ("secret_access_key=hidden provider=aws tag_key=a", "cloud auto-join isn't supported"),
     ],
 )
 def test_other_ways_to_find_servers(good: Path, entry: str, told: str, capsys: pytest.CaptureFixture[str]) -> None:

@@ -150,8 +150,8 @@ def test_port_in_use_gives_a_clear_error_and_cleans_up(home: Path) -> None:
     with socket.create_server(("127.0.0.1", rpc + 20)):
         result = raftsim("demo", f"-http-port={http}", f"-rpc-port={rpc}")
     assert result.returncode == 1
-    reason = f"n3 did not start: cannot listen for peers on 127.0.0.1:{rpc + 20}: Address already in use"
-    assert result.stderr == f"{reason}: choose free ports with -http-port=0 -rpc-port=0\n"
+    reason = f"n3 failed to start: cannot listen for peers on 127.0.0.1:{rpc + 20}: Address already in use"
+    assert result.stderr == f"{reason}; choose free ports with -http-port=0 -rpc-port=0\n"
     assert is_free(http)
     assert is_free(rpc)
     assert not list((home / "clusters").iterdir())
@@ -164,10 +164,10 @@ def test_port_conflict_with_another_demo_is_reported() -> None:
         demo.wait_for("Ctrl-C to stop")
         result = raftsim("demo", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}")
         assert result.returncode == 1
-        assert f"with the same HTTP port is running already (pid {demo.process.pid}): press Ctrl-C" in result.stderr
+        assert f"is already running on this HTTP port (pid {demo.process.pid}); press Ctrl-C" in result.stderr
         refused = raftsim("cluster", "stop")
         assert refused.returncode == 1
-        assert f"belongs to a running raftsim demo (pid {demo.process.pid})" in refused.stderr
+        assert f"is owned by a running raftsim demo (pid {demo.process.pid})" in refused.stderr
         assert demo.process.poll() is None
         assert demo.end(signal.SIGINT) == 0
 
@@ -194,7 +194,7 @@ def test_a_scenario_in_virtual_time() -> None:
             ("-time=virtual", "-scenario=x", "-nodes=5"),
             "-nodes is set by the scenario, so it can't be used with -scenario",
         ),
-        (("-time=virtual", "-nodes=0"), "a cluster has 1 to 25 nodes, not 0"),
+        (("-time=virtual", "-nodes=0"), "a cluster must have 1 to 25 servers, got 0"),
         (("-time=virtual", "-nodes=10"), "a simulated cluster must have 1 to 9 servers, got 10"),
     ],
 )
@@ -207,11 +207,11 @@ def test_options_for_real_and_virtual_time(args: tuple[str, ...], expected: str)
 @pytest.mark.parametrize(
     ("args", "expected"),
     [
-        (("-nodes=0",), "a cluster has 1 to 25 nodes, not 0\n"),
+        (("-nodes=0",), "a cluster must have 1 to 25 servers, got 0\n"),
         (("-raft-protocol=4",), "raft_protocol must be 2 or 3, got 4\n"),
         pytest.param(
             ("-data-dir=/proc/nowhere", *ANY_PORTS),
-            "n1 did not start: /proc/nowhere: No such file or directory\n",
+            "n1 failed to start: /proc/nowhere: No such file or directory\n",
             marks=pytest.mark.linux,
         ),
     ],
@@ -226,12 +226,12 @@ def test_invalid_demo_is_explained(home: Path, args: tuple[str, ...], expected: 
     ("home", "reason"),
     [
         pytest.param(
-            "/proc/nowhere", r"/proc/nowhere.* cannot be written: No such file or directory", marks=pytest.mark.linux
+            "/proc/nowhere", r"can't write /proc/nowhere.*: No such file or directory", marks=pytest.mark.linux
         ),
-        (os.fsdecode(b"M\xfcller"), r"the name of /.*/M\\udcfcller/clusters/demo-\d+ is not UTF-8"),
+        (os.fsdecode(b"M\xfcller"), r"the path /.*/M\\udcfcller/clusters/demo-\d+ isn't valid UTF-8"),
     ],
 )
 def test_unusable_state_directory_gives_a_one_line_error(home: str, reason: str, tmp_path: Path) -> None:
     result = raftsim("demo", *ANY_PORTS, env=os.environ | {"RAFTSIM_HOME": str(tmp_path / home)})
     assert result.returncode == 1
-    assert re.fullmatch(rf"{reason}\. RAFTSIM_HOME chooses another folder\n", result.stderr)
+    assert re.fullmatch(rf"{reason}\. Set RAFTSIM_HOME to use a different directory\n", result.stderr)

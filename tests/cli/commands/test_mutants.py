@@ -88,7 +88,7 @@ def test_interrupted_search_prints_partial_results(
         ("run figure-8 -mutant=comit-prior-term", "did you mean commit-prior-term?"),
         ("run leader-crash -live -mutant=commit-prior-term", "-mutant is of virtual time"),
         ("sweep swarm -mutant=x", "there is no mutant 'x'"),
-        ("sweep swarm -storm=1", "-storm: not a duration"),
+        ("sweep swarm -storm=1", "-storm: not a valid duration"),
         ("sweep swarm -storm=2h", "-storm: must be at most 1h, got 2h"),
         ("sweep figure-8 -storm=1s", "-storm is of the swarm"),
         ("mutants -list -search", "-list and -search can't be used together"),

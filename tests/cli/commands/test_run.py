@@ -206,7 +206,7 @@ def test_a_random_seed_is_printed(files: Path, capsys: pytest.CaptureFixture[str
         (["passes", "-seed=-1"], "-1 is not in the range"),
         (["passes", "violated", "-trace=x"], "-trace takes one scenario at a time"),
         (["all", "-trace=x"], "-trace takes one scenario at a time"),
-        (["passes", "-until=5"], "-until: not a duration such as 500ms or 1m30s: '5'"),
+        (["passes", "-until=5"], "-until: not a valid duration: '5' (examples: 500ms, 1m30s)"),
         (["passes", "-until=0s"], "-until: must be more than 0s, got 0s"),
         (["passes", "-speed=fast"], "-speed: expected 1x, 0.5x, or up to 1000x, got 'fast'"),
         (["passes", "-speed=0x"], "-speed: expected 1x"),

@@ -73,7 +73,7 @@ def test_agent_starts_the_way_test_suites_expect(nomad: str, tmp_path: Path) -> 
             agent.send_signal(signal.SIGINT)
         said, _ = agent.communicate(timeout=PATIENCE_S)
     assert agent.returncode == 1  # like Nomad, unless leave_on_interrupt is set
-    assert "of_the_future: no such key" in said
+    assert "of_the_future: unknown key" in said
 
 
 def _serves(port: int) -> bool:

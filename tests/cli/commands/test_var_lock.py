@@ -138,7 +138,7 @@ def test_a_server_that_does_not_answer_ends_the_command(server: Stub) -> None:
     ("args", "complaint"),
     [
         (["jobs/worker"], "Must supply a command to run"),
-        (["-ttl=5", "jobs/worker", "true"], "Invalid -ttl: not a duration"),
+        (["-ttl=5", "jobs/worker", "true"], "Invalid -ttl: not a valid duration"),
         (["-namespace=*", "jobs/worker", "true"], 'The wildcard namespace ("*") is not valid for this command.'),
         (["-shell=false", "jobs/worker", "/no/such/program"], 'Error running "/no/such/program": No such file'),
     ],

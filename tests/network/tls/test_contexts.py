@@ -149,7 +149,7 @@ def test_sighup_reads_the_files_again(pki: Pki, tmp_path: Path) -> None:
 
         (tmp_path / "mine.pem").write_text("half a fi")
         reload(agent, 1)
-        agent.wait_for("==> Error reloading TLS, which stays as it was: ")
+        agent.wait_for("==> Error reloading TLS, keeping the previous configuration: ")
         agent.wait_for("mine-key.pem: no certificate and its key in PEM form")
         assert files.serial() == old
 
@@ -162,7 +162,7 @@ def test_sighup_reads_the_files_again(pki: Pki, tmp_path: Path) -> None:
         (tmp_path / "newer.pem").replace(tmp_path / "mine.pem")
         (tmp_path / "newer-key.pem").replace(tmp_path / "mine-key.pem")
         reload(agent, 3)
-        agent.wait_for("new connections use the certificates as they are now")
+        agent.wait_for("reloaded TLS certificates; new connections will use them")
         assert files.serial() != old
         kept.request("GET", "/v1/regions")  # an existing connection continues
         assert kept.getresponse().read() == b'["global"]'
@@ -171,7 +171,7 @@ def test_sighup_reads_the_files_again(pki: Pki, tmp_path: Path) -> None:
         files.document["tls"]["http"] = False
         files.config.write_text(json.dumps(files.document))
         reload(agent, 4)
-        agent.wait_for("WARNING: tls.http has changed: not before this agent is restarted")
+        agent.wait_for("WARNING: tls.http changed, but the new value won't take effect until the agent restarts")
         assert agent.process.poll() is None
 
 

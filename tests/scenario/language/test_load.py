@@ -45,12 +45,12 @@ BROKEN = {
         "1:1: error: missing required key 'steps'",
         "2:1: error: unknown key 'step' in a scenario (did you mean 'steps'?)",
     ],
-    "name: x\n---\nname: y\n": ["2:1: error: not YAML: found another document"],
-    "name: \0": ["1:1: error: not YAML: unacceptable character #x0000: special characters are not allowed"],
-    "a: &b 1\nc: *b\n": ["2:4: error: a scenario has no aliases; write it out"],
-    "[" * 40: ["1:17: error: nested more than 16 deep"],
-    HEAD + "  - until: {leader: one\n": ["3:12: error: not YAML: the bracket has no closing '}'"],
-    "name: x\nsteps:\n\t- run: 1s\n": ["3:1: error: not YAML: a tab cannot indent a line: write spaces"],
+    "name: x\n---\nname: y\n": ["2:1: error: invalid YAML: found another document"],
+    "name: \0": ["1:1: error: invalid YAML: unacceptable character #x0000: special characters are not allowed"],
+    "a: &b 1\nc: *b\n": ["2:4: error: aliases aren't allowed in a scenario; write out the value instead"],
+    "[" * 40: ["1:17: error: nested more than 16 levels deep"],
+    HEAD + "  - until: {leader: one\n": ["3:12: error: invalid YAML: missing closing '}' for this bracket"],
+    "name: x\nsteps:\n\t- run: 1s\n": ["3:1: error: invalid YAML: indent with spaces, not tabs"],
     "name: !!python/object:os.system x\nsteps:\n  - run: 1s\n": ["1:7: error: expected a string, got x"],
     HEAD + "  - operator: {put: /v1/var/a, send: {x: .inf}}\n": ["3:42: error: JSON can't represent the number .inf"],
     HEAD + "  - operator: {get: /v1/vars}\n    body: [1, .NaN]\n": [
@@ -335,8 +335,8 @@ def test_lookalike_characters_are_reported_with_their_position() -> None:
         "name: a\ncluster:\n  nodes:\u00a03\nsteps: []\n": (
             "a.yaml:3:3: error: found a special space character (U+00A0)"
         ),
-        "name: a\ncluster:\n  nodes:\u00a03\n  acl: true\n": "a.yaml:3:1: error: not YAML: found a special space",
-        "name: a\ncluster:\n  nodes: 3\n\tacl: true\n": "a.yaml:4:1: error: not YAML: a tab cannot indent a line",
+        "name: a\ncluster:\n  nodes:\u00a03\n  acl: true\n": "a.yaml:3:1: error: invalid YAML: found a special space",
+        "name: a\ncluster:\n  nodes: 3\n\tacl: true\n": "a.yaml:4:1: error: invalid YAML: indent with spaces, not tabs",
         "name: a\nsteps:\n  - stop: \u201cn1\u201d\n": "a.yaml:3:11: error: \u201c is a typographic quote",
     }.items():
         with pytest.raises(BadScenario) as caught:

@@ -114,7 +114,7 @@ def test_the_simulation_uses_the_products_timeouts(programs):
     [
         ("run leader-crash -live -on=/nowhere/nomad", "is no program. Install it:\n  micromamba create"),
         ("run leader-crash -live -on=zookeeper", "expected nomad, consul, vault, etcd"),
-        ("run leader-crash -live -on=nomad-other", "is not nomad"),
+        ("run leader-crash -live -on=nomad-other", "doesn't appear to be nomad"),
         ("run leader-crash -on=nomad", "-on needs -live"),
         ("run slow-disks -live -on=nomad", "Nomad 1.11.3 doesn't support"),
         ("demo -on=etcd -tls", "-tls only applies to raftsim servers"),
@@ -217,7 +217,7 @@ def test_a_script_that_runs_the_server_as_its_child_is_rejected(tmp_path):
     (tmp_path / "child.py").write_text(CHILD)
     (script := tmp_path / "etcd").write_text(f'#!/bin/sh\n"{sys.executable}" "{tmp_path}/child.py" "$@"\nexit\n')
     script.chmod(0o755)
-    with pytest.raises(ClusterError, match="runs its server as another process"):
+    with pytest.raises(ClusterError, match="runs its server in a separate process"):
         cluster_of(script, tmp_path).start()
     child = ProcessId.of(int((tmp_path / "c/n1/agent.json.pid").read_text()))
     wait_until(lambda: child is None or child.state() == DEAD)
