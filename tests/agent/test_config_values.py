@@ -29,7 +29,7 @@ def test_the_error_of_a_wrong_key_does_not_repeat_it(tmp_path: Path, encrypt: st
 @pytest.mark.parametrize(
     ("document", "expected"),
     [
-        ({"name": True}, "name: must be a string"),
+        ({"name": True}, "name: must be a non-empty string"),
         ({"name": "${HOSTNAME}"}, "name: expressions aren't supported in configuration files"),
         ({"ports": {"http": ""}}, "ports.http: must be an integer"),
         ({"name": "a b"}, "name: must be a single word"),
@@ -72,13 +72,13 @@ def test_the_error_of_a_wrong_key_does_not_repeat_it(tmp_path: Path, encrypt: st
         ({"xyzzy": 1}, "xyzzy: unknown key"),
         ({"limits": {"http_max_conns_per_client": -1}}, "limits.http_max_conns_per_client: must be >= 0"),
         ({"raftsim": {"http_head_timeout": "0.5s"}}, "raftsim.http_head_timeout: must be between 1s and 86400s"),
-        ({"http_api_response_headers": {"X: y": "z"}}, '"X: y" cannot be the name of a header'),
+        ({"http_api_response_headers": {"X: y": "z"}}, '"X: y" isn\'t a valid header name'),
         ({"http_api_response_headers": {"X": "a\nb"}}, "X: must be a single line of ASCII text"),
         (
             {"http_api_response_headers": {"content-length": "3"}},
             "content-length is set by the server and can't be overridden",
         ),
-        ({"addresses": {"http": " "}}, "addresses.http: must be 1 to 16 addresses"),
+        ({"addresses": {"http": " "}}, "addresses.http: must be 1 to 16 space-separated addresses"),
         ({"raftsim": {"election_timeout_min": 5}}, "raftsim.election_timeout_min: not a valid duration"),
         ({"raftsim": {"heartbeat_interval": "5"}}, "raftsim.heartbeat_interval: not a valid duration"),
         (

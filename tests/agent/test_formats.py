@@ -108,10 +108,10 @@ def test_all_forms_say_the_same(tmp_path: Path, ending: str) -> None:
 @pytest.mark.parametrize(
     ("ending", "text", "expected", "line"),
     [
-        ("json", '{"a": 1,\n "a": 2}', '"a" is there twice', 2),
+        ("json", '{"a": 1,\n "a": 2}', 'duplicate key "a"', 2),
         ("json", '{\n"a" 1}', 'invalid JSON: expected a label, "{", or "=", got 1', 2),
         ("json", "{\n'a': 1}", "invalid JSON: strings must use double quotes, not single quotes", 2),
-        ("json", b'{"a": 1,\n"\xff": 2}', "not UTF-8", 2),
+        ("json", b'{"a": 1,\n"\xff": 2}', "save the file as UTF-8", 2),
         ("json", " " * (MAX_FILE_BYTES + 1), "larger than 1048576 bytes", None),
         ("yaml", "a: 1\na: 2\n", "duplicate key 'a'", 2),
         ("yaml", "a: [\n", "invalid YAML: unexpected end of file inside brackets", 2),

@@ -140,7 +140,7 @@ def test_a_node_id_that_is_none(tmp_path: Path) -> None:
         ({}, "can't determine the initial servers: set server.bootstrap_expect to 1"),
         ({"server": {"bootstrap_expect": 3}}, "list servers to contact in server.server_join.retry_join"),
         ({"raftsim": {"servers": [{"address": B}]}}, f"this server (name n1, address {A}) isn't in the list"),
-        ({"raftsim": {"servers": [{"address": A, "id": "x"}]}}, "with raft_protocol 2 the id of"),
+        ({"raftsim": {"servers": [{"address": A, "id": "x"}]}}, "with raft_protocol 2, the ID of"),
         ({"raftsim": {"servers": [{"address": A}, {"address": A}]}}, "raftsim.servers: duplicate address"),
         (
             {"raftsim": {"servers": [{"address": A, "id": "x"}]}, "server": {"raft_protocol": 3}},

@@ -113,7 +113,7 @@ def test_a_snapshot_that_stands_for_the_whole_log(tmp_path: Path) -> None:
     fill(tmp_path, snapshot=9)
     order(tmp_path, [A])
     (note,) = recover(tmp_path, 2, whose())
-    assert "the log ends at index 9 of term 3" in note
+    assert "The log ends at index 9 in term 3" in note
     assert opened(tmp_path) == Restored(RECOVERED, [], 9, 3, SnapshotMeta(9, 3, of(A), 1))
 
 

@@ -68,7 +68,7 @@ def test_the_nodes_agree_on_the_first_configuration(tmp_path: Path, raft_protoco
         (ClusterSpec(http_port=65530), "HTTP port 65550 is out of range"),
         (
             ClusterSpec(http_port=5000, rpc_port=5010),
-            "base ports 5000 (HTTP) and 5010 (RPC) would assign the same port twice",
+            r"5000 \(HTTP\) and 5010 \(RPC\) would assign the same port twice",
         ),
         (ClusterSpec(http_port=-3), "port numbers must be positive"),
     ],
