@@ -1,4 +1,4 @@
-"""Tests of go-sockaddr's templates in addresses."""
+"""Tests for go-sockaddr templates in addresses."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from raftsim.agent.address_templates import expand_templates
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="knows the name and the error of Linux")
-def test_the_address_of_an_interface() -> None:
+def test_interface_address() -> None:
     assert expand_templates('{{ GetInterfaceIP "lo" }}') == "127.0.0.1"
     assert config_values.advertised('{{GetInterfaceIP "lo"}}:4647') == "127.0.0.1:4647"
     assert config_values.hosts('{{ GetInterfaceIP "lo" }} ::1') == ("127.0.0.1", "::1")
@@ -22,7 +22,7 @@ def test_the_address_of_an_interface() -> None:
 
 
 class Probe:
-    """A fake UDP socket on a machine with the address `own`; "": the machine has no route."""
+    """A fake UDP socket on a host whose address is `own`, or on a host with no route if that's ""."""
 
     own = ""
 
@@ -43,7 +43,7 @@ class Probe:
         return self.own, 1
 
 
-def test_the_private_address(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_private_address(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(socket, "socket", Probe)
     with pytest.raises(ValueError, match="this host has no default route"):
         expand_templates("{{ GetPrivateIP }}")
@@ -68,7 +68,7 @@ def test_the_private_address(monkeypatch: pytest.MonkeyPatch) -> None:
         ("{{", "malformed template"),
     ],
 )
-def test_what_is_not_known_is_named(text: str, problem: str) -> None:
+def test_invalid_templates_are_reported(text: str, problem: str) -> None:
     with pytest.raises(ValueError, match=problem):
         expand_templates(text)
 
@@ -93,7 +93,7 @@ def test_what_is_not_known_is_named(text: str, problem: str) -> None:
     ],
 )
 @pytest.mark.linux
-def test_interfaces_pass_filters(template: str, address: str, monkeypatch: pytest.MonkeyPatch, tmp_path) -> None:
+def test_interface_filters(template: str, address: str, monkeypatch: pytest.MonkeyPatch, tmp_path) -> None:
     interfaces = [
         address_templates.Interface("eth0", "10.1.0.5", is_up=True, is_default=True),
         address_templates.Interface("lo", "127.0.0.1", is_up=True, is_default=False),
@@ -107,5 +107,5 @@ def test_interfaces_pass_filters(template: str, address: str, monkeypatch: pytes
     assert expand_templates(template) == address
 
 
-def test_other_texts_stay_as_they_are() -> None:
+def test_text_without_templates_is_unchanged() -> None:
     assert expand_templates("n1.example:4647") == "n1.example:4647"

@@ -1,4 +1,4 @@
-"""`retry_max` and `start_join` don't interrupt real agents that are agreeing on a cluster ID."""
+"""`retry_max` and `start_join` don't interrupt live agents that are agreeing on a cluster ID."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def test_a_server_that_reaches_no_other_server_gives_up(tmp_path: Path) -> None:
     assert "gave up after 1 attempt:" in agent.output
 
 
-def test_one_try_is_enough_if_the_other_server_is_the_coordinator(tmp_path: Path) -> None:
+def test_one_attempt_is_enough_if_the_other_server_is_the_coordinator(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 2)
     machines.rpc.sort()
     with running(*machines.agent(1, expect=2)) as coordinator:

@@ -1,4 +1,4 @@
-"""Tests of the configuration: defaults, keys that depend on each other, and reloads."""
+"""Tests for configuration defaults, interdependent keys, and reloads."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def error_of(tmp_path: Path, document: object) -> str:
     return message
 
 
-def test_defaults_are_of_a_rehearsal_on_this_machine() -> None:
+def test_defaults_suit_a_local_rehearsal() -> None:
     config = load([], {}, dev=True)
     assert (config.http_bind, config.rpc_bind) == (("127.0.0.1", 4646), ("127.0.0.1", 4647))
     assert (config.http_address, config.rpc_address) == ("127.0.0.1:4646", "127.0.0.1:4647")
@@ -54,7 +54,7 @@ def test_defaults_are_of_a_rehearsal_on_this_machine() -> None:
     assert not config.warnings
 
 
-def test_every_key_arrives(tmp_path: Path) -> None:
+def test_every_key_is_applied(tmp_path: Path) -> None:
     document = {
         "name": "n1",
         "region": "eu",
@@ -133,7 +133,7 @@ def test_every_key_arrives(tmp_path: Path) -> None:
     assert not config.warnings
 
 
-def test_leases_and_their_bound(tmp_path: Path) -> None:
+def test_lease_reads_and_clock_drift_bound(tmp_path: Path) -> None:
     rules = {"lease_reads": True, "fast_failover": False, "max_clock_drift": 0.25}
     settings = load_one(tmp_path, SERVER | {"raftsim": rules}).settings
     assert (settings.lease_reads, settings.lease_s) == (True, 0.4)
@@ -170,29 +170,29 @@ def test_leases_and_their_bound(tmp_path: Path) -> None:
         ),
     ],
 )
-def test_what_is_missing_or_contradicts_itself(tmp_path: Path, document: object, expected: str) -> None:
+def test_missing_and_conflicting_keys(tmp_path: Path, document: object, expected: str) -> None:
     assert expected in error_of(tmp_path, document)
 
 
-def test_one_timeout_alone_brings_the_other_with_it(tmp_path: Path) -> None:
+def test_max_election_timeout_defaults_to_twice_the_min(tmp_path: Path) -> None:
     config = load_one(tmp_path, SERVER | {"raftsim": {"election_timeout_min": "2s"}})
     assert config.settings.election_timeout_max_s == 4.0
 
 
-def test_the_autopilot_works_unless_it_is_told_not_to(tmp_path: Path) -> None:
+def test_autopilot_is_enabled_by_default(tmp_path: Path) -> None:
     usual = load_one(tmp_path, SERVER).node_settings
     assert (usual.autopilot, usual.dead_after_s) == (True, 60.0)
     told = load_one(tmp_path, SERVER | {"raftsim": {"autopilot": False, "dead_after": "5s"}}).node_settings
     assert (told.autopilot, told.dead_after_s) == (False, 5.0)
 
 
-def test_an_address_that_is_all_addresses_is_advertised_as_loopback(tmp_path: Path) -> None:
+def test_wildcard_address_is_advertised_as_loopback(tmp_path: Path) -> None:
     config = load_one(tmp_path, SERVER | {"bind_addr": "0.0.0.0"})
     assert config.rpc_bind == ("0.0.0.0", 4647)
     assert config.rpc_address == "127.0.0.1:4647"
 
 
-def test_ports_of_zero_are_chosen_unless_the_file_names_the_addresses(tmp_path: Path) -> None:
+def test_zero_ports_are_chosen_unless_the_file_lists_addresses(tmp_path: Path) -> None:
     zero = {"ports": {"http": 0, "rpc": 0}}
     config = choose_ports(load_one(tmp_path, SERVER | zero))
     assert config.rpc_bind[1] > 0
@@ -209,13 +209,13 @@ def test_the_operator_api_can_have_several_addresses(tmp_path: Path) -> None:
     assert config.http_bind == ("127.0.0.1", 4646)
 
 
-def test_the_server_can_have_a_data_directory_of_its_own(tmp_path: Path) -> None:
+def test_server_can_have_a_separate_data_directory(tmp_path: Path) -> None:
     assert load_one(tmp_path, SERVER).server_dir == Path("/data/server")
     own = {"server": {"enabled": True, "data_dir": "/fast"}}
     assert load_one(tmp_path, SERVER | own).server_dir == Path("/fast")
 
 
-def test_limits_arrive(tmp_path: Path) -> None:
+def test_limits_are_applied(tmp_path: Path) -> None:
     limits = {"http_max_conns_per_client": 7, "rpc_max_conns_per_client": 8, "rpc_handshake_timeout": "9s"}
     ours = {
         "http_max_conns": 11,
@@ -233,7 +233,7 @@ def test_limits_arrive(tmp_path: Path) -> None:
     assert load_one(tmp_path, SERVER).http_limits == HttpLimits()
 
 
-def test_what_a_running_agent_takes_over(tmp_path: Path) -> None:
+def test_reload_applies_only_live_keys(tmp_path: Path) -> None:
     """Only keys marked `live` change; the others are reported."""
     running = load_one(tmp_path, SERVER)
     told = load_one(
@@ -256,13 +256,13 @@ def test_what_a_running_agent_takes_over(tmp_path: Path) -> None:
     assert keys_needing_restart(running, running) == ()
 
 
-def test_clients_get_half_of_the_files_that_may_be_open(tmp_path: Path) -> None:
+def test_clients_get_half_of_the_open_file_limit(tmp_path: Path) -> None:
     config = load_one(tmp_path, SERVER)
     assert with_room_for_files(config, 10_000) == config
     assert with_room_for_files(config, 1000).http_limits == replace(config.http_limits, max_conns=500)
 
 
-def test_what_the_autopilot_is_told_first(tmp_path: Path) -> None:
+def test_initial_autopilot_config(tmp_path: Path) -> None:
     assert load_one(tmp_path, SERVER).node_settings.first_autopilot == AutopilotConfig()
     block = {"min_quorum": 3, "last_contact_threshold": "-1s", "cleanup_dead_servers": False}
     told = load_one(tmp_path, SERVER | {"autopilot": block}).node_settings.first_autopilot

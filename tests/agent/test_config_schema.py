@@ -1,4 +1,4 @@
-"""Agent files written for Nomad are valid: every key of Nomad's configuration is used or gives a warning."""
+"""Nomad agent files are valid, because every Nomad key is either used or produces a warning."""
 
 import re
 from pathlib import Path
@@ -71,7 +71,7 @@ VALUES = {
 
 
 def value(key: str) -> object:
-    """A value that suits the key by its name."""
+    """Return a plausible value for the key, based on its name."""
     name = key.rpartition(".")[2]
     if key in VALUES:
         return VALUES[key]
@@ -89,7 +89,7 @@ def text(found: object) -> str:
     return str(found).replace("'", '"') if isinstance(found, list) else f'"{found}"'
 
 
-def test_every_key_of_nomad_is_known(tmp_path: Path) -> None:
+def test_every_nomad_key_is_known(tmp_path: Path) -> None:
     lines = []
     for block, names in KEYS.items():
         inner = [f"{name} = {text(value(f'{block}.{name}' if block else name))}" for name in names.split()]
@@ -105,8 +105,8 @@ def test_every_key_of_nomad_is_known(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("file", EXAMPLES, ids=lambda file: file.name)
-def test_files_in_the_style_of_the_documentation(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Each file has the blocks and keys of the examples that the documentation of some versions has."""
+def test_files_modeled_on_nomad_docs(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """Each file uses the blocks and keys from the examples in Nomad's documentation for certain versions."""
     assert main(["config", "validate", str(file)]) == 0
     out, err = capsys.readouterr()
     assert out == "Configuration is valid!\n"
@@ -116,7 +116,7 @@ def test_files_in_the_style_of_the_documentation(file: Path, capsys: pytest.Capt
         assert re.fullmatch(reason, line.removeprefix("WARNING: ").removeprefix(str(file)))
 
 
-def test_weak_tls_is_left_out(tmp_path: Path) -> None:
+def test_weak_tls_settings_are_ignored(tmp_path: Path) -> None:
     file = tmp_path / "nomad.hcl"
     strong, weak = "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "TLS_RSA_WITH_AES_128_CBC_SHA"
     file.write_text(f'tls {{\n  tls_min_version = "tls10"\n  tls_cipher_suites = "{strong}, {weak}"\n}}\n')

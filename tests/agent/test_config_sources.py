@@ -1,4 +1,4 @@
-"""Tests of the sources of a configuration: which one wins, the place of each value, and unknown keys."""
+"""Tests for configuration sources: precedence, value locations, and unknown keys."""
 
 from pathlib import Path
 
@@ -10,7 +10,7 @@ from raftsim.agent.config_sources import read_all, read_layers, resolve
 from tests.agent.test_config import SERVER, load_one, write
 
 
-def test_keys_raftsim_does_not_use_are_warnings_that_name_file_and_key(tmp_path: Path) -> None:
+def test_unused_keys_produce_warnings_with_file_and_key(tmp_path: Path) -> None:
     document = SERVER | {
         "telemetry": {"prometheus_metrics": True, "statsd_address": "x"},
         "vault": {"enabled": False},
@@ -28,7 +28,7 @@ def test_keys_raftsim_does_not_use_are_warnings_that_name_file_and_key(tmp_path:
     )
 
 
-def test_later_files_win_and_flags_win_last(tmp_path: Path) -> None:
+def test_later_files_override_earlier_ones_and_flags_override_all(tmp_path: Path) -> None:
     directory = tmp_path / "conf"
     directory.mkdir()
     write(directory / "2.json", {"name": "second", "region": "second", "datacenter": "second"})
@@ -41,14 +41,14 @@ def test_later_files_win_and_flags_win_last(tmp_path: Path) -> None:
     assert config.sources == (str(directory / "1.json"), str(directory / "2.json"), str(last))
 
 
-def test_a_wrong_flag_is_said_to_come_from_the_command_line() -> None:
+def test_invalid_flag_is_attributed_to_the_command_line() -> None:
     with pytest.raises(
         ConfigError, match=r"^command line: server\.raft_protocol: raft_protocol must be 2 or 3, got 4$"
     ):
         load([], {"server.raft_protocol": 4}, dev=True)
 
 
-def test_files_that_cannot_be_read(tmp_path: Path) -> None:
+def test_unreadable_files(tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match=r"absent\.json: No such file or directory$"):
         load([tmp_path / "absent.json"], {}, dev=True)
     with pytest.raises(ConfigError, match="larger than 1048576 bytes"):
@@ -58,7 +58,7 @@ def test_files_that_cannot_be_read(tmp_path: Path) -> None:
 JOINED = (("1", ["a", "b"]), ("2", ["b", "c"]))
 
 
-def test_maps_are_merged_and_keep_both_places(tmp_path: Path) -> None:
+def test_maps_are_merged_and_keep_both_locations(tmp_path: Path) -> None:
     first = write(tmp_path / "1.json", SERVER | {"http_api_response_headers": {"A": "1", "B": "1"}})
     second = write(tmp_path / "2.json", {"http_api_response_headers": {"B": "2"}})
     assert load([first, second], {}, dev=False).http_response_headers == {"A": "1", "B": "2"}
@@ -66,8 +66,8 @@ def test_maps_are_merged_and_keep_both_places(tmp_path: Path) -> None:
     assert said.place == f"{first}:1, {second}:1"
 
 
-def test_lists_of_addresses_add_up_in_the_older_notation(tmp_path: Path) -> None:
-    """As in Nomad, where the lists in the block server_join replace each other."""
+def test_address_lists_accumulate_in_the_older_syntax(tmp_path: Path) -> None:
+    """This matches Nomad, where only the lists in a server_join block replace each other."""
     older = [write(tmp_path / f"{name}.json", SERVER | {"server": {"retry_join": names}}) for name, names in JOINED]
     enabled = write(tmp_path / "enabled.json", SERVER)
     assert load([enabled, *older], {}, dev=False).retry_join == ("a:4647", "b:4647", "c:4647")
@@ -81,7 +81,7 @@ def test_lists_of_addresses_add_up_in_the_older_notation(tmp_path: Path) -> None
         load([enabled, *many], {}, dev=False)
 
 
-def test_every_value_knows_its_place(tmp_path: Path) -> None:
+def test_every_value_records_its_location(tmp_path: Path) -> None:
     file = tmp_path / "a.yaml"
     file.write_text("region: eu\nraftsim:\n  election_timeout_min: 2s\n")
     said = resolve(read_all([file], {"log_level": "debug"})).said
@@ -94,7 +94,7 @@ def test_every_value_knows_its_place(tmp_path: Path) -> None:
     assert (said["log_level"].written, said["log_level"].value) == ("debug", "DEBUG")
 
 
-def test_every_mistake_of_a_file_is_found(tmp_path: Path) -> None:
+def test_all_errors_in_a_file_are_reported(tmp_path: Path) -> None:
     file = tmp_path / "a.yaml"
     file.write_text("nmae: x\nports:\n  http: y\nlog_level: INFO\n")
     (layer,) = read_layers(file)

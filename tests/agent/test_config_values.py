@@ -1,4 +1,4 @@
-"""Tests of single values in a configuration: the forms that are read, and the errors of wrong ones."""
+"""Tests for individual configuration values: the accepted formats and the errors for invalid ones."""
 
 import base64
 import socket
@@ -13,14 +13,14 @@ from tests.agent.test_config import SERVER, error_of, load_one
 
 
 @pytest.mark.parametrize("size", [16, 24, 32])
-def test_the_key_of_nomad_is_read(tmp_path: Path, size: int) -> None:
+def test_nomad_gossip_key_is_accepted(tmp_path: Path, size: int) -> None:
     encrypt = base64.b64encode(b"k" * size).decode()
     config = load_one(tmp_path, SERVER | {"server": {"enabled": True, "encrypt": encrypt}})
     assert config.key == ClusterKey(b"k" * size, verify=True)
 
 
 @pytest.mark.parametrize("encrypt", ["topsecret", "dG9wc2VjcmV0"])
-def test_the_error_of_a_wrong_key_does_not_repeat_it(tmp_path: Path, encrypt: str) -> None:
+def test_invalid_key_is_not_echoed_in_the_error(tmp_path: Path, encrypt: str) -> None:
     with pytest.raises(ConfigError, match=r"server\.encrypt: must be 16, 24, or 32 bytes encoded in base64") as caught:
         load_one(tmp_path, SERVER | {"server": {"enabled": True, "encrypt": encrypt}})
     assert encrypt not in str(caught.value)
@@ -98,14 +98,14 @@ def test_the_error_of_a_wrong_key_does_not_repeat_it(tmp_path: Path, encrypt: st
         ('"\udc80"'.encode("utf-8", "surrogatepass").decode("latin-1"), "invalid HCL: "),
     ],
 )
-def test_wrong_values_are_errors_that_name_file_and_key(tmp_path: Path, document: object, expected: str) -> None:
+def test_invalid_values_report_the_file_and_key(tmp_path: Path, document: object, expected: str) -> None:
     message = error_of(tmp_path, document)
     assert message.startswith(f"{tmp_path / 'a.json'}:")
     assert expected in message
 
 
 def test_values_are_read_as_nomad_reads_them(tmp_path: Path) -> None:
-    """Numbers and booleans in quotes, a block as a list, letter case of keys, and a handshake without a limit."""
+    """Covers quoted numbers and booleans, a block given as a list, mixed-case keys, and no handshake timeout."""
     document = {
         "Data_Dir": "/data",
         "region": 1,
@@ -139,7 +139,7 @@ def test_a_retry_interval_of_zero_is_the_default(tmp_path: Path) -> None:
     assert load_one(tmp_path, SERVER, **{"server.server_join.retry_interval": "0s"}).retry_interval_s == 30
 
 
-def test_a_tilde_is_the_home_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_tilde_expands_to_the_home_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HOME", str(tmp_path))
     config = load_one(tmp_path, SERVER | {"data_dir": "~/data", "log_file": "~/logs/"})
     assert config.data_dir == tmp_path / "data"
@@ -167,6 +167,6 @@ def test_durations(text: str, seconds: float) -> None:
 
 
 @pytest.mark.parametrize("text", ["", "5", "s", "-1s", "1 s", "1d", "1s\n", "1" * 80 + "s"])
-def test_no_durations(text: str) -> None:
+def test_invalid_durations(text: str) -> None:
     with pytest.raises(ValueError, match="not a valid duration"):
         parse_duration(text)

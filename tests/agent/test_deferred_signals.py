@@ -1,4 +1,4 @@
-"""Ctrl-C while threads are starting takes effect after they have ended, and nothing hangs."""
+"""A Ctrl-C that arrives while threads are starting takes effect after they finish, and nothing hangs."""
 
 from __future__ import annotations
 
@@ -28,6 +28,6 @@ except KeyboardInterrupt:
 """
 
 
-def test_it_waits_until_every_server_was_asked() -> None:
+def test_interrupt_is_deferred_until_all_servers_are_queried() -> None:
     run = subprocess.run([sys.executable, "-c", PROGRAM], capture_output=True, text=True, timeout=60, check=True)
     assert run.stdout == "n1 n2 n3\n"

@@ -1,4 +1,4 @@
-"""Tests of the configuration formats: equal documents, line numbers, and refused files."""
+"""Tests for the configuration formats: equivalence, line numbers, and invalid files."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ def read(tmp_path: Path, ending: str, text: str | bytes) -> Any:
 
 
 @pytest.mark.parametrize("ending", FORMS)
-def test_all_forms_say_the_same(tmp_path: Path, ending: str) -> None:
+def test_all_formats_are_equivalent(tmp_path: Path, ending: str) -> None:
     document = read(tmp_path, ending, FORMS[ending])
     assert document.values == {
         "name": "n1",
@@ -166,7 +166,7 @@ def test_all_forms_say_the_same(tmp_path: Path, ending: str) -> None:
         ("hcl", "a {" * 5000, "invalid HCL: blocks can't be nested more than 20 levels deep", 1),
     ],
 )
-def test_what_cannot_be_read_is_told_with_its_line(
+def test_parse_errors_include_the_line(
     tmp_path: Path, ending: str, text: str | bytes, expected: str, line: int | None
 ) -> None:
     with pytest.raises(Unreadable) as caught:
@@ -177,13 +177,13 @@ def test_what_cannot_be_read_is_told_with_its_line(
 
 
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be", "utf-8-sig"])
-def test_files_as_windows_saves_them(tmp_path: Path, encoding: str) -> None:
+def test_files_saved_on_windows(tmp_path: Path, encoding: str) -> None:
     for ending, text in (("hcl", 'a = "é"\r\n'), ("json", '{"a": "é"}'), ("yaml", "a: é\r\n"), ("toml", 'a = "é"\r\n')):
         assert read(tmp_path, ending, text.encode(encoding)).values == {"a": "é"}
 
 
 @pytest.mark.parametrize("ending", ["hcl", "toml", "yaml"])
-def test_line_ends_of_old_macs(tmp_path: Path, ending: str) -> None:
+def test_classic_mac_line_endings(tmp_path: Path, ending: str) -> None:
     text = {"yaml": "# one\ra: 1\rb: 2\r"}.get(ending, "# one\ra = 1\rb = 2\r")
     document = read(tmp_path, ending, text.encode())
     assert (document.values, document.line_of("b")) == ({"a": 1, "b": 2}, 3)
@@ -197,7 +197,7 @@ def test_yaml_is_1_2(tmp_path: Path) -> None:
     assert values == {"a": "no", "b": 12, "c": 16, "e": 1000.0, "f": None, "g": True, "h": "2001-01-01"}
 
 
-def test_blocks_of_hcl_are_merged_and_labels_are_blocks(tmp_path: Path) -> None:
+def test_hcl_blocks_are_merged_and_labels_become_blocks(tmp_path: Path) -> None:
     text = 'a {\n x = 1\n}\na {\n y = -2\n}\nplugin "docker" {\n  config { v = "q\\"\\n" }\n}\nt = <<E\nhi\nE\n'
     document = read(tmp_path, "hcl", text)
     assert document.values == {"a": {"x": 1, "y": -2}, "plugin": {"docker": {"config": {"v": 'q"\n'}}}, "t": "hi\n"}
@@ -221,18 +221,18 @@ def test_blocks_of_hcl_are_merged_and_labels_are_blocks(tmp_path: Path) -> None:
     ],
 )
 @pytest.mark.parametrize("name", ["a.hcl", "A.HCL", "a.json", "nomad.conf", "config"])
-def test_hcl_1_and_json_are_known_by_their_content(tmp_path: Path, text: str, values: object, name: str) -> None:
+def test_hcl_1_and_json_are_detected_by_content(tmp_path: Path, text: str, values: object, name: str) -> None:
     file = tmp_path / name
     file.write_text(text, encoding="utf-8-sig")
     assert read_document(file).values == values
 
 
-def test_the_lines_of_toml_are_not_those_of_its_texts(tmp_path: Path) -> None:
+def test_toml_line_numbers_ignore_multiline_strings(tmp_path: Path) -> None:
     document = read(tmp_path, "toml", 'a = """\nb = 1\n[c]\n"""\nb = 2\nx.y = 3\n[[s]]\nz = 1\n')
     assert [document.line_of(key) for key in ("a", "b", "c", "x.y", "s.z")] == [1, 5, None, 6, 8]
 
 
-def test_a_directory_gives_its_configurations_in_order(tmp_path: Path) -> None:
+def test_directory_files_are_read_in_order(tmp_path: Path) -> None:
     for name in ("2.hcl", "1.json", "3.yaml", "notes.txt", ".4.json", "#5.json", "6.json~"):
         (tmp_path / name).write_text("{}")
     (tmp_path / "7.json").mkdir()
@@ -241,7 +241,9 @@ def test_a_directory_gives_its_configurations_in_order(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("ending", ["hcl", "json", "toml", "yaml"])
 @given(text=st.lists(st.sampled_from([*'{}[]:=",\n# .-', "a", "b = 1\n", "c: 2\n", '"x"', "<<E\n", "${", "é", "1"])))
-def test_nonsense_is_read_or_refused(tmp_path_factory: pytest.TempPathFactory, ending: str, text: list[str]) -> None:
+def test_arbitrary_input_is_parsed_or_rejected(
+    tmp_path_factory: pytest.TempPathFactory, ending: str, text: list[str]
+) -> None:
     file = tmp_path_factory.getbasetemp() / f"nonsense.{ending}"
     file.write_text("".join(text), encoding="utf-8")
     with contextlib.suppress(Unreadable):

@@ -1,4 +1,4 @@
-"""Real agents with a key (`server.encrypt`): strangers cannot join, and a running cluster can take a key."""
+"""Live agents with `server.encrypt`: servers without the key can't join, and a running cluster can adopt a key."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ pytestmark = [pytest.mark.live, pytest.mark.slow]
 WARNING = "anyone who can reach the RPC port can join as a server"
 
 
-def test_a_stranger_without_the_key_gets_no_state(tmp_path: Path) -> None:
-    """`server join` needs no token, as in Nomad. So the server that is joined must prove that it belongs here."""
+def test_server_without_the_key_gets_no_state(tmp_path: Path) -> None:
+    """As in Nomad, `server join` doesn't need a token, so the joined server must prove that it belongs."""
     machines = Machines(tmp_path, 3)
     key = f"-encrypt={new_gossip_key()}"
     with (
@@ -45,7 +45,7 @@ def test_a_stranger_without_the_key_gets_no_state(tmp_path: Path) -> None:
     assert not list((tmp_path / "n2").rglob("*.snap"))
 
 
-def test_a_running_cluster_takes_a_key_one_server_after_the_other(tmp_path: Path) -> None:
+def test_running_cluster_adopts_a_key_one_server_at_a_time(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 3)
     key = f"-encrypt={new_gossip_key()}"
     with ExitStack() as stack:
@@ -72,7 +72,7 @@ def test_a_running_cluster_takes_a_key_one_server_after_the_other(tmp_path: Path
         wait_until(lambda: "server.encrypt" in raftsim("why", env=address).stdout)  # once n1 has dialled it again
 
 
-def test_an_agent_with_acls_alone_warns_once(tmp_path: Path) -> None:
+def test_agent_with_acls_but_no_key_warns_once(tmp_path: Path) -> None:
     with running(*Machines(tmp_path, 1).agent(1, expect=1, acl={"enabled": True})) as agent:
         agent.wait_for("entering leader state")
     assert agent.output.count(WARNING) == 1

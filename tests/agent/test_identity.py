@@ -1,4 +1,4 @@
-"""Tests of a server's identity and of the first configuration of its cluster."""
+"""Tests for a server's identity and its cluster's initial configuration."""
 
 from __future__ import annotations
 
@@ -42,13 +42,13 @@ def identity_of(directory: Path, document: dict[str, Any], *, dev: bool = False)
     return establish(load([file], {}, dev=dev), directory)
 
 
-def test_a_single_server_by_its_address(tmp_path: Path) -> None:
+def test_single_server_is_identified_by_its_address(tmp_path: Path) -> None:
     for found in (identity_of(tmp_path, {}, dev=True), identity_of(tmp_path, {"server": {"bootstrap_expect": 1}})):
         assert (found.id, found.address, voters(found)) == (A, A, (A,))
     assert not (tmp_path / "node-id").exists()
 
 
-def test_retry_join_names_the_first_servers_and_all_agree(tmp_path: Path) -> None:
+def test_all_servers_agree_on_the_initial_servers_in_retry_join(tmp_path: Path) -> None:
     one = identity_of(tmp_path, {"server": {"bootstrap_expect": 3, "retry_join": [A, B, C]}})
     server = {"bootstrap_expect": 3, "retry_join": [B, "127.0.0.1"]}
     other = identity_of(tmp_path, {"ports": {"rpc": 4667}, "server": server})
@@ -64,7 +64,7 @@ def test_listed_servers_are_found_by_name_then_by_address(tmp_path: Path) -> Non
     assert identity_of(tmp_path, {"raftsim": {"servers": servers, "cluster_id": "mine"}}).cluster_id == "mine"
 
 
-def test_a_server_that_waits_to_be_added_begins_no_cluster(tmp_path: Path) -> None:
+def test_server_waiting_to_be_added_does_not_bootstrap(tmp_path: Path) -> None:
     found = identity_of(tmp_path, {"raftsim": {"join": True, "cluster_id": "c"}})
     assert found == Identity(A, A, "c", None)
     three = identity_of(tmp_path, {"server": {"raft_protocol": 3}, "raftsim": {"join": True, "cluster_id": "c"}})
@@ -80,7 +80,7 @@ def test_a_server_that_waits_to_be_added_begins_no_cluster(tmp_path: Path) -> No
         ({"raftsim": {"join": True, "cluster_id": "c"}, "server": {"retry_join": [B]}}, "remove raftsim.servers"),
     ],
 )
-def test_a_server_that_waits_is_told_of_a_cluster_and_of_no_beginning(
+def test_join_requires_a_cluster_id_and_no_bootstrap_settings(
     tmp_path: Path, document: dict[str, Any], why: str
 ) -> None:
     with pytest.raises(ConfigError, match=why):
@@ -94,7 +94,7 @@ def test_the_order_of_the_list_does_not_matter(tmp_path: Path) -> None:
     assert one.first == other.first
 
 
-def test_in_protocol_3_the_id_is_made_once_and_kept(tmp_path: Path) -> None:
+def test_protocol_3_id_is_generated_once_and_persisted(tmp_path: Path) -> None:
     document = {"server": {"raft_protocol": 3, "bootstrap_expect": 1}}
     found = identity_of(tmp_path, document)
     assert str(uuid.UUID(found.id)) == found.id
@@ -102,7 +102,7 @@ def test_in_protocol_3_the_id_is_made_once_and_kept(tmp_path: Path) -> None:
     assert identity_of(tmp_path, document).id == found.id
 
 
-def test_the_id_of_a_cluster_that_one_server_began_goes_with_its_disk(tmp_path: Path) -> None:
+def test_single_server_cluster_id_is_lost_with_its_disk(tmp_path: Path) -> None:
     document = {"server": {"bootstrap_expect": 1}}
     first = identity_of(tmp_path, document).cluster_id
     DataDir.open(tmp_path, cluster_id=first, server_id=A).close()
@@ -112,12 +112,12 @@ def test_the_id_of_a_cluster_that_one_server_began_goes_with_its_disk(tmp_path: 
     assert identity_of(tmp_path, {**document, "raftsim": {"cluster_id": "mine"}}).cluster_id == "mine"
 
 
-def test_in_protocol_3_the_kept_id_is_read_in_lower_case(tmp_path: Path) -> None:
+def test_protocol_3_stored_id_is_lowercased(tmp_path: Path) -> None:
     (tmp_path / "node-id").write_text(f"{ID_B.upper()}\n")
     assert identity_of(tmp_path, {"server": {"raft_protocol": 3, "bootstrap_expect": 1}}).id == ID_B
 
 
-def test_in_protocol_3_the_listed_id_is_written_and_must_stay(tmp_path: Path) -> None:
+def test_protocol_3_listed_id_is_written_and_cannot_change(tmp_path: Path) -> None:
     servers = [{"address": A, "id": ID_A, "name": "n1"}, {"address": B, "id": ID_B}]
     document = {"server": {"raft_protocol": 3}, "raftsim": {"servers": servers}}
     found = identity_of(tmp_path, document)
@@ -128,7 +128,7 @@ def test_in_protocol_3_the_listed_id_is_written_and_must_stay(tmp_path: Path) ->
         identity_of(tmp_path, document)
 
 
-def test_a_node_id_that_is_none(tmp_path: Path) -> None:
+def test_invalid_node_id_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "node-id").write_bytes(b"\xff\xff")
     with pytest.raises(ConfigError, match="node-id: not a valid UUID"):
         identity_of(tmp_path, {"server": {"raft_protocol": 3, "bootstrap_expect": 1}})
@@ -156,7 +156,7 @@ def test_a_node_id_that_is_none(tmp_path: Path) -> None:
         ),
     ],
 )
-def test_what_does_not_say_who_the_servers_are(tmp_path: Path, document: dict[str, Any], expected: str) -> None:
+def test_invalid_initial_server_settings_are_rejected(tmp_path: Path, document: dict[str, Any], expected: str) -> None:
     with pytest.raises(ConfigError) as raised:
         identity_of(tmp_path, document)
     assert expected in str(raised.value)
@@ -176,7 +176,7 @@ def test_what_does_not_say_who_the_servers_are(tmp_path: Path, document: dict[st
         ({"bootstrap_expect": 3, "retry_join": ["127.0.0.1:4648", "127.0.0.2:4648"]}, True),  # no RPC ports
     ],
 )
-def test_who_must_ask_others_which_cluster_is_its_own(tmp_path: Path, server: dict[str, Any], undecided: bool) -> None:
+def test_which_servers_need_discovery(tmp_path: Path, server: dict[str, Any], undecided: bool) -> None:
     file = tmp_path / "agent.json"
     file.write_text(json.dumps({"name": "n1", "data_dir": str(tmp_path), "server": {"enabled": True, **server}}))
     config = load([file], {}, dev=False)
@@ -186,7 +186,7 @@ def test_who_must_ask_others_which_cluster_is_its_own(tmp_path: Path, server: di
 
 
 @pytest.mark.parametrize("first", [None, initial([Server(A, A), Server(B, B)])])
-def test_what_was_decided_stays(tmp_path: Path, first: Config | None) -> None:
+def test_decision_is_persisted(tmp_path: Path, first: Config | None) -> None:
     write_cluster_file(tmp_path, Decision("c", first))
     for server in ({"retry_join": [B]}, {"bootstrap_expect": 1}):
         assert identity_of(tmp_path, {"server": server}) == Identity(A, A, "c", first)
@@ -195,13 +195,13 @@ def test_what_was_decided_stays(tmp_path: Path, first: Config | None) -> None:
 @pytest.mark.parametrize(
     "text", ["", "{}", '{"cluster_id": "c", "first_servers": [7]}', '{"cluster_id": "", "first_servers": []}']
 )
-def test_a_decision_that_is_none(tmp_path: Path, text: str) -> None:
+def test_invalid_cluster_file_is_rejected(tmp_path: Path, text: str) -> None:
     (tmp_path / "cluster.json").write_text(text)
     with pytest.raises(ConfigError, match=r"cluster.json: not a valid cluster file"):
         identity_of(tmp_path, {"server": {"retry_join": [B]}})
 
 
-def test_a_server_with_data_need_not_be_told_again_how_its_cluster_began(tmp_path: Path) -> None:
+def test_server_with_data_does_not_need_bootstrap_settings(tmp_path: Path) -> None:
     found = identity_of(tmp_path, {"server": {"bootstrap_expect": 2, "retry_join": [B]}})
     DataDir.open(tmp_path, cluster_id=found.cluster_id, server_id=A).close()
     for server in ({}, {"retry_join": [C]}):
@@ -212,7 +212,7 @@ FIRST = {"server": {"bootstrap_expect": 2, "retry_join": [B]}}
 
 
 def started(directory: Path, document: dict[str, Any], *, hard: HardState | None = None) -> Identity:
-    """The identity after a start. `hard`: what the server then wrote to its log."""
+    """Return the identity after a start. `hard` is the state that the server then writes to its log."""
     file = directory / "agent.json"
     server = {"enabled": True} | document.get("server", {})
     file.write_text(json.dumps({"name": "n1", "data_dir": str(directory), **document, "server": server}))
@@ -239,7 +239,7 @@ def started(directory: Path, document: dict[str, Any], *, hard: HardState | None
         ({"raftsim": {"servers": [{"address": A}, {"address": B}, {"address": C}]}}, (A, B, C)),
     ],
 )
-def test_before_the_first_leader_the_first_members_can_change(
+def test_initial_servers_can_change_before_the_first_leader(
     tmp_path: Path, corrected: dict[str, Any], first: tuple[str, ...]
 ) -> None:
     before = started(tmp_path, FIRST)
@@ -251,7 +251,7 @@ def test_before_the_first_leader_the_first_members_can_change(
     assert started(tmp_path, FIRST).first == before.first
 
 
-def test_before_the_first_leader_a_server_can_be_told_to_meet_others_first(tmp_path: Path) -> None:
+def test_server_can_switch_to_discovery_before_the_first_leader(tmp_path: Path) -> None:
     started(tmp_path, FIRST)
     assert started(tmp_path, {"server": {"bootstrap_expect": 3, "retry_join": [B]}}).cluster_id == ""
     assert not (tmp_path / "raft").exists()
@@ -266,7 +266,7 @@ def test_before_the_first_leader_a_server_can_be_told_to_meet_others_first(tmp_p
         ({"bootstrap_expect": 4}, HardState(1), True),
     ],
 )
-def test_a_decision_stays_unless_the_settings_change_before_the_first_leader(
+def test_decision_is_kept_unless_settings_change_before_the_first_leader(
     tmp_path: Path, change: dict[str, Any], hard: HardState | None, stays: bool
 ) -> None:
     settings = {"bootstrap_expect": 3, "retry_join": [B]}
@@ -279,13 +279,13 @@ def test_a_decision_stays_unless_the_settings_change_before_the_first_leader(
 
 
 @pytest.mark.parametrize("hard", [HardState(1), HardState(0, None, founder=True)])
-def test_a_cluster_that_has_begun_keeps_its_members_whatever_the_lists_say(tmp_path: Path, hard: HardState) -> None:
+def test_bootstrapped_cluster_keeps_its_members_regardless_of_settings(tmp_path: Path, hard: HardState) -> None:
     before = started(tmp_path, FIRST, hard=hard)
     for server in ({"bootstrap_expect": 2, "retry_join": [C]}, {"bootstrap_expect": 1}, {"retry_join": [C]}, {}):
         assert started(tmp_path, {"server": server}).cluster_id == before.cluster_id
 
 
-def test_a_recovery_by_an_operator_is_not_dropped(tmp_path: Path) -> None:
+def test_operator_recovery_is_not_discarded(tmp_path: Path) -> None:
     before = started(tmp_path, FIRST)
     (tmp_path / "raft" / "peers.json").write_text("[]")
     assert started(tmp_path, {"server": {"bootstrap_expect": 2, "retry_join": [C]}}).cluster_id == before.cluster_id
@@ -299,7 +299,7 @@ def test_a_recovery_by_an_operator_is_not_dropped(tmp_path: Path) -> None:
         ({}, {"ports": {"rpc": 4657}}, "in Raft protocol 2, a server's ID is its address"),
     ],
 )
-def test_data_of_another_id_names_the_setting(
+def test_id_mismatch_reports_the_responsible_setting(
     tmp_path: Path, before: dict[str, Any], after: dict[str, Any], cause: str
 ) -> None:
     def alone(document: dict[str, Any]) -> dict[str, Any]:
@@ -312,7 +312,7 @@ def test_data_of_another_id_names_the_setting(
 
 @pytest.mark.live
 @pytest.mark.slow
-def test_a_copy_stops_and_a_server_that_returns_or_moves_does_not(tmp_path: Path) -> None:
+def test_cloned_server_stops_but_a_restarted_or_moved_one_does_not(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 3)
     with ExitStack() as stack:
         agents = {number: stack.enter_context(running(*machines.agent(number, 1, expect=3))) for number in (1, 2, 3)}

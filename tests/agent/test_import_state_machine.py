@@ -1,4 +1,4 @@
-"""Tests of `raftsim.machine`: errors of the import, and a log with commands of another state machine."""
+"""Tests for `raftsim.machine`: import errors, and logs that contain another state machine's commands."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ from raftsim.sim.world import World
 
 
 @pytest.mark.parametrize("path", ["raftsim.machine.standard:standard_machine", "raftsim.machine.locks:lock_service"])
-def test_the_machines_there_are(path: str) -> None:
+def test_built_in_machines(path: str) -> None:
     assert check_value("file", "raftsim.machine", path) == path
     assert isinstance(import_state_machine(path), Sessions)
 
 
 @pytest.mark.parametrize("path", ["", "locks", "a:", ":a", "a.b", "a b:c", "a:b:c", "a..b:c", "../a:b", 3])
-def test_what_is_no_path(path: object) -> None:
+def test_invalid_machine_names(path: object) -> None:
     with pytest.raises(ConfigError, match=r"^file: raftsim\.machine: "):
         check_value("file", "raftsim.machine", path)
 
@@ -49,7 +49,7 @@ def test_what_is_no_path(path: object) -> None:
         ("script:x", "can't import script: SystemExit: 0"),
     ],
 )
-def test_what_cannot_be_had(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, path: str, why: str) -> None:
+def test_import_errors(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, path: str, why: str) -> None:
     monkeypatch.syspath_prepend(tmp_path)
     (tmp_path / "broken.py").write_text("raise RuntimeError('no good')")
     (tmp_path / "script.py").write_text("import sys\nsys.exit(0)")
@@ -70,8 +70,8 @@ def test_a_module_in_the_working_directory(tmp_path: Path, monkeypatch: pytest.M
     assert import_module("random").Random
 
 
-def test_a_command_of_another_machine_in_the_log_stops_the_server() -> None:
-    """Such a command used to end in an internal error with a traceback."""
+def test_foreign_command_in_the_log_stops_the_server() -> None:
+    """The server must report a clear error rather than an internal error with a traceback."""
     machines = iter([lock_service(), standard_machine()])
     world = World(1, seed=1, machine=lambda: next(machines))
     assert world.ask("n1", Command(acquire_command("door", "ann"))).kind == OK

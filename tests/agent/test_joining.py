@@ -1,6 +1,6 @@
-"""Real agents that find each other by `retry_join`: they found a cluster, join it, leave it and return.
+"""Live agents that find each other through `retry_join` and then bootstrap, join, leave, and rejoin a cluster.
 
-Servers of different regions are never members of one cluster, whichever way they are brought together.
+Servers in different regions never become members of the same cluster, no matter how they're joined.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def stack() -> Any:
 
 
 @pytest.mark.slow
-def test_three_begin_one_cluster_a_fourth_joins_leaves_and_returns(tmp_path: Path, stack: ExitStack) -> None:
+def test_three_servers_bootstrap_and_a_fourth_joins_leaves_and_rejoins(tmp_path: Path, stack: ExitStack) -> None:
     machines = Machines(tmp_path, 4)
     first = stack.enter_context(
         running(*machines.agent(1, 1, expect=3), "-cluster-id=mine")
@@ -61,7 +61,7 @@ def test_three_begin_one_cluster_a_fourth_joins_leaves_and_returns(tmp_path: Pat
 
 
 @pytest.mark.slow
-def test_an_operator_brings_two_servers_together(tmp_path: Path, stack: ExitStack) -> None:
+def test_operator_joins_two_servers(tmp_path: Path, stack: ExitStack) -> None:
     machines = Machines(tmp_path, 3)
     single = stack.enter_context(running(*machines.agent(1, expect=1)))
     single.wait_for("entering leader state")
@@ -92,7 +92,7 @@ def test_an_operator_brings_two_servers_together(tmp_path: Path, stack: ExitStac
 
 
 @pytest.mark.slow
-def test_a_server_that_becomes_a_member_still_answers_a_request_to_join(tmp_path: Path, stack: ExitStack) -> None:
+def test_pending_join_request_completes_after_the_server_becomes_a_member(tmp_path: Path, stack: ExitStack) -> None:
     machines = Machines(tmp_path, 2)
     single = stack.enter_context(running(*machines.agent(1, expect=1)))
     stack.enter_context(running(*machines.agent(2)))
@@ -113,7 +113,7 @@ def test_a_server_that_becomes_a_member_still_answers_a_request_to_join(tmp_path
 
 
 @pytest.mark.slow
-def test_servers_are_joined_at_their_gossip_ports_and_regions_see_each_other(tmp_path: Path, stack: ExitStack) -> None:
+def test_servers_join_through_gossip_ports_and_regions_see_each_other(tmp_path: Path, stack: ExitStack) -> None:
     machines = Machines(tmp_path, 3)
     gossip = free_ports("127.0.0.1", 3)
 
@@ -141,7 +141,7 @@ def test_servers_are_joined_at_their_gossip_ports_and_regions_see_each_other(tmp
 
 
 @pytest.mark.slow
-def test_who_waits_can_be_stopped_and_gives_up_when_told_to(tmp_path: Path) -> None:
+def test_waiting_server_can_be_stopped_and_honors_retry_max(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 2)
     with running(*machines.agent(1, 2, expect=2)) as waiting:
         waiting.wait_for("1 of 2 servers have met")
@@ -154,7 +154,7 @@ def test_who_waits_can_be_stopped_and_gives_up_when_told_to(tmp_path: Path) -> N
 
 
 @pytest.mark.slow
-def test_all_servers_come_back_at_other_addresses(tmp_path: Path) -> None:
+def test_all_servers_restart_at_new_addresses(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 3)
     three = {"n1.global": True, "n2.global": True, "n3.global": True}
     with ExitStack() as stack:
@@ -172,10 +172,8 @@ def test_all_servers_come_back_at_other_addresses(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("raft_protocol", [2, 3])
-def test_a_server_returns_that_was_removed_while_it_was_down_or_cut_off(
-    tmp_path: Path, stack: ExitStack, raft_protocol: int
-) -> None:
-    """All servers have the same list, as in docs/deploy. It names each of them in a way that it does not know."""
+def test_server_removed_while_down_or_isolated_rejoins(tmp_path: Path, stack: ExitStack, raft_protocol: int) -> None:
+    """All servers share one list, as in docs/deploy, and no server recognizes its own entry in it."""
     machines = Machines(tmp_path, 3)
     first = [{"name": f"n{number}", "address": address} for number, address in enumerate(machines.rpc, 1)]
     if raft_protocol == 3:
@@ -212,7 +210,7 @@ def test_a_server_returns_that_was_removed_while_it_was_down_or_cut_off(
     wait_for_voters(3)
 
 
-def test_a_wrong_port_is_named_in_both_directions(tmp_path: Path, stack: ExitStack) -> None:
+def test_wrong_port_is_reported_in_both_directions(tmp_path: Path, stack: ExitStack) -> None:
     machines = Machines(tmp_path, 2)
     single = stack.enter_context(running(*machines.agent(1, expect=1)))
     single.wait_for("entering leader state")
@@ -233,11 +231,11 @@ def test_a_wrong_port_is_named_in_both_directions(tmp_path: Path, stack: ExitSta
     waiting.wait_for(logged + machines.http[1])
 
 
-def test_a_corrected_list_takes_effect_before_the_cluster_has_begun(tmp_path: Path, stack: ExitStack) -> None:
+def test_corrected_list_takes_effect_before_bootstrap(tmp_path: Path, stack: ExitStack) -> None:
     machines = Machines(tmp_path, 3)
 
     def start(number: int, other: int) -> Running:
-        """The list is complete, so the server needs to ask no other one for its first members."""
+        """The list is complete, so the server doesn't have to query any other server for the initial servers."""
         server = {"enabled": True, "bootstrap_expect": 2, "retry_join": [machines.rpc[other - 1]]}
         return stack.enter_context(running(*machines.agent(number, server=server)))
 
@@ -264,7 +262,7 @@ socket.getaddrinfo = getaddrinfo
 
 
 class Named:
-    """Agents at 127.0.0.N with the same ports, and names for them."""
+    """Agents at 127.0.0.N that use the same ports, along with hostnames for them."""
 
     def __init__(self, directory: Path, stack: ExitStack) -> None:
         self.directory, self.stack = directory, stack
@@ -289,8 +287,8 @@ class Named:
 
 
 @pytest.mark.slow
-def test_one_name_for_all_servers(tmp_path: Path, stack: ExitStack) -> None:
-    """With two servers, the name and the own address look like a complete list."""
+def test_one_hostname_for_all_servers(tmp_path: Path, stack: ExitStack) -> None:
+    """With two servers, the hostname plus the server's own address looks like a complete list."""
     named = Named(tmp_path, stack)
     first = named.start(1, 2, "servers")
     first.wait_for(f"1 of 2 servers have met; failed to resolve servers:{named.rpc}: ")
@@ -307,7 +305,7 @@ def test_one_name_for_all_servers(tmp_path: Path, stack: ExitStack) -> None:
 
 
 @pytest.mark.slow
-def test_a_member_asks_every_address_of_a_name(tmp_path: Path, stack: ExitStack) -> None:
+def test_member_tries_every_address_of_a_hostname(tmp_path: Path, stack: ExitStack) -> None:
     named = Named(tmp_path, stack)
     named.name(servers="123", new="134")
     named.start(2, 0).wait_for(STARTED)
@@ -321,7 +319,7 @@ def test_a_member_asks_every_address_of_a_name(tmp_path: Path, stack: ExitStack)
 
 
 @pytest.mark.slow
-def test_a_misspelt_name_in_a_complete_list(tmp_path: Path, stack: ExitStack) -> None:
+def test_misspelled_hostname_in_a_complete_list(tmp_path: Path, stack: ExitStack) -> None:
     named = Named(tmp_path, stack)
     named.name(one="1")
     (tmp_path / "one.json").write_text('{"advertise": {"rpc": "one"}}')
@@ -343,8 +341,8 @@ def leader(machines: Machines, number: int) -> Any:
 
 
 @pytest.mark.slow
-def test_first_servers_of_two_regions_begin_no_cluster(tmp_path: Path) -> None:
-    """With raft protocol 2 the lists name all first servers, so they do not ask each other before they begin."""
+def test_initial_servers_in_different_regions_do_not_bootstrap(tmp_path: Path) -> None:
+    """With Raft protocol 2, the lists contain all initial servers, so discovery isn't needed to find them."""
     machines = Machines(tmp_path, 2)
     both = {"enabled": True, "bootstrap_expect": 2, "retry_join": machines.rpc}
     with (
@@ -358,7 +356,7 @@ def test_first_servers_of_two_regions_begin_no_cluster(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_member_whose_region_was_changed_is_cut_off(tmp_path: Path) -> None:
+def test_member_whose_region_changed_is_isolated(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 3)
     with ExitStack() as stack:
         agents = {
@@ -376,7 +374,7 @@ def test_a_member_whose_region_was_changed_is_cut_off(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_peers_json_cannot_unite_two_regions(tmp_path: Path) -> None:
+def test_peers_json_cannot_merge_two_regions(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 2)
     for number, region in ((1, "oslo"), (2, "rome")):
         with running(*machines.agent(number, expect=1, region=region), "-cluster-id=same") as agent:

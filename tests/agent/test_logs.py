@@ -1,4 +1,4 @@
-"""The agent's log: its lines, levels, followers, bounded buffers, and threads."""
+"""Tests for the agent's log: line format, levels, followers, bounded buffers, and threads."""
 
 from __future__ import annotations
 
@@ -50,11 +50,11 @@ def follow(logs: Logs, level: str, *, as_json: bool = False, location: bool = Fa
 
 
 def ends(text: str) -> list[str]:
-    """The part of each line after its time."""
+    """Return each line without its timestamp."""
     return [line.partition(" ")[2] for line in text.splitlines()]
 
 
-def test_each_has_a_level_of_his_own(logs: Logs, written: io.StringIO) -> None:
+def test_each_follower_has_its_own_level(logs: Logs, written: io.StringIO) -> None:
     low, high = follow(logs, "DEBUG"), follow(logs, "ERROR")
     LOGGER.debug("one")
     LOGGER.error("two")
@@ -64,7 +64,7 @@ def test_each_has_a_level_of_his_own(logs: Logs, written: io.StringIO) -> None:
     assert low.take() == b""
 
 
-def test_nothing_is_made_for_a_level_nobody_wants(logs: Logs) -> None:
+def test_records_below_every_level_are_not_created(logs: Logs) -> None:
     first, second = follow(logs, "DEBUG"), follow(logs, "TRACE")
     assert LOGGER.isEnabledFor(5)
     second.close()
@@ -76,7 +76,7 @@ def test_nothing_is_made_for_a_level_nobody_wants(logs: Logs) -> None:
     assert first.take() == b""
 
 
-def test_a_new_level_of_the_agent_changes_nothing_for_who_follows(logs: Logs, written: io.StringIO) -> None:
+def test_changing_the_agent_level_does_not_affect_followers(logs: Logs, written: io.StringIO) -> None:
     tap = follow(logs, "DEBUG")
     logs.set_level("ERROR")
     LOGGER.info("one")
@@ -86,7 +86,7 @@ def test_a_new_level_of_the_agent_changes_nothing_for_who_follows(logs: Logs, wr
     assert not LOGGER.isEnabledFor(logging.INFO)
 
 
-def test_the_place_in_the_code_and_json(logs: Logs) -> None:
+def test_source_location_and_json(logs: Logs) -> None:
     plain, as_json = follow(logs, "INFO", location=True), follow(logs, "INFO", as_json=True, location=True)
     without = follow(logs, "INFO", as_json=True)
     LOGGER.info("one")
@@ -96,7 +96,7 @@ def test_the_place_in_the_code_and_json(logs: Logs) -> None:
     assert line == json.loads(without.take())
 
 
-def test_what_is_not_taken_is_counted_and_not_kept(logs: Logs) -> None:
+def test_unread_lines_are_counted_and_dropped(logs: Logs) -> None:
     tap = follow(logs, "INFO")
     LOGGER.info("x" * (MAX_WAITING_BYTES - 100))
     for _ in range(3):
@@ -109,7 +109,7 @@ def test_what_is_not_taken_is_counted_and_not_kept(logs: Logs) -> None:
     assert ends(tap.take().decode()) == ["[INFO]  raftsim.x: again"]
 
 
-def test_lines_from_other_threads_come_whole_and_none_is_lost(logs: Logs, written: io.StringIO) -> None:
+def test_lines_from_other_threads_arrive_intact(logs: Logs, written: io.StringIO) -> None:
     def write() -> None:
         for _ in range(300):
             LOGGER.info("line")
@@ -125,7 +125,7 @@ def test_lines_from_other_threads_come_whole_and_none_is_lost(logs: Logs, writte
     assert len(written.getvalue().splitlines()) == 1200
 
 
-def test_a_line_that_cannot_be_made_fails_nobody(
+def test_formatting_error_does_not_raise(
     logs: Logs, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(logging, "raiseExceptions", False)
@@ -136,7 +136,7 @@ def test_a_line_that_cannot_be_made_fails_nobody(
     assert capsys.readouterr().err == ""
 
 
-def test_lines_wait_for_the_banner_and_have_nomads_layout() -> None:
+def test_lines_are_held_until_the_banner_and_use_nomad_format() -> None:
     stream = io.StringIO()
     logs = Logs("INFO", as_json=False, stream=stream)
     logging.getLogger("raftsim.x").info("one %d", 1)
@@ -155,7 +155,7 @@ def test_lines_wait_for_the_banner_and_have_nomads_layout() -> None:
         assert re.fullmatch(f"{time} {re.escape(end)}", line)
 
 
-def test_lines_in_json() -> None:
+def test_json_lines() -> None:
     stream = io.StringIO()
     logs = Logs("DEBUG", as_json=True, stream=stream)
     logs.release()
@@ -164,7 +164,7 @@ def test_lines_in_json() -> None:
     assert (line["@level"], line["@module"], line["@message"]) == ("debug", "raftsim.x", 'a "quote"')
 
 
-def test_changes_of_role_leader_and_configuration_are_logged() -> None:
+def test_role_leader_and_configuration_changes_are_logged() -> None:
     stream = io.StringIO()
     Logs("INFO", as_json=False, stream=stream).release()
     observe = combined(EventLog().acts)

@@ -1,4 +1,4 @@
-"""Tests of agents as real processes: output, exit codes, errors at the start."""
+"""Tests that run agents as real processes and check their output, exit codes, and startup errors."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ ANY_PORTS = ("-http-port=0", "-rpc-port=0")
 
 @pytest.fixture(autouse=True)
 def own_temporary_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A separate TMPDIR, because a killed -dev agent cannot remove its data."""
+    """Use a separate TMPDIR, because a killed -dev agent can't remove its data."""
     directory = tmp_path / "tmp"
     directory.mkdir()
     monkeypatch.setenv("TMPDIR", str(directory))
@@ -70,7 +70,7 @@ def test_a_dev_agent_serves_and_leaves_nothing_behind(own_temporary_directory: P
     assert "Traceback" not in agent.output
 
 
-def test_prometheus_is_served_when_the_configuration_says_so(tmp_path: Path) -> None:
+def test_prometheus_metrics_are_served_when_enabled(tmp_path: Path) -> None:
     path = config_file(tmp_path, telemetry={"prometheus_metrics": True})
     with running("agent", f"-config={path}") as agent:
         agent.wait_for("entering leader state")
@@ -82,7 +82,7 @@ def test_prometheus_is_served_when_the_configuration_says_so(tmp_path: Path) -> 
 
 
 @pytest.mark.slow
-def test_the_banner_comes_before_the_log_and_names_the_files(tmp_path: Path) -> None:
+def test_banner_precedes_the_log_and_lists_the_files(tmp_path: Path) -> None:
     path = config_file(tmp_path, vault={})
     with running("agent", f"-config={path}") as agent:
         agent.wait_for("entering leader state")
@@ -105,7 +105,7 @@ def test_the_banner_comes_before_the_log_and_names_the_files(tmp_path: Path) -> 
 @pytest.mark.parametrize(
     ("number", "key"), [(signal.SIGINT, "leave_on_interrupt"), (signal.SIGTERM, "leave_on_terminate")]
 )
-def test_an_agent_that_is_to_leave_exits_with_0(tmp_path: Path, number: signal.Signals, key: str) -> None:
+def test_agent_configured_to_leave_exits_with_0(tmp_path: Path, number: signal.Signals, key: str) -> None:
     with running("agent", f"-config={config_file(tmp_path, **{key: True})}") as agent:
         agent.wait_for("entering leader state")
         assert agent.end(number) == 0
@@ -114,7 +114,7 @@ def test_an_agent_that_is_to_leave_exits_with_0(tmp_path: Path, number: signal.S
 
 
 @pytest.mark.slow
-def test_the_state_is_there_again_after_a_kill(tmp_path: Path) -> None:
+def test_state_survives_a_kill(tmp_path: Path) -> None:
     path = config_file(tmp_path)
     for term in (1, 2):
         with running("agent", f"-config={path}") as agent:
@@ -142,7 +142,7 @@ def test_the_log_can_be_json(tmp_path: Path) -> None:
         assert (line["@level"], line["@module"]) == ("info", "raftsim.raft")
 
 
-def test_readiness_is_told_with_the_addresses() -> None:
+def test_ready_fd_receives_the_addresses() -> None:
     read, write = os.pipe()
     with running("agent", "-dev", *ANY_PORTS, f"-ready-fd={write}", pass_fds=(write,)) as agent:
         os.close(write)
@@ -153,7 +153,7 @@ def test_readiness_is_told_with_the_addresses() -> None:
         assert banner_value(agent, "Node Id") == addresses["rpc"]
 
 
-def test_an_agent_nobody_waits_for_any_more_ends() -> None:
+def test_agent_exits_if_ready_fd_has_no_reader() -> None:
     read, write = os.pipe()
     os.close(read)
     with running("agent", "-dev", *ANY_PORTS, f"-ready-fd={write}", pass_fds=(write,)) as agent:
@@ -182,7 +182,7 @@ def test_an_agent_can_die_with_its_parent() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("key", "what"), [("http", "clients"), ("rpc", "peers")])
-def test_a_port_in_use_is_one_clear_line(tmp_path: Path, key: str, what: str) -> None:
+def test_port_in_use_is_a_one_line_error(tmp_path: Path, key: str, what: str) -> None:
     path = config_file(tmp_path)
     port = json.loads(path.read_text())["ports"][key]
     with socket.create_server(("127.0.0.1", port)):
@@ -193,7 +193,7 @@ def test_a_port_in_use_is_one_clear_line(tmp_path: Path, key: str, what: str) ->
 
 
 @pytest.mark.slow
-def test_a_data_directory_has_one_server_at_a_time(tmp_path: Path) -> None:
+def test_data_directory_is_locked_by_one_server(tmp_path: Path) -> None:
     path = config_file(tmp_path)
     with running("agent", f"-config={path}") as agent:
         agent.wait_for(STARTED)
@@ -204,7 +204,7 @@ def test_a_data_directory_has_one_server_at_a_time(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_data_directory_of_another_server_is_refused(tmp_path: Path) -> None:
+def test_another_servers_data_directory_is_rejected(tmp_path: Path) -> None:
     path = config_file(tmp_path)
     with running("agent", f"-config={path}") as agent:
         agent.wait_for(STARTED)
@@ -215,7 +215,7 @@ def test_a_data_directory_of_another_server_is_refused(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_damaged_log_is_refused(tmp_path: Path) -> None:
+def test_corrupt_log_is_rejected(tmp_path: Path) -> None:
     path = config_file(tmp_path)
     with running("agent", f"-config={path}") as agent:
         agent.wait_for("entering leader state")
@@ -243,7 +243,7 @@ def test_a_damaged_log_is_refused(tmp_path: Path) -> None:
         (("-dev", "-bind=192.0.2.1", "-rpc-port=5"), "cannot listen for peers on 192.0.2.1:5: "),
     ],
 )
-def test_an_agent_that_cannot_start_says_why(args: tuple[str, ...], expected: str) -> None:
+def test_startup_errors_give_the_reason(args: tuple[str, ...], expected: str) -> None:
     result = raftsim("agent", *args)
     assert result.returncode == 1
     assert result.stderr.startswith(f"==> Error starting agent: {expected}")
@@ -251,7 +251,7 @@ def test_an_agent_that_cannot_start_says_why(args: tuple[str, ...], expected: st
 
 
 @pytest.mark.linux
-def test_a_disk_that_fails_ends_the_agent(tmp_path: Path) -> None:
+def test_disk_failure_stops_the_agent(tmp_path: Path) -> None:
     path = config_file(tmp_path)
     with running("agent", f"-config={path}", real=True) as agent:
         agent.wait_for("entering leader state")
@@ -266,7 +266,7 @@ def test_a_disk_that_fails_ends_the_agent(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_faults_are_allowed_only_if_asked() -> None:
+def test_faults_require_the_faults_flag() -> None:
     for args, expected in (((), 403), (("-faults",), 200)):
         with running("agent", "-dev", *ANY_PORTS, *args) as agent:
             agent.wait_for(STARTED)

@@ -1,4 +1,4 @@
-"""Tests of the messages to a service manager, and of the signals that an agent handles."""
+"""Tests for service manager notifications and the agent's signal handling."""
 
 import json
 import os
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.live
 
 @pytest.fixture
 def manager(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[socket.socket]:
-    """The socket in NOTIFY_SOCKET."""
+    """Provide the socket that NOTIFY_SOCKET points to."""
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as found:
         found.bind(str(tmp_path / "notify"))
         found.settimeout(30)
@@ -36,7 +36,7 @@ def config_file(tmp_path: Path, text: str = "") -> Path:
 
 
 @pytest.mark.linux  # on macOS tmp_path is too long for the path of a socket
-def test_a_service_manager_is_told_of_start_reload_and_end(manager: socket.socket, tmp_path: Path) -> None:
+def test_service_manager_is_notified_of_start_reload_and_stop(manager: socket.socket, tmp_path: Path) -> None:
     path = config_file(tmp_path)
     with running("agent", "-dev", f"-data-dir={tmp_path}/data", f"-config={path}") as agent:
         assert manager.recv(200) == b"READY=1"
@@ -64,7 +64,7 @@ def test_a_service_manager_may_listen_in_the_abstract_namespace(monkeypatch: pyt
         assert manager.recv(100) == b"READY=1"
 
 
-def test_a_service_manager_that_is_gone_is_no_reason_to_stop(
+def test_missing_service_manager_is_not_fatal(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setenv("NOTIFY_SOCKET", str(tmp_path / "nobody"))
@@ -75,7 +75,7 @@ def test_a_service_manager_that_is_gone_is_no_reason_to_stop(
     assert len(caplog.records) == 1
 
 
-def test_sighup_takes_over_what_it_can_and_names_the_rest(tmp_path: Path) -> None:
+def test_sighup_applies_live_keys_and_reports_the_rest(tmp_path: Path) -> None:
     path = config_file(tmp_path, "log_level: ERROR\n")
     with running("agent", "-dev", f"-config={path}") as agent:
         http = agent.wait_for("Bind Addrs: ").partition("[")[2].partition("]")[0]
@@ -96,14 +96,14 @@ def test_sighup_takes_over_what_it_can_and_names_the_rest(tmp_path: Path) -> Non
         assert (found["HTTPAPIResponseHeaders"], found["Region"]) == ({"X-A": "b"}, "global")
 
 
-def test_sigusr1_tells_the_state(tmp_path: Path) -> None:
+def test_sigusr1_dumps_the_state(tmp_path: Path) -> None:
     with running("agent", "-dev", f"-config={config_file(tmp_path)}") as agent:
         agent.wait_for("entering leader state")
         agent.process.send_signal(signal.SIGUSR1)
         assert json.loads(agent.wait_for('"cluster_id"'))["role"] == "leader"
 
 
-def test_the_log_goes_to_a_file_too(tmp_path: Path) -> None:
+def test_log_is_also_written_to_a_file(tmp_path: Path) -> None:
     path = config_file(tmp_path, f"log_file: {tmp_path}/logs/\nlog_rotate_bytes: 400\nlog_rotate_max_files: 2\n")
     with running("agent", "-dev", f"-config={path}", "-log-level=DEBUG") as agent:
         agent.wait_for("entering leader state")
@@ -117,7 +117,7 @@ def test_the_log_goes_to_a_file_too(tmp_path: Path) -> None:
 
 
 @pytest.mark.linux
-def test_a_log_file_that_cannot_be_written_is_one_clear_line(tmp_path: Path) -> None:
+def test_unwritable_log_file_is_a_one_line_error(tmp_path: Path) -> None:
     path = config_file(tmp_path, "log_file: /proc/nowhere/a.log\n")
     result = raftsim("agent", "-dev", f"-config={path}")
     assert result.returncode == 1
@@ -125,7 +125,7 @@ def test_a_log_file_that_cannot_be_written_is_one_clear_line(tmp_path: Path) -> 
 
 
 @pytest.mark.slow
-def test_clients_cannot_take_the_files_that_the_log_needs(tmp_path: Path) -> None:
+def test_clients_cannot_exhaust_the_file_descriptors_that_the_log_needs(tmp_path: Path) -> None:
     """With a limit of 64 open files, 32 of 60 clients are accepted, and writes still succeed."""
 
     def few_files() -> None:
@@ -143,7 +143,7 @@ def test_clients_cannot_take_the_files_that_the_log_needs(tmp_path: Path) -> Non
         wait_until(lambda: get(f"{host}:{port}", "/v1/status/leader")[0] == 200)
 
 
-def test_an_agent_whose_output_nobody_reads_goes_on_quietly(tmp_path: Path) -> None:
+def test_agent_keeps_running_when_its_output_is_closed(tmp_path: Path) -> None:
     ready, told = os.pipe()
     command = [sys.executable, "-m", "raftsim", "agent", "-dev", f"-config={config_file(tmp_path)}"]
     with (

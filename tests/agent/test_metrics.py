@@ -1,4 +1,4 @@
-"""Tests of a server's metrics, in intervals and in total."""
+"""Tests for a server's per-interval and total metrics."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class Clock:
 
 
 class Told:
-    """The metrics of a server, with events from the test."""
+    """A server's metrics, driven by events from the test."""
 
     def __init__(self) -> None:
         self.clock = Clock()
@@ -53,7 +53,7 @@ def entries(*kinds: int) -> list[Entry]:
     return [Entry(3, kind, b"") if kind == COMMAND else Entry(3, kind) for kind in kinds]
 
 
-def test_values_are_summed_up() -> None:
+def test_values_are_aggregated() -> None:
     values = Aggregate()
     for value in (1.0, 2.0, 6.0):
         values.add(value)
@@ -62,13 +62,13 @@ def test_values_are_summed_up() -> None:
     assert told == {"Count": 3, "Max": 6.0, "Mean": 3.0, "Min": 1.0, "Rate": 0.9, "Sum": 9.0}
 
 
-def test_one_value_deviates_from_nothing() -> None:
+def test_single_value_has_no_deviation() -> None:
     values = Aggregate()
     values.add(0.1)
     assert values.view()["Stddev"] == 0.0
 
 
-def test_the_last_finished_interval_is_told_or_the_first_while_it_is_the_only_one() -> None:
+def test_last_complete_interval_is_reported_or_else_the_first() -> None:
     intervals = Intervals(1003.0)
     intervals.add("x", 1, 1004.0)
     began_s, values = intervals.latest(1009.0)
@@ -80,7 +80,7 @@ def test_the_last_finished_interval_is_told_or_the_first_while_it_is_the_only_on
     assert (began_s, values["x"].sum) == (1010, 5)
 
 
-def test_an_interval_in_which_nothing_happened_is_empty_and_totals_stay() -> None:
+def test_idle_interval_is_empty_and_totals_are_kept() -> None:
     intervals = Intervals(1003.0)
     intervals.add("x", 1, 1004.0)
     began_s, values = intervals.latest(1004.0 + 2 * INTERVAL_S)
@@ -100,7 +100,7 @@ def test_a_leader_counts_commands_and_times_its_disk_and_its_commits(leader: Tol
     assert view["gauges"]["raft.leader.dispatchNumLogs"] == 3.0
 
 
-def test_one_sync_and_one_commit_may_end_several_writes(leader: Told) -> None:
+def test_one_sync_or_commit_can_complete_several_writes(leader: Told) -> None:
     for seq, index in ((1, 8), (2, 9), (3, 10)):
         leader.after(0.001, WRITE, Write(seq, None, index, entries(COMMAND)))
     leader.after(0.001, SYNCED, 2)
@@ -134,7 +134,7 @@ def test_roles_are_counted_when_they_change() -> None:
     }
 
 
-def test_a_leader_tells_how_long_ago_its_voters_were_heard(leader: Told) -> None:
+def test_leader_reports_last_contact_with_its_voters(leader: Told) -> None:
     followers = [{"id": ADDRESSES[0], "last_contact_s": 0.05}, {"id": ADDRESSES[1], "last_contact_s": 9.0}]
     leader.metrics.collect(status_of(followers=followers))  # the second one is a non-voter
     assert leader.view()["samples"]["raft.leader.lastContact"]["Max"] == 50.0
@@ -152,7 +152,7 @@ def test_an_idle_server_has_counters_and_samples_in_every_interval() -> None:
     assert view["counters"]["raft.apply"] == dict.fromkeys(("Count", "Max", "Mean", "Min", "Rate", "Stddev", "Sum"), 0)
 
 
-def test_gauges_are_read_when_they_are_asked_for() -> None:
+def test_gauges_are_read_on_request() -> None:
     gauges = Told().view(last_log_index=21, snapshot_index=4)["gauges"]
     assert (gauges["raft.lastIndex"], gauges["raft.appliedIndex"], gauges["state.snapshotIndex"]) == (21.0, 16.0, 4.0)
     assert (gauges["raft.peers"], gauges["nomad.agent.http.connections"]) == (2.0, 2.0)
@@ -161,19 +161,19 @@ def test_gauges_are_read_when_they_are_asked_for() -> None:
     assert Told().view()["gauges"]["runtime.total_gc_runs"] > gauges["runtime.total_gc_runs"]
 
 
-def test_whole_numbers_are_told_as_floats(leader: Told) -> None:
+def test_integers_are_reported_as_floats(leader: Told) -> None:
     told = leader.view()["counters"]["raft.state.leader"]
     assert all(type(value) is float for name, value in told.items() if name != "Count")
 
 
-def test_what_the_autopilot_sees_is_told_by_the_leader_alone() -> None:
+def test_only_the_leader_reports_autopilot_metrics() -> None:
     seen = {"healthy": False, "failure_tolerance": 2}
     gauges = Told().view(autopilot=seen)["gauges"]
     assert (gauges["nomad.autopilot.healthy"], gauges["nomad.autopilot.failure_tolerance"]) == (0.0, 2.0)
     assert not {name for name in Told().view(autopilot=None)["gauges"] if "autopilot" in name}
 
 
-def test_what_is_not_answered_is_bounded(leader: Told) -> None:
+def test_in_flight_writes_are_bounded(leader: Told) -> None:
     for seq in range(2 * MAX_IN_FLIGHT):
         leader.after(0, WRITE, Write(seq, None, seq + 1, entries(COMMAND)))
     leader.after(0, SYNCED, 2 * MAX_IN_FLIGHT)
@@ -182,7 +182,7 @@ def test_what_is_not_answered_is_bounded(leader: Told) -> None:
     assert view["counted"]["raft.apply"] == 2 * MAX_IN_FLIGHT
 
 
-def test_what_nobody_counts_is_let_go(leader: Told) -> None:
+def test_untracked_events_are_ignored(leader: Told) -> None:
     before = leader.view()["counted"]
     leader.observe(APPLY, (1, entries(COMMAND)[0]))
     assert leader.view()["counted"] == before

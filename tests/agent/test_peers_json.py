@@ -1,4 +1,4 @@
-"""Tests of the effect of peers.json on a server's data."""
+"""Tests for the effect of peers.json on a server's data."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def whose(config: Config = OLD, id: str = A) -> Identity:
 
 
 def fill(path: Path, *, snapshot: int = 0, id: str = A) -> Path:
-    """A data directory with the whole log, and with a snapshot up to the entry `snapshot`."""
+    """Create a data directory with the full log and a snapshot up to the entry `snapshot`."""
     data = DataDir.open(path, cluster_id="c1", server_id=id)
     data.bootstrap(bootstrapped(OLD))
     data.append([Write(1, HARD, 2, LOG[1:])])
@@ -79,7 +79,7 @@ def aside(path: Path) -> Path:
 # changes of the data
 
 
-def test_every_configuration_becomes_the_new_one_and_nothing_else_changes(tmp_path: Path) -> None:
+def test_every_configuration_is_replaced_and_nothing_else_changes(tmp_path: Path) -> None:
     fill(tmp_path)
     file = order(tmp_path, [A, D])
     (note,) = recover(tmp_path, 2, whose())
@@ -87,7 +87,7 @@ def test_every_configuration_becomes_the_new_one_and_nothing_else_changes(tmp_pa
     assert opened(tmp_path) == Restored(RECOVERED, with_members(of(A, D), LOG))
 
 
-def test_the_history_of_a_cluster_names_the_recovery(tmp_path: Path) -> None:
+def test_cluster_history_includes_the_recovery(tmp_path: Path) -> None:
     file = order(fill(tmp_path / "data"), [A])
     (note,) = recover(tmp_path / "data", 2, whose())
     (tmp_path / "n1").mkdir()
@@ -96,7 +96,7 @@ def test_the_history_of_a_cluster_names_the_recovery(tmp_path: Path) -> None:
     assert (found.what, found.node, found.detail) == (RECOVERY, "n1", str(file))
 
 
-def test_the_snapshot_gets_the_new_members_and_the_log_goes_on_behind_it(tmp_path: Path) -> None:
+def test_snapshot_gets_the_new_members_and_the_log_continues_after_it(tmp_path: Path) -> None:
     fill(tmp_path, snapshot=6)
     order(tmp_path, [A])
     recover(tmp_path, 2, whose())
@@ -109,7 +109,7 @@ def test_the_snapshot_gets_the_new_members_and_the_log_goes_on_behind_it(tmp_pat
     assert opened(tmp_path).entries == [*LOG[6:], Entry(5, NOOP)]
 
 
-def test_a_snapshot_that_stands_for_the_whole_log(tmp_path: Path) -> None:
+def test_snapshot_that_covers_the_whole_log(tmp_path: Path) -> None:
     fill(tmp_path, snapshot=9)
     order(tmp_path, [A])
     (note,) = recover(tmp_path, 2, whose())
@@ -117,8 +117,8 @@ def test_a_snapshot_that_stands_for_the_whole_log(tmp_path: Path) -> None:
     assert opened(tmp_path) == Restored(RECOVERED, [], 9, 3, SnapshotMeta(9, 3, of(A), 1))
 
 
-def test_survivors_with_different_logs_still_agree_where_they_agreed(tmp_path: Path) -> None:
-    """Entries with equal (index, term) are equal before, and must be equal after the recovery."""
+def test_survivors_keep_matching_entries(tmp_path: Path) -> None:
+    """Entries with the same (index, term) are identical before the recovery and must still be identical after it."""
     longer, shorter = fill(tmp_path / "longer"), tmp_path / "shorter"
     data = DataDir.open(shorter, cluster_id="c1", server_id=B)
     data.append([Write(0, HardState(2, None), 1, [*LOG[:5], Entry(2, CONFIG, of(A, B))])])
@@ -132,7 +132,7 @@ def test_survivors_with_different_logs_still_agree_where_they_agreed(tmp_path: P
     assert [entry.term for entry in long] == [entry.term for entry in LOG]
 
 
-def test_the_old_state_is_kept_whole_and_can_be_put_back(tmp_path: Path) -> None:
+def test_old_state_is_preserved_and_can_be_restored(tmp_path: Path) -> None:
     fill(tmp_path, snapshot=6)
     before = inspect(tmp_path)
     order(tmp_path, [A])
@@ -146,7 +146,7 @@ def test_the_old_state_is_kept_whole_and_can_be_put_back(tmp_path: Path) -> None
     assert opened(tmp_path) == before.restored
 
 
-def test_it_is_followed_once(tmp_path: Path) -> None:
+def test_peers_json_is_applied_only_once(tmp_path: Path) -> None:
     fill(tmp_path)
     file = order(tmp_path, [A])
     assert recover(tmp_path, 2, whose())
@@ -160,7 +160,7 @@ def test_it_is_followed_once(tmp_path: Path) -> None:
     ]
 
 
-def test_non_voters_and_a_server_that_is_left_out(tmp_path: Path) -> None:
+def test_non_voters_and_an_unlisted_server(tmp_path: Path) -> None:
     fill(tmp_path, id=ID_A)
     file = order(tmp_path, [{"id": ID_A, "address": A}, {"id": ID_B.upper(), "address": B, "non_voter": True}])
     with pytest.raises(ConfigError, match=rf"peers\.json: this server \({C}, ID {C}\) isn't listed$"):
@@ -177,7 +177,7 @@ class Crash(Exception):
 
 
 @pytest.mark.slow
-def test_a_crash_between_any_two_steps_is_completed_by_the_next_start(
+def test_recovery_interrupted_at_any_step_completes_on_the_next_start(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     steps = 0
@@ -212,9 +212,7 @@ def test_a_crash_between_any_two_steps_is_completed_by_the_next_start(
     assert steps == 6
 
 
-def test_a_crash_while_the_new_state_is_made_leaves_the_old_one(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_crash_while_writing_the_new_state_keeps_the_old_state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     fill(tmp_path, snapshot=6)
     before = inspect(tmp_path).restored
     order(tmp_path, [A])
@@ -243,7 +241,7 @@ def test_nothing_to_recover(tmp_path: Path, *, begun: bool) -> None:
     assert file.exists()
 
 
-def test_a_running_server_and_the_data_of_others_are_left_alone(tmp_path: Path) -> None:
+def test_running_server_and_foreign_data_are_left_alone(tmp_path: Path) -> None:
     fill(tmp_path)
     file = order(tmp_path, [A, B])
     with pytest.raises(StorageError, match=f"holds the data of server '{A}', this is server '{B}'"):
@@ -299,7 +297,7 @@ WRONG_IN_3 = {
     [(2, *wrong) for wrong in WRONG_IN_2.items()] + [(3, *wrong) for wrong in WRONG_IN_3.items()],
     ids=range(len(WRONG_IN_2) + len(WRONG_IN_3)),
 )
-def test_a_wrong_file_is_refused_and_changes_nothing(
+def test_invalid_file_is_rejected_and_changes_nothing(
     tmp_path: Path, raft_protocol: int, text: str, message: str
 ) -> None:
     fill(tmp_path)
@@ -316,8 +314,8 @@ def test_a_wrong_file_is_refused_and_changes_nothing(
 
 
 @pytest.mark.parametrize("place", ["raft", ".", "server"])
-def test_a_file_at_another_place_is_not_ignored(tmp_path: Path, place: str) -> None:
-    """Consul and Vault read DATA/raft/peers.json, raftsim and Nomad DATA/server/raft/peers.json."""
+def test_misplaced_file_is_not_ignored(tmp_path: Path, place: str) -> None:
+    """Consul and Vault read DATA/raft/peers.json, whereas raftsim and Nomad read DATA/server/raft/peers.json."""
     server = tmp_path / "server"
     for directory in (tmp_path / "raft", server / "raft"):
         directory.mkdir(parents=True)
@@ -329,7 +327,7 @@ def test_a_file_at_another_place_is_not_ignored(tmp_path: Path, place: str) -> N
         reject_misplaced(tmp_path, server)
 
 
-def test_it_is_read_as_nomad_reads_it(tmp_path: Path) -> None:
+def test_file_is_parsed_as_nomad_parses_it(tmp_path: Path) -> None:
     file = tmp_path / PEERS_JSON
     file.write_text(json.dumps([{"ID": ID_A, "Address": A, "Suffrage": "?"}]), encoding="utf-8-sig")
     members = read_peers(file, 3)
@@ -337,7 +335,7 @@ def test_it_is_read_as_nomad_reads_it(tmp_path: Path) -> None:
     assert (members.voters, members.address(ID_A)) == ((ID_A,), A)
 
 
-def test_the_explanation_is_written_once_and_its_examples_are_right(tmp_path: Path) -> None:
+def test_peers_info_is_written_once_and_its_examples_are_valid(tmp_path: Path) -> None:
     (tmp_path / "raft").mkdir()
     write_peers_info(tmp_path)
     file = tmp_path / "raft" / PEERS_INFO

@@ -1,4 +1,4 @@
-"""Real servers that have lost a majority for good, and recover with peers.json."""
+"""Live servers that permanently lose a majority and recover with peers.json."""
 
 import json
 import shutil
@@ -71,7 +71,7 @@ def value(address: str, path: str) -> str:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("raft_protocol", [2, 3])
-def test_two_of_three_servers_are_lost_for_good(tmp_path: Path, raft_protocol: int) -> None:
+def test_two_of_three_servers_are_permanently_lost(tmp_path: Path, raft_protocol: int) -> None:
     servers = ThreeAgents(tmp_path, raft_protocol)
     with ExitStack() as stack:
         agents = [servers.start(stack, number) for number in range(3)]
@@ -114,7 +114,7 @@ def test_two_of_three_servers_are_lost_for_good(tmp_path: Path, raft_protocol: i
 
 
 @pytest.mark.slow
-def test_two_survivors_given_the_same_file_go_on_together(tmp_path: Path) -> None:
+def test_two_survivors_with_the_same_file_continue_together(tmp_path: Path) -> None:
     servers = ThreeAgents(tmp_path, 2)
     with ExitStack() as stack:
         agents = [servers.start(stack, number) for number in range(3)]
@@ -138,7 +138,7 @@ def test_two_survivors_given_the_same_file_go_on_together(tmp_path: Path) -> Non
 
 
 @pytest.mark.slow
-def test_a_server_with_a_wrong_file_does_not_start(tmp_path: Path) -> None:
+def test_server_with_an_invalid_file_does_not_start(tmp_path: Path) -> None:
     servers = ThreeAgents(tmp_path, 2)
     servers.raft(0).mkdir(parents=True)
     file = servers.raft(0) / PEERS_JSON

@@ -1,4 +1,4 @@
-"""A real agent with data from an earlier cluster never joins a new cluster on the same addresses."""
+"""A live agent with data from an earlier cluster never joins a new cluster on the same addresses."""
 
 from __future__ import annotations
 

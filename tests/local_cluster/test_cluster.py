@@ -1,4 +1,4 @@
-"""Tests of `LocalCluster` with real servers."""
+"""Tests for `LocalCluster` with live servers."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def cluster(tmp_path: Path) -> Iterator[LocalCluster]:
         cluster.destroy()
 
 
-def test_the_token_is_for_the_owner_alone(tmp_path: Path) -> None:
+def test_only_the_owner_can_read_the_token(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(1, 0, 0, acl=True))
     secret = tmp_path / "c" / "token"
     assert cluster.credentials.headers == {"X-Nomad-Token": secret.read_text()}
@@ -43,7 +43,7 @@ def test_the_token_is_for_the_owner_alone(tmp_path: Path) -> None:
     assert not [path for path in others if secret.read_text() in path.read_text()]
 
 
-def test_pages_of_other_sites_are_refused_unless_configured(tmp_path: Path) -> None:
+def test_cross_origin_requests_are_rejected_unless_configured(tmp_path: Path) -> None:
     evil, board = "http://evil.example", "http://board.example"
     config = {"http_api_response_headers": {"Access-Control-Allow-Origin": board}}
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(1, 0, 0, config=config), tied=True)
@@ -70,7 +70,7 @@ def states(cluster: LocalCluster) -> list[str]:
 
 
 @pytest.mark.slow
-def test_break_and_mend(cluster: LocalCluster) -> None:
+def test_inject_faults_and_recover(cluster: LocalCluster) -> None:
     assert states(cluster) == [DEAD] * 3
     assert cluster.start() == ["n1", "n2", "n3"]
     assert cluster.start() == []
@@ -114,7 +114,7 @@ def test_break_and_mend(cluster: LocalCluster) -> None:
         cluster.kill("n9")
 
 
-def test_another_process_sees_and_breaks_the_same_cluster(cluster: LocalCluster) -> None:
+def test_another_process_can_inspect_and_break_the_cluster(cluster: LocalCluster) -> None:
     cluster.start()
     other = LocalCluster.open(cluster.directory)
     assert [status.pid for status in other.status()] == [status.pid for status in cluster.status()]
@@ -124,7 +124,7 @@ def test_another_process_sees_and_breaks_the_same_cluster(cluster: LocalCluster)
 
 
 @pytest.mark.slow
-def test_a_node_that_does_not_start_takes_the_others_with_it(cluster: LocalCluster) -> None:
+def test_failed_node_start_stops_the_other_nodes(cluster: LocalCluster) -> None:
     port = cluster.plan.nodes[1].http_port
     with (
         socket.create_server(("127.0.0.1", port)),
@@ -139,7 +139,7 @@ def test_a_node_that_does_not_start_takes_the_others_with_it(cluster: LocalClust
 
 
 @pytest.mark.slow
-def test_ports_of_another_cluster_are_explained(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_port_conflict_with_another_cluster_is_explained(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
     demo = LocalCluster.create(cluster_dir("demo"), ClusterSpec(1, http_port=0, rpc_port=0), tied=True)
     port = demo.plan.nodes[0].http_port
@@ -157,7 +157,7 @@ def test_ports_of_another_cluster_are_explained(tmp_path: Path, monkeypatch: pyt
         demo.destroy()
 
 
-def test_a_cluster_that_ends_before_a_restart_says_so(tmp_path: Path) -> None:
+def test_restart_reports_that_the_cluster_has_shut_down(tmp_path: Path) -> None:
     owned = LocalCluster.create(tmp_path / "c", ClusterSpec(1, http_port=0, rpc_port=0), tied=True)
 
     def end() -> None:
@@ -172,7 +172,7 @@ def test_a_cluster_that_ends_before_a_restart_says_so(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_node_whose_data_is_not_its_own_says_so(cluster: LocalCluster) -> None:
+def test_node_with_another_servers_data_reports_it(cluster: LocalCluster) -> None:
     cluster.start()
     cluster.stop()
     data = [Path(node.data_dir) for node in cluster.plan.nodes]
@@ -183,7 +183,7 @@ def test_a_node_whose_data_is_not_its_own_says_so(cluster: LocalCluster) -> None
 
 
 @pytest.mark.slow
-def test_a_stopped_cluster_goes_on_where_it_was(tmp_path: Path) -> None:
+def test_stopped_cluster_resumes_with_its_state(tmp_path: Path) -> None:
     spec = ClusterSpec(nodes=1, http_port=0, rpc_port=0, raft_protocol=3, data_dir=str(tmp_path / "data"))
     cluster = LocalCluster.create(tmp_path / "c", spec, tied=True)
     for term in (1, 2):
@@ -210,7 +210,7 @@ def test_a_node_that_does_not_stop_in_time_is_killed(cluster: LocalCluster, monk
 
 @pytest.mark.slow
 @pytest.mark.parametrize("who", ["leader", "follower"])
-def test_a_server_that_is_to_leave_is_removed_from_the_configuration(cluster: LocalCluster, who: str) -> None:
+def test_server_configured_to_leave_is_removed_from_the_configuration(cluster: LocalCluster, who: str) -> None:
     for node in cluster.nodes.values():
         node.write_config(cluster.plan.agent_config(node.plan) | {"leave_on_terminate": True})
     cluster.start()

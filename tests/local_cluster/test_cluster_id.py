@@ -23,7 +23,7 @@ def test_clusters_on_the_same_ports_get_different_ids(tmp_path: Path) -> None:
     assert load_plan(first.directory).cluster_id == first.plan.cluster_id
 
 
-def test_a_cluster_in_existing_data_directories_keeps_the_id_that_most_of_them_have(tmp_path: Path) -> None:
+def test_existing_data_directories_keep_the_majority_id(tmp_path: Path) -> None:
     for name, cluster_id in {"n1": "stale", "n2": "kept", "n3": "kept"}.items():
         DataDir.open(tmp_path / "data" / name / "server", cluster_id=cluster_id, server_id=name).close()
     spec = ClusterSpec(data_dir=str(tmp_path / "data"))
@@ -48,7 +48,7 @@ def test_a_minority_of_leftover_directories_is_rejected(tmp_path: Path, nodes: i
 @pytest.mark.parametrize(
     ("before", "after", "cluster_id"), [(3, 5, "earlier"), (5, 3, "earlier"), (1, 3, ""), (2, 4, ""), (3, 7, "")]
 )
-def test_a_whole_cluster_restarts_with_another_number_of_nodes(
+def test_whole_cluster_restarts_with_a_different_node_count(
     tmp_path: Path, before: int, after: int, cluster_id: str
 ) -> None:
     names = [f"n{number}" for number in range(1, before + 1)]

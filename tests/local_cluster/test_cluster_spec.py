@@ -1,4 +1,4 @@
-"""Tests of a cluster's plan, and of the directories of clusters."""
+"""Tests for cluster plans and cluster directories."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def test_node_i_listens_on_the_base_ports_plus_ten_times_i(tmp_path: Path) -> No
     assert [node.id for node in nodes] == ["127.0.0.1:4647", "127.0.0.1:4657", "127.0.0.1:4667"]
 
 
-def test_ports_of_zero_are_all_different(tmp_path: Path) -> None:
+def test_zero_ports_are_all_different(tmp_path: Path) -> None:
     nodes = make_plan(ClusterSpec(nodes=25, http_port=0, rpc_port=0), tmp_path).nodes
     assert len({port for node in nodes for port in (node.http_port, node.rpc_port)}) == 50
 
@@ -41,7 +41,7 @@ def test_in_protocol_3_ids_are_uuids_and_stay_with_the_data(tmp_path: Path) -> N
 
 
 @pytest.mark.parametrize("raft_protocol", [2, 3])
-def test_the_nodes_agree_on_the_first_configuration(tmp_path: Path, raft_protocol: int) -> None:
+def test_nodes_agree_on_the_initial_configuration(tmp_path: Path, raft_protocol: int) -> None:
     spec = ClusterSpec(raft_protocol=raft_protocol, election_timeout_min_s=0.2, heartbeat_interval_s=0.05, faults=True)
     cluster = LocalCluster.create(tmp_path / "c", spec)
     found = []
@@ -73,26 +73,26 @@ def test_the_nodes_agree_on_the_first_configuration(tmp_path: Path, raft_protoco
         (ClusterSpec(http_port=-3), "port numbers must be positive"),
     ],
 )
-def test_what_cannot_be_made_leaves_nothing(tmp_path: Path, spec: ClusterSpec, expected: str) -> None:
+def test_invalid_spec_leaves_no_files(tmp_path: Path, spec: ClusterSpec, expected: str) -> None:
     with pytest.raises(ClusterError, match=expected):
         LocalCluster.create(tmp_path / "c", spec)
     assert not (tmp_path / "c").exists()
 
 
-def test_a_plan_is_found_again(tmp_path: Path) -> None:
+def test_plan_can_be_reloaded(tmp_path: Path) -> None:
     plan = make_plan(ClusterSpec(nodes=2, http_port=0, rpc_port=0), tmp_path)
     plan.save(tmp_path)
     assert load_plan(tmp_path) == plan
 
 
 @pytest.mark.parametrize("content", ["", "{}", "[]", '{"spec": {"x": 1}, "nodes": []}', '{"spec": {}, "nodes": 3}'])
-def test_a_damaged_plan_is_said_to_be_one(tmp_path: Path, content: str) -> None:
+def test_corrupt_plan_is_reported(tmp_path: Path, content: str) -> None:
     (tmp_path / "cluster.json").write_text(content)
     with pytest.raises(ClusterError, match=r"cluster\.json: corrupt file: "):
         load_plan(tmp_path)
 
 
-def test_clusters_are_found_by_name_the_only_one_without() -> None:
+def test_clusters_are_found_by_name_or_default_to_the_only_one() -> None:
     with pytest.raises(ClusterError, match="cluster 'default' not found"):
         existing_cluster(None)
     one = cluster_dir("one")
@@ -107,12 +107,12 @@ def test_clusters_are_found_by_name_the_only_one_without() -> None:
 
 
 @pytest.mark.parametrize("name", ["", ".", "..", "a/b", "-x", "a" * 64])
-def test_names_stay_within_the_folder(name: str) -> None:
+def test_names_cannot_escape_the_directory(name: str) -> None:
     with pytest.raises(ClusterError, match="invalid cluster name"):
         cluster_dir(name)
 
 
-def test_a_node_that_moves_keeps_all_but_its_port_for_peers(tmp_path: Path) -> None:
+def test_moved_node_changes_only_its_rpc_port(tmp_path: Path) -> None:
     plan = make_plan(ClusterSpec(nodes=2, raft_protocol=3), tmp_path)
     moved = plan.with_new_rpc_port("n2")
     assert moved.nodes[0] == plan.nodes[0]

@@ -1,4 +1,4 @@
-"""Tests of servers that are forks of one process."""
+"""Tests for servers that are forked from a single process."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ for module, names in {_LACKING}.items():
 
 
 @pytest.mark.linux
-def test_forks_begin_at_the_end_of_the_block_as_children_of_this_process(tmp_path: Path) -> None:
+def test_forks_start_when_the_block_exits_as_children_of_this_process(tmp_path: Path) -> None:
     logs = [tmp_path / "1", tmp_path / "2"]
     with ForkingProcess() as forking:
         children = []
@@ -47,7 +47,7 @@ def test_forks_begin_at_the_end_of_the_block_as_children_of_this_process(tmp_pat
 
 
 @pytest.mark.linux
-def test_an_exception_inside_the_block_ends_the_forks(tmp_path: Path) -> None:
+def test_exception_inside_the_block_kills_the_forks(tmp_path: Path) -> None:
     children = []
 
     def interrupted():
@@ -73,16 +73,14 @@ with ForkingProcess() as forking:
 
 
 @pytest.mark.linux
-def test_forks_end_if_the_process_that_asked_for_them_is_gone() -> None:
+def test_forks_exit_if_the_requesting_process_is_gone() -> None:
     run = subprocess.run([sys.executable, "-c", _DIE_INSIDE], capture_output=True, text=True, timeout=60, check=False)
     assert (run.returncode, run.stderr) == (-signal.SIGKILL, "")
     wait_until(lambda: not alive(int(run.stdout)))
 
 
 @pytest.mark.linux
-def test_a_forking_process_that_ends_too_early_is_one_clear_line(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_early_exit_of_the_forking_process_is_a_one_line_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONHOME", "/nowhere")  # Python does not start
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(2, http_port=0, rpc_port=0), tied=True)
     log = cluster.nodes["n1"].log_path
@@ -92,7 +90,7 @@ def test_a_forking_process_that_ends_too_early_is_one_clear_line(
     assert str(raised.value).endswith(log.read_text().splitlines()[-1])
 
 
-def test_the_message_names_no_empty_log(tmp_path: Path) -> None:
+def test_error_says_when_the_log_is_empty(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(1, http_port=0, rpc_port=0))
     node = cluster.nodes["n1"]
     with subprocess.Popen(["true"]) as child:  # it may end before the node has noted it
@@ -102,10 +100,8 @@ def test_the_message_names_no_empty_log(tmp_path: Path) -> None:
         node.abandon()
 
 
-def test_no_build_of_python_and_no_file_of_the_user_prevents_a_start(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """The Pythons of conda and uv lack functions, and the working directory has files named as modules of Python."""
+def test_servers_start_despite_python_build_and_user_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The conda and uv builds of Python lack some functions, and files in the working directory shadow modules."""
     for name in ("queue", "random", "types", "token", "aiohttp"):
         (tmp_path / f"{name}.py").write_text("raise RuntimeError('not the module that was meant')")
     lacking = tmp_path / "lacking"
@@ -128,7 +124,7 @@ def test_no_build_of_python_and_no_file_of_the_user_prevents_a_start(
 
 @pytest.mark.slow
 @pytest.mark.linux
-def test_servers_that_start_together_differ_as_processes_do(tmp_path: Path) -> None:
+def test_forked_servers_are_as_independent_as_separate_processes(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(2, http_port=0, rpc_port=0), tied=True)
     try:
         cluster.start()
@@ -142,9 +138,7 @@ def test_servers_that_start_together_differ_as_processes_do(tmp_path: Path) -> N
         cluster.destroy()
 
 
-def test_a_state_machine_of_the_user_has_a_python_process_of_its_own(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_custom_state_machine_gets_a_separate_python_process(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     started = []
 
     class ThisProcess:

@@ -1,4 +1,4 @@
-"""The lines that describe a cluster's changes."""
+"""Tests for the lines that describe changes to a cluster."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def test_one_change(
     assert watcher.changes() == []
 
 
-def test_going_on_after_a_pause_is_told_and_silence_is_no_change_of_role(
+def test_resume_is_reported_and_no_response_is_not_a_role_change(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(nodes=2))
@@ -77,7 +77,7 @@ def test_going_on_after_a_pause_is_told_and_silence_is_no_change_of_role(
     assert watcher.changes() == ["n1  RESUMED"]
 
 
-def test_without_news_servers_are_asked_only_when_a_process_has_changed(
+def test_without_news_servers_are_queried_only_after_a_process_change(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(nodes=2))
