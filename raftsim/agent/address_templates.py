@@ -179,7 +179,7 @@ def _interfaces() -> list[Interface]:
 
 
 def _ipv6_interfaces() -> list[Interface]:
-    """Return the IPv6 addresses that Linux reports, which only covers interfaces that are up."""
+    """Return the IPv6 addresses that Linux reports. Only interfaces that are up are included."""
     default = {interface.name for interface in _interfaces() if interface.is_default}
     if not _IPV6_TABLE.exists():
         return []

@@ -152,7 +152,7 @@ def _check_samples(name: str, machine: Machine) -> None:
             machine.query(query)
     except Exception as error:  # user code can raise anything
         raise ConfigError(
-            f"raftsim.machine: {name} rejected one of its own sample_requests: {_describe_error(error)}"
+            f"raftsim.machine: {name} rejected one of its sample_requests: {_describe_error(error)}"
         ) from error
 
 

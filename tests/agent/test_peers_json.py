@@ -271,18 +271,18 @@ WRONG_IN_2 = {
     '["127.0.0.1:0"]': "server 1: '127.0.0.1:0' is not an address",
     f'["http://{A}"]': f"server 1: 'http://{A}' is not an address",
     f'[" {A}"]': f"server 1: ' {A}' is not an address",
-    json.dumps([B]): f"this server, {A}, is not in it",
+    json.dumps([B]): f"this server ({A}) isn't listed",
     json.dumps([f"127.0.0.1:{port}" for port in range(1, 27)]): "too many servers: got 26, but the maximum is 25",
     " " * MAX_FILE_BYTES + "[]": "larger than 1048576 bytes",
 }
 WRONG_IN_3 = {
-    json.dumps(
-        [A]
-    ): 'server 1: with raft_protocol 3, each server must be an object with "id", "address" and "non_voter"',
+    json.dumps([A]): (
+        'server 1: with raft_protocol 3, each server must be an object with "id", "address", and "non_voter"'
+    ),
     json.dumps([{"address": A}]): "server 1: id and address must be strings, and non_voter must be true or false",
-    json.dumps(
-        [{"id": ID_A, "address": A, "non_voter": 1}]
-    ): "server 1: id and address must be strings, and non_voter must be true",
+    json.dumps([{"id": ID_A, "address": A, "non_voter": 1}]): (
+        "server 1: id and address must be strings, and non_voter must be true"
+    ),
     json.dumps([{"id": A, "address": A}]): f"server 1: id '{A}' isn't a UUID",
     json.dumps([{"id": ID_A, "address": "host"}]): "server 1: 'host' is not an address",
     json.dumps([{"id": ID_A, "address": A, "non_voter": True}]): "at least one server must be a voter",

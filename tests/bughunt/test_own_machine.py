@@ -73,7 +73,7 @@ def test_commands_find_it(folder: Path, capsys: pytest.CaptureFixture[str], comm
         ("run leader-crash -machine=tickets.py:Silent", "has no sample_requests, so clients have no commands to send"),
         ("sweep swarm -machine=tickets.py:Silent", "has no sample_requests, so clients have no commands to send"),
         ("explore -machine=tickets.py:Tickets -crashes=1", "-crashes only applies to exploring servers"),
-        ("explore -machine=tickets.py:Picky", "rejected one of its own sample_requests: InvalidRequest: only 'sell'"),
+        ("explore -machine=tickets.py:Picky", "rejected one of its sample_requests: InvalidRequest: only 'sell'"),
         ("cluster start -machine=tickets.py:X", "raftsim.machine: tickets.py has no class or factory named X"),
         (
             "run leader-crash -machine=tickets",

@@ -15,6 +15,7 @@ from threading import Thread
 import pytest
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
+from raftsim.agent.startup_text import STARTING, STOPS
 from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
@@ -228,3 +229,10 @@ def test_server_configured_to_leave_is_removed_from_the_configuration(cluster: L
         return {server["id"] for server in leader.raft["configuration"]["servers"]} if leader and leader.raft else set()
 
     wait_until(lambda: members() == {node.id for node in cluster.plan.nodes if node.name != name})
+
+
+@pytest.mark.parametrize("marker", [STOPS, "this server stops: "], ids=["current", "earlier release"])
+def test_stop_reason_is_read_from_the_log(tmp_path: Path, marker: str) -> None:
+    node = LocalCluster.create(tmp_path / "c", ClusterSpec(1, http_port=0, rpc_port=0)).nodes["n1"]
+    node.log_path.write_text(f"{STARTING}\n2026-11-23T07:00:01.123Z [ERROR] raftsim.agent: {marker}disk full\n")
+    assert node.stop_reason() == "disk full"

@@ -49,7 +49,7 @@ def test_all_errors_and_warnings_are_printed(tmp_path: Path, capsys: pytest.Capt
     assert err.splitlines() == [
         f"WARNING: {bad}:2: vault is not used by raftsim: there's no Vault integration",
         f'Error loading configuration from {bad}: {bad}:1: nmae: unknown key; did you mean "name"?',
-        f'Error loading configuration from {bad}: {bad}:5: ports.http: must be a whole number from 0 to 65535, got "x"',
+        f'Error loading configuration from {bad}: {bad}:5: ports.http: must be an integer from 0 to 65535, got "x"',
         f'Error loading configuration from {worse}: {worse}:1: invalid JSON: "{{" is never closed',
         f"Error loading configuration from {tmp_path}/absent: {tmp_path}/absent: No such file or directory",
         "Configuration is invalid",
