@@ -1,12 +1,12 @@
-"""The events of a run, simulated or live.
+"""The events of a simulated or live run.
 
-- `events.py`: the kinds of events; `event_schema.py`: their fields; `causes.py`: finds the cause of each
-- `event_json.py`: events as JSON; `digest.py`: the digest of a run
-- `file.py`: reads and writes trace files; `trace_parts.py`: the index of a long one
-- `comparison.py`, `cause_chain.py`, `highlights.py`, and `excerpt.py`: compare traces and select events from them
-- `state_so_far.py` and `active_faults.py`: the state of a cluster at a point in its trace
-- `sentences.py`: describes events in words, using `server_names.py` and `command_text.py`
-- `server_event_buffer.py`: the recent events of one live server; `merge.py`: combines them for a cluster
-- `kept_events.py` and `simulation_buffer.py`: the last minutes of a running cluster, for the web UI
-- `export/`: converts traces for other tools
+- `events.py` lists the event kinds, `event_schema.py` defines their fields, and `causes.py` links events to causes.
+- `event_json.py` encodes events as JSON, and `digest.py` hashes them.
+- `file.py` reads and writes trace files, and `trace_parts.py` indexes long ones.
+- `comparison.py`, `cause_chain.py`, `highlights.py`, and `excerpt.py` compare traces and select events from them.
+- `state_so_far.py` and `active_faults.py` reconstruct the cluster state at a given point in a trace.
+- `sentences.py` describes events in English, using `server_names.py` and `command_text.py`.
+- `server_event_buffer.py` holds a live server's recent events, and `merge.py` combines them across a cluster.
+- `kept_events.py` and `simulation_buffer.py` retain the last few minutes of a running cluster for the web UI.
+- `export/` converts traces for other tools.
 """

@@ -1,22 +1,24 @@
-"""Tracks which faults are active at each point in a trace."""
+"""Track which faults are active at each point in a trace."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-MOMENTS: Final = frozenset({"misdirected write", "power cut", "rot"})  # disk faults that happen at one moment
-_LASTING: Final = {"cut": 3, "link": 3, "clog": 3, "disk": 3, "slow apply": 2}  # number of words that identify a fault
+MOMENTS: Final = frozenset({"misdirected write", "power cut", "rot"})  # disk faults that have no duration
+# How many leading fields identify each kind of lasting fault.
+_LASTING: Final = {"cut": 3, "link": 3, "clog": 3, "disk": 3, "slow apply": 2}
 
 
 class ActiveFaults:
-    """The active faults. Call `note` with the words and the time of every `fault` event.
+    """The set of active faults. Call `note` with the time and fields of every `fault` event.
 
-    The page has the same function in `active_faults.js`.
+    The web UI implements the same logic in `active_faults.js`.
     """
 
     def __init__(self) -> None:
-        self._faults: dict[tuple[str, ...], tuple[float, tuple[str, ...]]] = {}  # identity -> (start, other words)
+        # Maps a fault's identifying fields to its start time and remaining fields.
+        self._faults: dict[tuple[str, ...], tuple[float, tuple[str, ...]]] = {}
 
     def note(self, time: float, words: Sequence[str]) -> None:
         match tuple(words):
@@ -40,11 +42,11 @@ class ActiveFaults:
                 self._faults[tuple(words[:count])] = time, tuple(words[count:])
 
     def told(self, time: float) -> Iterator[tuple[str, ...]]:
-        """The active faults at `time`, in the words of `fault` events that would set them now."""
+        """Yield the fields of the `fault` events that would recreate the faults active at `time`."""
         for what, (since, how) in self._faults.items():
             if what[0] == "clock":
                 yield *what, how[0], str(self._ahead_s(what[1], time))
-            elif what[0] == "clog" or what[2:] == ("stall",):  # it ends by itself
+            elif what[0] == "clog" or what[2:] == ("stall",):  # these faults expire
                 if (left_s := since + float(how[0]) - time) > 0:
                     yield *what, str(left_s)
             else:
@@ -54,6 +56,6 @@ class ActiveFaults:
         self._faults = {key: fault for key, fault in self._faults.items() if key[: len(what)] != what}
 
     def _ahead_s(self, server: str, time: float) -> float:
-        """The seconds by which the server's clock is ahead of true time."""
+        """Return how many seconds the server's clock is ahead of true time."""
         since, (rate, ahead_s) = self._faults.get(("clock", server), (time, ("1", "0")))
         return float(ahead_s) + (time - since) * (float(rate) - 1)

@@ -1,4 +1,4 @@
-"""Follows the causes of an event back to their root, even in a trace file that doesn't fit in memory."""
+"""Follow an event's causes back to the root cause, even in a trace file that doesn't fit in memory."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from raftsim.trace.file import Record, TraceReader
 
 
 class Chain:
-    """Keeps the cause of every record. Call `note` for each of them, in order."""
+    """An index of each record's cause. Call `note` with every record, in order."""
 
     def __init__(self) -> None:
-        self._causes = array("q", [0])  # by seq; 0: no cause
+        self._causes = array("q", [0])  # indexed by seq; 0 means no cause
 
     def note(self, record: Record) -> None:
         self._causes.append(record.cause or 0)
@@ -21,7 +21,7 @@ class Chain:
         return len(self._causes) - 1
 
     def back_from(self, seq: int) -> list[int]:
-        """The event, its cause, the cause of that, and so on."""
+        """Return the sequence numbers of an event and its causes, ending with the root cause."""
         chain = [seq]
         while cause := self._causes[chain[-1]]:
             chain.append(cause)
@@ -29,7 +29,7 @@ class Chain:
 
 
 def pick(path: str, wanted: Collection[int]) -> dict[int, Record]:
-    """The records with these numbers, in order. Raises BadTrace."""
+    """Return the records with the given sequence numbers, in trace order. Raises BadTrace."""
     last = max(wanted, default=0)
     records: dict[int, Record] = {}
     with TraceReader(path) as trace:

@@ -1,10 +1,13 @@
-"""Finds the cause of each event while a run is recorded.
+"""Determine the cause of each event while a run is being recorded.
 
-A server acts only in turns, and each turn has an input (a message, a completed write, a request), which is recorded at
-the same instant: that input is the cause. An event without a cause is a root: a timer, a client's request, or a fault.
-Changes of role are recorded before the messages of their turn, but the last messages of a leader are from the time
-before it stepped down.
-Messages have no numbers. They are recognised by identity: the delivered object is the one that was sent.
+A server acts only in turns. Each turn has an input (a message, a completed write, or a request) that is recorded at the
+same instant, and that input is the cause of the turn's events. An event with no cause is a root cause, such as a timer,
+a client request, or a fault.
+
+Role changes are recorded before the messages of the same turn. However, a leader's last messages were produced before
+it stepped down, so the role change isn't their cause.
+
+Messages aren't numbered. They're matched by identity, because the delivered object is the same one that was sent.
 """
 
 from __future__ import annotations
@@ -17,42 +20,43 @@ from typing import Any, Final
 from raftsim.trace import events
 from raftsim.trace.events import Event
 
-MAX_ON_THEIR_WAY: Final = 65_536  # above this, the oldest message is forgotten: its delivery has no cause
+# Beyond this limit, the oldest message is evicted and its delivery is recorded with no cause.
+MAX_ON_THEIR_WAY: Final = 65_536
 
-# Inputs, each of which starts a new turn
+# Each of these inputs starts a new turn.
 INPUTS: Final = frozenset({events.DELIVER, events.SYNCED, events.REQUEST, events.START, events.RESUME})
-# Later events of the same turn are caused by the last of these
+# A trigger is the cause of the events that follow it in the same turn, up to the next trigger.
 _STEMS: Final = INPUTS | {events.ROLE, events.HALT, events.ERROR}
 _BY_LEADERS: Final = frozenset({"Append", "Install", "TimeoutNow"})  # messages that only a leader sends
-# These can be caused by a fault
+# Events that can be caused by a fault.
 _DONE_TO: Final = frozenset({events.START, events.CRASH, events.WIPE, events.PAUSE, events.RESUME, events.HALT})
 
 
 @dataclass(slots=True)
 class _Server:
-    time: float = -1.0  # the time of the stem
+    time: float = -1.0  # when the latest trigger occurred
     stem: int | None = None
     leads: bool = False
-    stem_as_leader: int | None = None  # the last stem at which it was the leader
-    newest: int | None = None  # the cause of an outcome: the stem, or a later APPLY or READ
-    outcome: tuple[float, int | None] = (-1.0, None)  # the time of the last outcome, and its event
+    stem_as_leader: int | None = None  # the latest trigger at which the server was the leader
+    newest: int | None = None  # the cause of an outcome: the trigger, or a later APPLY or READ
+    outcome: tuple[float, int | None] = (-1.0, None)  # time and event number of the latest outcome
     commit: int | None = None
-    writes: deque[tuple[int, int]] = field(default_factory=deque)  # (sequence number of the write, its event)
-    asked: dict[int, int] = field(default_factory=dict)  # request number -> its event
+    writes: deque[tuple[int, int]] = field(default_factory=deque)  # (write number, event number)
+    asked: dict[int, int] = field(default_factory=dict)  # request number -> event number
 
 
 class Causes:
-    """Call it with every event, in order, and its number. It returns the number of the cause, or None.
+    """A callable that takes each numbered event, in order, and returns the event number of its cause, or None.
 
-    `remembered`: the number of messages in transit that are kept in memory; the default is MAX_ON_THEIR_WAY.
+    `capacity` is the maximum number of in-flight messages to track. It defaults to MAX_IN_FLIGHT.
     """
 
     def __init__(self, remembered: int = 0) -> None:
         self._remembered = remembered or MAX_ON_THEIR_WAY
         self._servers: dict[str, _Server] = {}
-        self._on_their_way: OrderedDict[int, tuple[object, int, int]] = OrderedDict()  # by `id`
+        self._on_their_way: OrderedDict[int, tuple[object, int, int]] = OrderedDict()  # keyed by `id`
         self._fault: tuple[float, int, tuple[str, ...]] = (-1.0, 0, ())
-        self._copied_at = -1.0  # the time at which copies of held messages were delivered last
+        self._copied_at = -1.0  # when copies of held messages were last delivered
         self._rules: dict[str, Callable[[_Server, int, Any], int | None]] = {
             events.SEND: self._send,
             events.DELIVER: self._deliver,
@@ -87,7 +91,7 @@ class Causes:
                 server.writes.clear()
                 server.asked.clear()
         if kind == events.DELIVER and event.time == self._copied_at and cause is not None:
-            self._put(event.subject, cause)  # the message itself is still held
+            self._put(event.subject, cause)  # the original is still held
         if kind == events.ROLE:
             server.leads = event.subject.role == "leader"
         if kind in _STEMS:
@@ -99,16 +103,16 @@ class Causes:
         return cause
 
     def _hand(self, event: Event, server: _Server) -> int | None:
-        """The fault that did this to the server at this time. A crash can also follow from an error or a halt."""
+        """Return the fault that caused this event, if any. A crash can also be caused by an error or a halt."""
         time, seq, words = self._fault
         if time == event.time and event.node in words:
             return seq
         return server.stem if event.kind == events.CRASH else None
 
-    # messages, requests and outcomes
+    # Messages, requests, and outcomes
 
     def _send(self, server: _Server, seq: int, message: Any) -> int | None:
-        """The data for a client have the outcome of the same instant as their cause."""
+        """Return the cause of a sent message. Data sent to a client is caused by the outcome at the same instant."""
         self._put(message, seq)
         if hasattr(message, "connection"):  # a packet
             time, outcome = server.outcome
@@ -116,13 +120,16 @@ class Causes:
         return server.stem_as_leader if type(message).__name__ in _BY_LEADERS else server.stem
 
     def _deliver(self, _: _Server, seq: int, message: Any) -> int | None:
-        """A relayed request or outcome has no SEND event: the cause is the REQUEST or OUTCOME that it carries."""
+        """Return the cause of a delivery.
+
+        A relayed request or outcome has no SEND event, so its cause is the REQUEST or OUTCOME that it carries.
+        """
         carried = getattr(message, "request", None) or getattr(message, "outcome", None)
         if carried is None:
             return self._take(message)
         cause = self._find(carried)
         if cause is None:
-            self._put(carried, seq)  # from a server without a trace, or without a client
+            self._put(carried, seq)  # the sender has no trace, or no client made the request
         return cause
 
     def _drop(self, _: _Server, __: int, subject: Any) -> int | None:
@@ -162,7 +169,7 @@ class Causes:
         return None if sent is None else sent[1]
 
     def _take(self, message: object) -> int | None:
-        """One copy of `message` was delivered or lost."""
+        """Account for one delivered or lost copy of `message`, and return the event that sent it."""
         sent = self._on_their_way.pop(id(message), None)
         if sent is None:
             return None

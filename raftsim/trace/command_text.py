@@ -1,9 +1,11 @@
-"""Decodes state machine commands and describes them in words.
+"""Decode state machine commands and describe them as text.
 
-Most commands are MessagePack: a verb and its arguments. The text has all arguments except times and None, whatever
-machine the command is for. A command of printable ASCII is the text itself. Of a session's command it has the inner
-command. Commands for the state around a machine, for example access control, begin with a special byte and a name.
-The text has only the name, because they can hold secrets.
+Most commands are a MessagePack array of a verb and its arguments. The description lists every argument except
+timestamps and None, regardless of which state machine the command is for. A printable ASCII command is shown as is. A
+session command is described by the command that it wraps.
+
+Internal commands, such as ACL changes, start with a marker byte and a name. Only the name is shown, because these
+commands can contain secrets.
 """
 
 from __future__ import annotations
@@ -16,9 +18,9 @@ import msgpack
 
 from raftsim.trace.event_json import compact
 
-_READ: Final = 10_000  # bytes; of longer commands only the length is printed
-_LONG: Final = 100  # characters
-_TIMES: Final = 10**6  # integers from here on are taken for nanoseconds
+_READ: Final = 10_000  # longer commands are described only by their size
+_LONG: Final = 100  # longer descriptions are truncated
+_TIMES: Final = 10**6  # integers this large are assumed to be nanoseconds
 _AROUND: Final = re.compile(rb"\xc1([a-z]+)")
 _TEXT: Final = re.compile(rb"[ -~]+")
 _SESSION: Final = b"\xc1"  # followed by MessagePack
@@ -26,7 +28,7 @@ _SESSION: Final = b"\xc1"  # followed by MessagePack
 
 @lru_cache(maxsize=64)  # every server writes and applies the same command
 def command(data: str) -> str:
-    """Describes a command, which a trace has in hexadecimal. Accepts any bytes."""
+    """Describe a command, given in hexadecimal as in a trace. Any bytes are accepted."""
     size = len(data) // 2
     try:
         words = _words(bytes.fromhex(data)) if size <= _READ else ""
@@ -38,9 +40,9 @@ def command(data: str) -> str:
 
 
 def inner(data: bytes) -> bytes | None:
-    """The command without its session, as the machine gets it; None for a command that is not for the machine.
+    """Return the command as the state machine receives it, without its session wrapper.
 
-    Raises msgpack's exceptions.
+    Returns None if the command isn't for the state machine. Exceptions from msgpack propagate.
     """
     if _AROUND.match(data):
         return None
@@ -53,7 +55,7 @@ def inner(data: bytes) -> bytes | None:
 
 
 def _words(data: bytes) -> str:
-    """An empty text if the data is not such a command. Raises msgpack's exceptions."""
+    """Describe a command, or return "" if its format isn't recognized. Exceptions from msgpack propagate."""
     if around := _AROUND.match(data):
         return f"a command about {around[1].decode()}"
     inner_data = inner(data)

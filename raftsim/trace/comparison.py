@@ -1,4 +1,4 @@
-"""Finds the first event in which two runs differ."""
+"""Find the first event at which two runs diverge."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from raftsim.trace.file import Record
 
 @dataclass(frozen=True, slots=True)
 class Difference:
-    """The first event that differs; None for a run that has ended."""
+    """The first pair of events that differ. A side is None if that run has already ended."""
 
     left: Record | None
     right: Record | None
 
 
 def first_difference(left: Iterable[Record], right: Iterable[Record]) -> Difference | None:
-    """The first difference of two traces, or None. Causes are compared, too."""
+    """Return the first difference between two traces, or None. Causes are part of the comparison."""
     for left_record, right_record in zip_longest(left, right):
         if left_record != right_record:
             return Difference(left_record, right_record)
@@ -28,7 +28,7 @@ def first_difference(left: Iterable[Record], right: Iterable[Record]) -> Differe
 
 
 class Comparison:
-    """An observer that compares a run with a recorded one. `difference` is the first that it found."""
+    """An observer that compares a run with a recording and stores the first mismatch in `difference`."""
 
     def __init__(self, recorded: Iterable[Record]) -> None:
         self._recorded: Iterator[Record] = iter(recorded)
@@ -40,12 +40,13 @@ class Comparison:
             return
         self._seq += 1
         record = next(self._recorded, None)
-        cause = None if record is None else record.cause  # causes follow from the events: they are not computed again
+        # Causes are derived from the events, so there's no need to recompute them.
+        cause = None if record is None else record.cause
         now = Record(event.time, self._seq, event.node, event.kind, cause, plain(event.subject))
         if now != record:
             self.difference = Difference(record, now)
 
     def finish(self) -> None:
-        """The run has ended. If the recorded one goes on, that is a difference."""
+        """Mark the end of the run. If the recording has more events, that counts as a difference."""
         if self.difference is None and (left := next(self._recorded, None)) is not None:
             self.difference = Difference(left, None)

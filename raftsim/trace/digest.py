@@ -1,4 +1,4 @@
-"""The digest of a run: 32 hexadecimal digits that are equal for two runs only if all their events are equal."""
+"""The digest of a run: 32 hexadecimal digits that match between two runs only if all of their events match."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from raftsim.trace.events import Event
 
 
 class Digest:
-    """Call it with every event; `hexdigest` returns the digest of their lines, `[time,node,kind,subject]`."""
+    """An observer that hashes each event as a `[time,node,kind,subject]` line. `hexdigest` returns the result."""
 
     def __init__(self) -> None:
         self._hash = blake2b(digest_size=16)
@@ -19,7 +19,7 @@ class Digest:
         self.add(as_json(event.time), encode_basestring(event.node), event.kind, as_json(event.subject))
 
     def add(self, time: str, node: str, kind: str, subject: str) -> None:
-        """Add the line of an event whose time, node and subject are JSON already."""
+        """Add an event whose time, node, and subject are already encoded as JSON."""
         self._hash.update(f'[{time},{node},"{kind}",{subject}]\n'.encode())
 
     def hexdigest(self) -> str:

@@ -1,4 +1,4 @@
-"""Converts the subjects of events to plain data and JSON, identically in every process and on every machine."""
+"""Convert event subjects to plain data and JSON, with identical results in every process and on every machine."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from typing import Any, Final
 
 PLAIN = (str, int, float, bool, type(None))
 
-# Traces and digests contain the class names of messages, requests and events. A renamed class keeps its recorded name,
-# so that older traces can still be read and the digest of a run stays the same.
+# Traces and digests contain the class names of messages, requests, and events. A renamed class keeps its recorded name,
+# so that older traces remain readable and digests don't change.
 RECORDED_NAMES: Final[Mapping[str, str]] = {
     "AnnounceLeave": "Depart",
     "ContactServers": "Meet",
@@ -24,20 +24,21 @@ RECORDED_NAMES: Final[Mapping[str, str]] = {
 }
 
 
-# Fields that were added after a release and are None in nearly all messages. Only other values are recorded, so that
-# the digest of a run stays the same.
+# These fields were added after a release and are None in almost every message. They're recorded only when set, so that
+# digests don't change.
 RARE_FIELDS: Final[Mapping[str, str]] = {"Append": "lost_by"}
 
 
 def recorded_name(of: type) -> str:
-    """The name of this class in traces."""
+    """Return the name that traces use for this class."""
     return RECORDED_NAMES.get(of.__name__, of.__name__)
 
 
 def plain(value: object) -> Any:
-    """`value` as JSON-compatible data: dataclasses become objects with the type's name, bytes hexadecimal.
+    """Convert `value` to JSON-compatible data.
 
-    Raises TypeError for a type whose form could differ between two equal runs.
+    A dataclass becomes an object with a `type` key, and bytes become a hexadecimal string. Raises TypeError for a type
+    whose representation could differ between two identical runs.
     """
     if isinstance(value, PLAIN):
         return value
@@ -45,7 +46,7 @@ def plain(value: object) -> Any:
         return value.hex()
     if isinstance(value, dict):
         return {str(key): plain(item) for key, item in value.items()}
-    if isinstance(value, (list, tuple, Sequence)):  # the usual types first, because the last test is slow
+    if isinstance(value, (list, tuple, Sequence)):  # common types first, because the Sequence check is slow
         return [plain(item) for item in value]
     if is_dataclass(value) and not isinstance(value, type):
         of = type(value)
@@ -61,12 +62,12 @@ _encode: Final = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).enc
 
 
 def compact(value: object) -> str:
-    """Plain data as JSON on one line."""
+    """Encode plain data as single-line JSON."""
     return _encode(value)
 
 
 def as_json(value: Any) -> str:
-    """The same text as `compact(plain(value))`, several times as fast: the usual types are written directly."""
+    """Return the same string as `compact(plain(value))`, several times faster, by encoding common types directly."""
     of: type = type(value)
     return _writer(of)(value)
 

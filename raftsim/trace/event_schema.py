@@ -1,7 +1,12 @@
-"""The schema of event fields in a trace file, as far as raftsim reads them.
+"""The schema of the event fields that raftsim reads from a trace file.
 
-A shape is one of: a type (exactly this one), None, the name of an object type below, `dict` (an object of any type), a
-tuple (one of these), a list of one shape (any number of these) or of more (exactly these), `object` (anything).
+A shape is one of the following:
+
+- A type, or None, matches a value of exactly that type.
+- A name from `OBJECTS` matches an object of that type, and `dict` matches an object of any type.
+- A tuple matches any one of its shapes.
+- A list with one shape matches any number of such items. A longer list matches exactly those items.
+- `object` matches anything.
 """
 
 from __future__ import annotations
@@ -92,7 +97,7 @@ Fits = Callable[[Any], bool]
 
 
 def fits(shape: Any) -> Fits:
-    """A function that tells whether a value has this shape. It is made once, and called for every event."""
+    """Build a predicate that tests whether a value has this shape. It's built once and then called for every event."""
     if shape is object:
         return lambda _: True
     if shape is None or (isinstance(shape, type) and shape is not dict):
@@ -111,7 +116,7 @@ def fits(shape: Any) -> Fits:
 
 
 def _named(names: tuple[str, ...] | None) -> Fits:
-    """For an object of one of these types; None: of any type."""
+    """Build a predicate that matches an object of one of the named types, or of any type if `names` is None."""
 
     def fit(value: Any) -> bool:
         name = value.get("type") if type(value) is dict else None
@@ -130,7 +135,7 @@ def _named(names: tuple[str, ...] | None) -> Fits:
 
 
 def _keys(shapes: Mapping[str, Any]) -> tuple[list[tuple[str, type]], list[tuple[str, Fits]]]:
-    """The keys of an object that have a simple type, and the others."""
+    """Split an object's keys into those with a simple type and those that need a predicate."""
     simple = {key: shape for key, shape in shapes.items() if shape in (int, str, bool, list)}
     return [*simple.items()], [(key, fits(shape)) for key, shape in shapes.items() if key not in simple]
 

@@ -1,4 +1,4 @@
-"""Shortens a trace for a report by omitting the messages of quiet periods."""
+"""Shorten a trace for a report by omitting the messages sent during quiet periods."""
 
 from __future__ import annotations
 
@@ -12,20 +12,20 @@ from raftsim.trace.events import COMMIT, DELIVER, DROP, DUPLICATE, SEND
 from raftsim.trace.file import TraceReader
 from raftsim.trace.highlights import highlights
 
-NEAR_S: Final = 0.25  # messages are kept if an important event is so near
+NEAR_S: Final = 0.25  # keep messages that are this close to a highlight
 
 
 def excerpt(path: str) -> Iterator[str]:
-    """The lines of the trace `path`, without messages that were sent far from any important event. Raises BadTrace.
+    """Yield the lines of the trace at `path`, omitting messages that weren't sent near a highlight.
 
-    An event that such a message caused gets the cause of the message as its own.
+    An event caused by an omitted message inherits that message's cause. Raises BadTrace.
     """
     times = _times(path)
-    numbers = [0]  # the new number of every event, or of its cause if the event is left out; 0: none
-    left_out: set[int] = set()  # messages
+    numbers = [0]  # Each event's new sequence number. An omitted event maps to its cause, or to 0 if it has none.
+    left_out: set[int] = set()  # the omitted SEND events
     seq = 0
     with TraceReader(path) as trace:
-        yield replace(trace.header, lease_s=0.0).line()  # the page derives leases from all messages
+        yield replace(trace.header, lease_s=0.0).line()  # the web UI needs every message to derive leases
         for record in trace:
             cause = record.cause or 0
             if record.kind == SEND and not _near(times, record.time):
@@ -40,7 +40,7 @@ def excerpt(path: str) -> Iterator[str]:
 
 
 def _times(path: str) -> list[float]:
-    """The times of all highlights except commits, which happen all the time."""
+    """Return the times of all highlights except commits, which happen constantly."""
     with TraceReader(path) as trace:
         return [record.time for record in highlights(trace) if record.kind != COMMIT]
 

@@ -1,9 +1,13 @@
-"""Reads and writes trace files: scenario and seed to repeat a run, its events with their causes, its result.
+"""Read and write trace files.
 
-A file has one JSON object a line. It is written compressed if its name ends in `.gz`, and read by its content: browsers
-unpack files and keep their names. The first line is the `Header`, the last one the `Ending`, so a truncated file is
-detected; each line between is a `Record`. Files are not trusted: any error, even a line that is too long, raises
-BadTrace with the line number.
+A trace contains the scenario and seed needed to reproduce a run, the run's events and their causes, and its result.
+Each line is a JSON object. The first line is the `Header`, the last is the `Ending`, and every line in between is a
+`Record`. A missing `Ending` reveals a truncated file.
+
+A trace is written compressed if its filename ends in `.gz`. The reader detects compression from the content instead,
+because browsers decompress downloads without renaming them.
+
+Files are untrusted input. Any error, including an overlong line, raises BadTrace with the line number.
 """
 
 from __future__ import annotations
@@ -34,8 +38,8 @@ if TYPE_CHECKING:
 
 SCHEMA: Final = "raftsim.trace/2"
 MAX_LINE_BYTES: Final = 64 << 20
-GZIP: Final = b"\x1f\x8b"  # the first bytes of compressed data
-_BUFFER_BYTES: Final = 1 << 16  # a call of the gzip module costs more than a line
+GZIP: Final = b"\x1f\x8b"  # the gzip magic number
+_BUFFER_BYTES: Final = 1 << 16  # a call into the gzip module costs more than writing a line
 
 _FITS: Final = {kind: fits(FIELDS[kind]) for kind in TOLD_BY_NODE + TOLD_BY_WORLD}
 _HEADER: Final = {
@@ -47,7 +51,7 @@ _HEADER: Final = {
     "servers": dict,
     "mutant": str,
 }
-_RARE: Final = {"lease_s": float, "uncommitted_bytes": int, "rules": list}  # keys of a header that can be missing
+_RARE: Final = {"lease_s": float, "uncommitted_bytes": int, "rules": list}  # optional header keys
 _ENDING: Final = {"events": int, "digest": str, "verdict": str, "reason": str, "judged": dict}
 _RECORD: Final = ("time", "seq", "node", "kind", "cause", "fields")
 _values: Final = itemgetter(*_RECORD)
@@ -56,11 +60,15 @@ _decode: Final = json.JSONDecoder().raw_decode
 
 @dataclass(frozen=True, slots=True)
 class Header:
-    """`scenario` is the text of the scenario in `file`. `servers` are the first servers, name to id.
+    """The first line of a trace.
 
-    `version` is that of raftsim: another version may play the same scenario differently. `mutant` is the planted bug,
-    or "". `lease_s` is the duration of a leader's lease by its own clock; 0: no leases. `uncommitted_bytes`: the limit
-    of a leader's uncommitted entries; 0: the usual one. `rules`: those for which a user's Raft shows the facts.
+    - `scenario` is the text of the scenario file `file`.
+    - `servers` maps the names of the initial servers to their IDs.
+    - `version` is the raftsim version. Other versions may run the same scenario differently.
+    - `mutant` is the injected mutant, or "".
+    - `lease_s` is the duration of a leader's lease on its own clock, or 0 if leases are disabled.
+    - `uncommitted_bytes` limits a leader's uncommitted entries. 0 means the default limit.
+    - `rules` lists the invariants that a user's Raft exposes enough state to check.
     """
 
     file: str
@@ -78,13 +86,13 @@ class Header:
         return values | {key: getattr(self, key) for key in _RARE if getattr(self, key)}
 
     def line(self) -> str:
-        """The first line of the file."""
+        """Return the first line of the file."""
         return compact(self.plain())
 
 
-@dataclass(slots=True)  # a frozen one takes five times as long to make
+@dataclass(slots=True)  # a frozen dataclass takes five times as long to create
 class Record:
-    """One event with its number in the run, `seq`, from 1. `cause` is the `seq` of an earlier event, or None."""
+    """An event and its sequence number, `seq`, starting at 1. `cause` is the `seq` of an earlier event, or None."""
 
     time: float
     seq: int
@@ -96,9 +104,11 @@ class Record:
 
 @dataclass(frozen=True, slots=True)
 class Ending:
-    """`events` is the number of records, `digest` the run's digest; `verdict` and `reason` are those of `raftsim run`.
+    """The last line of a trace.
 
-    `judged`: for each invariant the time of its first check. Invariants that had nothing to check are missing.
+    `events` is the number of records, and `digest` is the run's digest. `verdict` and `reason` are what `raftsim run`
+    reports. `judged` maps each invariant to the time it was first checked, and omits invariants that had nothing to
+    check.
     """
 
     events: int
@@ -108,18 +118,18 @@ class Ending:
     judged: dict[str, float]
 
     def line(self) -> str:
-        """The last line of the file."""
+        """Return the last line of the file."""
         return compact({key: getattr(self, key) for key in _ENDING})
 
 
 class BadTrace(ValueError):
-    """The file is not a trace, or is incomplete. The message has the file and the line."""
+    """The file isn't a valid trace or is incomplete. The message includes the filename and line number."""
 
 
 class TraceWriter(AbstractContextManager["TraceWriter"]):
-    """Call it with every event, then call `end`, without which the file is incomplete. Raises OSError.
+    """An observer that writes each event to a trace file. The file is incomplete until you call `end`.
 
-    A long trace gets a second file, with its parts (trace_parts.py).
+    For a long trace, it also writes an index file (see trace_parts.py). Raises OSError.
     """
 
     def __init__(self, path: str, header: Header) -> None:
@@ -130,7 +140,7 @@ class TraceWriter(AbstractContextManager["TraceWriter"]):
         self._raw = self._open.enter_context(open(path, "wb"))  # noqa: SIM115
         self._file: IO[bytes] = self._raw
         self._packed: gzip.GzipFile | None = None
-        if path.endswith(".gz"):  # without name and time in the gzip header, so that equal runs give equal files
+        if path.endswith(".gz"):  # omit the name and time from the header, so identical runs produce identical files
             self._packed = self._open.enter_context(
                 gzip.GzipFile("", "wb", compresslevel=5, fileobj=self._raw, mtime=0)
             )
@@ -162,7 +172,7 @@ class TraceWriter(AbstractContextManager["TraceWriter"]):
         self._write(self._ending.line())
 
     def _flush(self) -> int:
-        """Complete what was written, so that it can be decompressed from here on. Returns its length in the file."""
+        """Flush the output so that decompression can start at this point, and return the file offset."""
         if self._packed:
             self._file.flush()
             self._packed.flush(zlib.Z_FULL_FLUSH)
@@ -174,7 +184,7 @@ class TraceWriter(AbstractContextManager["TraceWriter"]):
 
 @contextmanager
 def unpacked(path: str | int) -> Iterator[IO[bytes]]:
-    """The content of a file, which may be compressed. UTF-16 is read as UTF-8. Raises OSError."""
+    """Open a file for reading, decompressing it if necessary. UTF-16 is converted to UTF-8. Raises OSError."""
     with open(path, "rb") as file:
         start = file.peek(len(GZIP))
         if start.startswith(GZIP):
@@ -187,7 +197,7 @@ def unpacked(path: str | int) -> Iterator[IO[bytes]]:
 
 
 class _AsUtf8(RawIOBase):
-    """The text of a UTF-16 file as UTF-8."""
+    """A stream that converts a UTF-16 file to UTF-8."""
 
     def __init__(self, file: IO[bytes]) -> None:
         self._file = file
@@ -207,7 +217,10 @@ class _AsUtf8(RawIOBase):
 
 
 class TraceReader(AbstractContextManager["TraceReader"]):
-    """Has the `header` of a file, yields its records, once, and then has its `ending`. Raises BadTrace."""
+    """A single-pass iterator over the records in a trace file. Raises BadTrace.
+
+    `header` is available immediately, and `ending` is available after the last record has been read.
+    """
 
     header: Header
     ending: Ending
@@ -278,7 +291,7 @@ class TraceReader(AbstractContextManager["TraceReader"]):
         return Record(float(time), seq, node, kind, cause, fields)
 
     def _document(self) -> dict[str, Any]:
-        """The next line as an object. Raises BadTrace, also at the end of the file."""
+        """Parse the next line as a JSON object. Raises BadTrace if it's invalid or the file has ended."""
         text = self._read()
         if len(text) > MAX_LINE_BYTES:
             self._fail(f"longer than {MAX_LINE_BYTES >> 20} MiB")
@@ -308,7 +321,7 @@ class TraceReader(AbstractContextManager["TraceReader"]):
 
 
 def _loads(line: bytes) -> Any:
-    """`json.loads`, which takes half as long again to look for a byte order mark and for spaces."""
+    """Parse a line like `json.loads`, which is 50% slower because it checks for a byte order mark and whitespace."""
     try:
         text = line.decode()
         document, end = _decode(text)

@@ -1,4 +1,4 @@
-"""Selects the highlights of a trace: elections, commits, configurations, faults, and failed requests."""
+"""Select a trace's highlights: elections, commits, configuration changes, faults, and failed requests."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Final
 from raftsim.trace import events
 from raftsim.trace.file import Record
 
-INCIDENTS: Final = frozenset(  # faults, and their effects on a server
+INCIDENTS: Final = frozenset(  # faults and their effects on servers
     {events.FAULT, events.CRASH, events.PAUSE, events.RESUME, events.HALT, events.ERROR, events.WIPE, events.MEMORY}
 )
 _ALWAYS: Final = INCIDENTS | {events.RESTORE, events.START}
@@ -17,12 +17,14 @@ _PACKETS: Final = (events.SEND, events.DELIVER)
 
 
 def highlights(records: Iterable[Record]) -> Iterator[Record]:
-    """The highlights in `records`, in order.
+    """Yield the highlights in `records`, in order.
 
-    Links that are cut at the same time are one highlight, the last of these events, with the words `cuts` and one word
-    for each link. Of the commits, only the leader's count, and only the last of several in a row. A role is left out if
-    a server follows and did so before; a configuration if it equals the one before. A candidate that follows again has
-    the `refusals` of its votes, by voter. The end of a client's connection has the `unanswered` request.
+    - Links that are cut simultaneously are merged into the last of their events. Its fields are `cuts`, followed by one
+      item per link.
+    - Only the leader's commits are included, and only the last of several consecutive ones.
+    - A role event is skipped if the role didn't change, and so is a configuration that matches the previous one.
+    - When a candidate reverts to follower, the event gains `refusals`, with each voter's reason for rejecting it.
+    - When a client's connection closes during a request, the event gains that request as `unanswered`.
     """
     commit: Record | None = None
     roles: dict[str, str] = {}
@@ -54,8 +56,8 @@ def highlights(records: Iterable[Record]) -> Iterator[Record]:
 
 
 def _with_refusals(records: Iterable[Record]) -> Iterator[Record]:
-    """Adds the `refusals` of its votes, by voter, to the event in which a candidate becomes a follower."""
-    refusals: dict[str, dict[str, str]] = {}  # by candidate
+    """Add `refusals`, with each voter's reason for rejecting a candidate, to the event where it becomes a follower."""
+    refusals: dict[str, dict[str, str]] = {}  # keyed by candidate
     for record in records:
         if record.kind == events.ROLE:
             refused = refusals.pop(record.node, None)
@@ -70,8 +72,8 @@ def _with_refusals(records: Iterable[Record]) -> Iterator[Record]:
 
 
 def _with_unanswered(records: Iterable[Record]) -> Iterator[Record]:
-    """Adds the `unanswered` HTTP request to the event in which a client sees or makes the end of its connection."""
-    requests: dict[tuple[str, int], str] = {}  # by the client's name and the connection
+    """Add the pending HTTP request, as `unanswered`, to the event where either side closes a client's connection."""
+    requests: dict[tuple[str, int], str] = {}  # keyed by client name and connection
     for record in records:
         if record.kind in _PACKETS and record.fields["type"] == "Packet":
             packet = record.fields
@@ -86,7 +88,7 @@ def _with_unanswered(records: Iterable[Record]) -> Iterator[Record]:
 
 
 def _with_joined_cuts(records: Iterable[Record]) -> Iterator[Record]:
-    """Also leaves out a `heal` while no link is cut."""
+    """Merge simultaneous link cuts into one event, and skip any `heal` that occurs while no link is cut."""
     cuts: list[Record] = []
     is_any_cut = False
     for record in records:

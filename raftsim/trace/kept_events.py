@@ -1,7 +1,7 @@
-"""Keeps the last events of a running cluster, for pages that follow it from other threads.
+"""Retain a running cluster's recent events for web UI clients, which read them from other threads.
 
-The events are kept in chapters. Each chapter begins with the state of the cluster at that time, as events, so that the
-oldest chapter can be dropped: a page that connects later gets a complete trace of the rest.
+Events are stored in chapters. Each chapter starts with a checkpoint of the cluster state, expressed as events. The
+oldest chapter can therefore be dropped, and a client that connects later still receives a self-contained trace.
 """
 
 from __future__ import annotations
@@ -14,28 +14,32 @@ from typing import Any, Final
 from raftsim.trace.event_json import compact
 from raftsim.trace.file import Ending, Header
 
-KEPT_S: Final = 300.0  # time of the cluster, at least; the page forgets older events, too
-MAX_BYTES: Final = 64 << 20  # of the events, as text
+KEPT_S: Final = 300.0  # minimum retention, in cluster time; the web UI also discards older events
+MAX_BYTES: Final = 64 << 20  # total size of the encoded events
 CHAPTER_S: Final = 30.0
 CHAPTER_BYTES: Final = 4 << 20
-AT_ONCE: Final = 1000  # events
+AT_ONCE: Final = 1000  # events per batch
 
-Told = tuple[int, int | None, str]  # the number of an event, that of its cause, and the rest of its line
+Told = tuple[int, int | None, str]  # (event number, number of its cause, the rest of its line)
 
 
 @dataclass(slots=True)
 class Chapter:
-    """`so_far` is the state at its start, as events; `before` is the number of the last event before it."""
+    """A span of consecutive events.
+
+    `checkpoint` is the state at the start of the chapter, expressed as events. `before` is the number of the last event
+    that precedes the chapter.
+    """
 
     start_s: float
     so_far: list[str]
     before: int
-    size: int  # characters
+    size: int  # in characters
     events: list[Told] = field(default_factory=list)
-    next: Chapter | None = None  # the next chapter, once this one is complete
+    next: Chapter | None = None  # set once this chapter is complete
 
     def tell(self, events: Iterable[Told]) -> list[str]:
-        """The lines of events of this or a later chapter, in a trace that begins with this chapter."""
+        """Format events from this or a later chapter, renumbered for a trace that starts with this chapter."""
         moved = len(self.so_far) - self.before
         return [
             _line(seq + moved, cause + moved if cause is not None and cause > self.before else None, rest)
@@ -44,10 +48,10 @@ class Chapter:
 
 
 class KeptEvents:
-    """Call `add` with every event, and `turn` regularly between two events.
+    """A buffer of recent events. Call `add` with every event, and call `turn` periodically between events.
 
-    `so_far` returns the present state, as events made by `without_number`. `judged`: for each invariant the time of its
-    first check.
+    `so_far` returns the current state as events encoded by `without_number`. `judged` returns the time at which each
+    invariant was first checked.
     """
 
     def __init__(
@@ -56,16 +60,16 @@ class KeptEvents:
         self._header = header
         self._so_far = so_far
         self._judged = judged
-        self.count = 0  # of all events so far
+        self.count = 0  # total number of events added
         self._now_s = 0.0
-        self._followers: set[object] = set()  # changed by several threads
+        self._followers: set[object] = set()  # modified by multiple threads
         self._over = False
         self._ending: tuple[str, str] | None = None
         self._newest = Chapter(start_s=0.0, so_far=[], before=0, size=0)
         self._kept = deque([self._newest])
 
     def add(self, time: float, cause: int | None, event: str) -> None:
-        """Keep the next event: its time, the number of its cause, and its text made by `without_number`."""
+        """Store the next event, given its time, the number of its cause, and its encoding from `without_number`."""
         self.count += 1
         self._now_s = time
         self._newest.size += len(event)
@@ -73,12 +77,12 @@ class KeptEvents:
 
     @property
     def followed(self) -> bool:
-        """Whether a page follows the events."""
+        """Whether any client is following the events."""
         return bool(self._followers)
 
     @property
     def ended(self) -> bool:
-        """Whether the trace has its last line."""
+        """Whether the trace has ended."""
         return self._ending is not None
 
     def end(self, verdict: str, reason: str) -> None:
@@ -86,11 +90,11 @@ class KeptEvents:
         self._ending = verdict, reason
 
     def close(self) -> None:
-        """End all generators of `follow`."""
+        """Stop all generators returned by `follow`."""
         self._over = True
 
     def turn(self) -> None:
-        """Start a new chapter if the last one is long, and drop chapters that are too old or too much."""
+        """Start a new chapter if the current one is full, and drop chapters that exceed the age or size limit."""
         if self._newest.size < CHAPTER_BYTES and self._now_s - self._newest.start_s < CHAPTER_S:
             return
         so_far = [*self._so_far()]
@@ -104,7 +108,7 @@ class KeptEvents:
             self._kept.popleft()
 
     def follow(self) -> Generator[list[str], None, None]:
-        """Yields the next lines of a trace, beginning with the header; an empty list if there is nothing new."""
+        """Yield batches of trace lines, starting with the header. A batch is empty if there's nothing new."""
         follower = object()
         self._followers.add(follower)
         try:
@@ -119,7 +123,7 @@ class KeptEvents:
         count = len(opening) - 1
         while True:
             ending = self._ending
-            following = chapter.next  # read before the events, so that they are complete if it is set
+            following = chapter.next  # read this first: if it's set, the events read below are complete
             events = chapter.events[place : place + AT_ONCE]
             place += len(events)
             if not events and following is not None:
@@ -139,7 +143,7 @@ class KeptEvents:
             yield []
 
     def recorded(self) -> Generator[list[str], None, None]:
-        """A complete trace of the events that are kept now."""
+        """Yield a complete trace of the currently retained events."""
         chapters = tuple(self._kept)
         lines = [line for chapter in chapters for line in chapters[0].tell(list(chapter.events))]
         opening = self._opening(chapters[0])
@@ -155,7 +159,7 @@ class KeptEvents:
 
 
 def without_number(time: float, node: str, kind: str, fields: Any) -> str:
-    """An event as it is kept: its line in a trace without the numbers, which depend on the first event of the trace."""
+    """Encode an event for storage, without the sequence numbers, which depend on where the trace starts."""
     return compact({"time": time, "node": node, "kind": kind, "fields": fields})[1:]
 
 

@@ -1,7 +1,8 @@
-"""Merges the events of several live servers into one trace, ordered by time, and links each DELIVER to its SEND.
+"""Merge the events of several live servers into one time-ordered trace, linking each DELIVER to its SEND.
 
-The servers run on one machine, so their clocks agree. An event that arrives late gets the time of the last record. A
-request that is relayed for a client has no cause, because two clients may send the same. Its answer has one.
+The servers run on the same machine, so their clocks agree. An event that arrives late is given the time of the latest
+record. A relayed client request has no cause, because two clients may send identical requests. Its response does have a
+cause.
 """
 
 from __future__ import annotations
@@ -13,18 +14,21 @@ from typing import Any, Final, TypeVar
 
 from raftsim.trace import events
 
-Record = dict[str, Any]  # a line of a trace, as an object
+Record = dict[str, Any]  # a parsed trace line
 
-_MAX_ON_THEIR_WAY: Final = 1024  # sent messages of one link that are not delivered yet
-_MAX_CAUSES: Final = 8192  # records of one server that can still be causes
+_MAX_ON_THEIR_WAY: Final = 1024  # undelivered messages tracked per link
+_MAX_CAUSES: Final = 8192  # recent records per server that can still be referenced as causes
 
 K = TypeVar("K")
 V = TypeVar("V")
-_Answer = tuple[str, str, int]  # sender, receiver, and the number of the relay
+_Answer = tuple[str, str, int]  # (sender, receiver, relay ID)
 
 
 class Merge:
-    """Call `add` with the servers' records, then `take` those that are old enough. `began`: the start of the trace."""
+    """A merger of event streams. Call `add` with the servers' records, then `take` the ones that are old enough.
+
+    `began` is the start time of the trace.
+    """
 
     def __init__(self, began: float) -> None:
         self._began = began
@@ -32,14 +36,15 @@ class Merge:
         self._added = 0
         self._time = 0.0
         self._seq = 0
-        self._numbers: defaultdict[str, _Recent[int, int]] = defaultdict(_Recent)  # server -> its event number -> ours
+        # For each server, maps its own event numbers to those in the merged trace.
+        self._numbers: defaultdict[str, _Recent[int, int]] = defaultdict(_Recent)
         self._sent: defaultdict[tuple[str, str], deque[tuple[int, Any]]] = defaultdict(
             lambda: deque(maxlen=_MAX_ON_THEIR_WAY)
         )
         self._relayed = _Relayed()
 
     def begin(self, node: str) -> None:
-        """This server restarts its numbers, or some of its events were missed."""
+        """Reset the tracking for a server that has restarted its numbering, or whose events were partly missed."""
         self._numbers.pop(node, None)
         self._relayed = _Relayed()
 
@@ -48,11 +53,11 @@ class Merge:
         heappush(self._waiting, (record["time"], self._added, record))
 
     def take(self, until: float) -> Iterator[Record]:
-        """The records up to this time, with numbers and causes of the merged trace."""
+        """Yield the records up to time `until`, with numbers and causes rewritten for the merged trace."""
         while self._waiting and self._waiting[0][0] <= until:
             record = heappop(self._waiting)[2]
             self._seq += 1
-            self._time = max(self._time, record["time"] - self._began)  # earlier events count as the start
+            self._time = max(self._time, record["time"] - self._began)  # earlier events are clamped to the start
             cause = self._cause(record)
             self._numbers[record["node"]][record["seq"]] = self._seq
             yield {**record, "time": self._time, "seq": self._seq, "cause": cause}
@@ -76,7 +81,7 @@ class Merge:
 
 
 class _Recent(dict[K, V]):
-    """A dict that forgets its oldest entries."""
+    """A dict that evicts its oldest entries."""
 
     def __setitem__(self, key: K, value: V) -> None:
         super().__setitem__(key, value)
@@ -85,15 +90,15 @@ class _Recent(dict[K, V]):
 
 
 class _Relayed:
-    """Matches the outcomes that leaders send with the clients' requests that other servers relayed."""
+    """Matches the outcomes that a leader sends with the client requests that other servers relayed to it."""
 
     def __init__(self) -> None:
-        self._arrived: _Recent[tuple[str, int], _Answer] = _Recent()  # by server and its event number
-        self._asked: _Recent[tuple[str, int], _Answer] = _Recent()  # by server and its request number
-        self._told: _Recent[_Answer, int] = _Recent()  # the number of the OUTCOME in this trace
+        self._arrived: _Recent[tuple[str, int], _Answer] = _Recent()  # keyed by server and event number
+        self._asked: _Recent[tuple[str, int], _Answer] = _Recent()  # keyed by server and request number
+        self._told: _Recent[_Answer, int] = _Recent()  # the OUTCOME's number in the merged trace
 
     def note(self, record: Record, seq: int) -> int | None:
-        """The cause of a relayed answer that arrives; None for all other records."""
+        """Track a record. Return its cause if it's the delivery of a relayed response, and None otherwise."""
         node, fields = record["node"], record["fields"]
         match record["kind"]:
             case events.DELIVER if fields["type"] == "Relay":

@@ -1,11 +1,13 @@
-"""Describes every event in one sentence.
+"""Describe each event in one sentence.
 
-`WORDS` has a template for each event, and for the parts of events that have several forms. The page fills the same
-templates: `event_words.js` is generated from them. The fields of a template:
+`WORDS` has a template for each event kind, and for each part of an event that has several variants. The web UI uses the
+same templates, through the generated `event_words.js`. A template can contain these fields:
 
-- `{meta.index}`: a value in the event. A number is the place in a list.
-- `{leader:server}`: the value in the words of a function of `_FORMS`; `{:message}`: the whole event in its words.
-- `{leader?A|B}`: A if there is a value that is not empty or 0, otherwise B. `{role=leader?A|B}` compares it.
+- `{meta.index}` inserts a value from the event. A numeric key is a list index.
+- `{leader:server}` formats the value with a function from `_FORMS`. `{:message}` passes the whole event to the
+  function.
+- `{leader?A|B}` inserts A if the value is present and isn't empty or 0, and B otherwise. `{role=leader?A|B}` tests the
+  value for equality instead.
 """
 
 from __future__ import annotations
@@ -56,7 +58,7 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
         events.WIPE: "has lost the data on its disk",
         events.FAULT: "{:fault}",
     },
-    "root": {  # of an event without a cause, by its kind
+    "root": {  # explanations for events that have no cause, keyed by event kind
         **dict.fromkeys((events.START, events.CONFIG), "the run began with this"),
         **dict.fromkeys((events.ROLE, events.SEND), "a timer expired, or a connection began or ended"),
         **dict.fromkeys(
@@ -98,7 +100,7 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
         ),
         "CustomMessage": "{text}",
     },
-    "loss": {  # why a message was lost: the reasons of link_model.py and faults.py
+    "loss": {  # why a message was lost, keyed by the reasons in server/faults/link_model.py
         "cut": "the link is cut",
         "blocked": "all traffic between the two servers is blocked",
         "loss": "lost by the network",
@@ -107,7 +109,7 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
         "dropped by hand": "dropped by hand",
     },
     "role": {
-        "follower": (  # `refusals`: of the votes that it asked for before, by the sender
+        "follower": (  # `refusals` has each voter's reason for rejecting the preceding campaign
             "{leader?follows {leader:server} in term {term}|is a follower in term {term}, without a leader}"
             "{refusals?: {refusals:refusals}}"
         ),
@@ -115,25 +117,25 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
         "candidate": "starts an election in term {term}",
         "leader": "is the leader in term {term}",
     },
-    "write": {  # parts, of which any can be missing
+    "write": {  # the parts of a write, each of which is optional
         "hard": "term {hard.term}{hard.vote?, its vote for {hard.vote:server}}",
         "entries": (
             "{entries.1?entries {:first} to {:last}|entry {:first} of term {entries.0.term}: {entries.0:content}}"
         ),
         "chunk": "a part of a snapshot",
     },
-    "content": {  # of a log entry
+    "content": {  # the contents of a log entry
         "kind 0": "the empty entry of a new leader",
         "kind 1": "{data:command}",
         "kind 2": "a configuration",
         "kind 3": "a step of a restore",
-        "kind 4": "{data:command}",  # of an implementation of a user: it changes nothing
+        "kind 4": "{data:command}",  # an entry in a user's Raft that doesn't change the state
     },
-    "request": {  # the other requests are printed as they are in the trace
+    "request": {  # other requests are printed as they appear in the trace
         "Query": "query {query:words}{stale? (stale)}",
         "Command": "{data:command}",
     },
-    "fault": {  # the other faults are printed as they are in the trace
+    "fault": {  # other faults are printed as they appear in the trace
         "add": "{1} is a new server",
         "ask": "Question: {1}",
         "clock": (
@@ -161,7 +163,7 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
         "stop": "{1} is stopped",
         "wipe": "the disk of {1} is lost",
     },
-    "cuts": {  # links that were cut together
+    "cuts": {  # links that were cut simultaneously
         "apart": "{few.1?{few:servers} are|{few.0} is} cut off from {others?{others:servers}|the others}",
         "links": "{} links are cut",
     },
@@ -183,12 +185,12 @@ _FIELD: Final = re.compile(FIELD)
 
 
 def event_line(record: Record, names: Names) -> str:
-    """Time, number and sentence of one event."""
+    """Format an event as its time, sequence number, and description."""
     return f"{record.time:9.3f}s {record.seq:6}  {sentence(record, names)}"
 
 
 def sentence(record: Record, names: Names) -> str:
-    """The description of the event, beginning with the server's name."""
+    """Describe an event, starting with the server's name."""
     kind, fields = record.kind, record.fields
     if kind == events.DROP and names(fields[0]["src"]) == record.node:
         kind = "drop by sender"
@@ -197,34 +199,34 @@ def sentence(record: Record, names: Names) -> str:
 
 
 def root(record: Record) -> str:
-    """Explains an event without a cause."""
+    """Explain the origin of an event that has no cause."""
     return WORDS["root"].get(record.kind, WORDS["root"]["other"])
 
 
 def message_text(message: Mapping[str, Any], names: Names) -> str:
-    """The description of a message, as the object of a sentence."""
+    """Describe a message as a noun phrase, for use as the object of a sentence."""
     return phrase("message", message["type"], message, names)
 
 
 def loss_text(reason: str) -> str:
-    """Why a message was lost."""
+    """Describe why a message was lost."""
     return WORDS["loss"].get(reason, reason)
 
 
 def disk_text(words: Sequence[str]) -> str:
-    """The description of a disk fault, given the words of its `fault` event, as in "takes 50 times as long"."""
+    """Describe a disk fault, such as "is 50x slower", given the fields of its `fault` event."""
     return phrase("disk", words[2], words, Names({}))
 
 
 def printable(text: str) -> str:
-    """`text` without control characters, so that a trace file cannot control the terminal."""
+    """Replace the control characters in `text`, so that a trace file can't manipulate the terminal."""
     if text.isprintable():
         return text
     return "".join(char if char.isprintable() else "\N{REPLACEMENT CHARACTER}" for char in text)
 
 
 def phrase(table: str, key: str, value: Any, names: Names) -> str:
-    """The template for `key`, filled with parts of `value`; without a template, the key itself."""
+    """Fill in the template for `key` from `value`. If there's no such template, return the key itself."""
     template = WORDS[table].get(key)
     return key if template is None else _filled(template, value, names)
 
@@ -234,7 +236,7 @@ class _Field(NamedTuple):
 
     before: str  # the text between the previous field and this one
     path: Sequence[str]
-    wanted: str | None  # the value that a condition compares with
+    wanted: str | None  # the value that a condition tests for
     form: str | None
     yes: str | None  # None if the field isn't a condition
     no: str | None
@@ -273,14 +275,14 @@ def _parsed(template: str) -> tuple[list[_Field], str]:
 
 
 def _part(value: Any, key: str) -> Any:
-    """None if there is no such part."""
+    """Return the item at `key` in a mapping or list, or None if there isn't one."""
     if isinstance(value, Mapping):
         return value.get(key)
     return value[int(key)] if value and int(key) < len(value) else None
 
 
 def _index_before(fields: Mapping[str, Any]) -> int:
-    """The index before the first of these entries."""
+    """Return the log index just before the first of these entries."""
     return int(fields.get("prev_index", fields.get("base_index", fields.get("first_index", 0) - 1)))
 
 
@@ -309,7 +311,7 @@ def _fault(words: Sequence[str], names: Names) -> str:
 
 
 def _cuts(cuts: Sequence[Sequence[str]], names: Names) -> str:
-    """The servers that these cut links separate, or only the number of the links."""
+    """Describe the partition that these cuts create. If they aren't a clean split, just report the number of links."""
     away: dict[str, set[str]] = {}
     for src, dst in cuts:
         away.setdefault(src, set()).add(dst)

@@ -1,8 +1,10 @@
-"""Keeps the last events of a running server for clients that follow them.
+"""Buffer a live server's recent events for clients that stream them.
 
-The events are in a ring buffer. Without clients nothing is kept, and an event costs almost nothing. A busy server skips
-messages for the rest of the second, and always the answers with long lists, but never events of its role, log and
-commits. An idle server skips heartbeats and their replies, unless a client wants them.
+Events are stored in a ring buffer. When there are no clients, nothing is stored and an event costs almost nothing.
+
+A server that exceeds the message rate limit skips message events for the rest of that second. Responses that contain
+long lists are always skipped. Role, log, and commit events are never skipped. An idle server skips heartbeats and their
+replies, unless a client has requested them.
 """
 
 from __future__ import annotations
@@ -21,11 +23,11 @@ from raftsim.trace.events import Event
 MAX_RECORDS: Final = 8192
 MAX_BYTES: Final = 16 << 20
 MAX_MESSAGES_PER_S: Final = 2000
-MAX_LISTED: Final = 100  # items of a list in an answer
-REMEMBERED_S: Final = 30.0  # how long events are kept after the last client has left, so that it can return
-RELAYS: Final = 256  # relayed requests whose causes are known
-TURN_S: Final = 0.002  # events that follow so soon belong to the same turn
-IDLE_S: Final = 1.0  # a server is idle after this time with nothing but heartbeats and pings
+MAX_LISTED: Final = 100  # items per list in a response
+REMEMBERED_S: Final = 30.0  # keep recording this long after the last client leaves, so that it can reconnect
+RELAYS: Final = 256  # number of relayed requests whose causes are tracked
+TURN_S: Final = 0.002  # events this close together belong to the same turn
+IDLE_S: Final = 1.0  # a server is idle after this long with only heartbeats and pings
 _MESSAGES: Final = frozenset(
     {events.SEND, events.DELIVER, events.DROP, events.DUPLICATE, events.REQUEST, events.OUTCOME, events.READ}
 )
@@ -34,11 +36,14 @@ NumberedLine = tuple[int, str]  # (number, line)
 
 
 class Missed(Exception):
-    """Some events since the requested one are no longer kept. The client must start again from the current state."""
+    """Some of the requested events have been evicted. The client must start over from the current state."""
 
 
 class ServerEventBuffer:
-    """The buffer of one server. `acts` has the handler for each kind of event. `now` returns seconds since 1970."""
+    """One server's event buffer.
+
+    `acts` maps each event kind to its handler. `now` returns the time in seconds since the Unix epoch.
+    """
 
     def __init__(self, node: str, now: Callable[[], float]) -> None:
         self.acts: Final[Mapping[str, Callable[[Any], None]]] = {
@@ -49,18 +54,18 @@ class ServerEventBuffer:
         self._now = now
         self._ring: deque[NumberedLine] = deque()
         self._bytes = 0
-        self._wakes: dict[Callable[[], None], bool] = {}  # for each client: whether it wants all heartbeats
-        self._active = 0.0  # the time of the last event that was no heartbeat or ping
-        self._until = 0.0  # without clients, events are kept until this time
+        self._wakes: dict[Callable[[], None], bool] = {}  # each client's callback -> whether it wants all heartbeats
+        self._active = 0.0  # time of the last event other than a heartbeat or ping
+        self._until = 0.0  # with no clients, events are recorded until this time
         self._causes = Causes(RELAYS)
-        self._turn = 0.0  # the start of the current turn
-        self._told = 0.0  # the time of the last event
-        self._relayed: object = None  # the last request in a DELIVER event: it is handled in the same turn
+        self._turn = 0.0  # start time of the current turn
+        self._told = 0.0  # time of the last recorded event
+        self._relayed: object = None  # the request in the last DELIVER event, which is handled in the same turn
         self._second = 0
         self._messages = 0
 
     def follow(self, wake: Callable[[], None], *, heartbeats: bool = True) -> None:
-        """Call `wake` for every new event, possibly within a turn, until `leave`."""
+        """Call `wake` for every new event until `leave` is called. It may be called in the middle of a turn."""
         if not self._wakes and self._now() > self._until:
             self._forget()
         self._wakes[wake] = heartbeats
@@ -70,14 +75,14 @@ class ServerEventBuffer:
         self._until = self._now() + REMEMBERED_S
 
     def since(self, number: int) -> list[NumberedLine]:
-        """The records after this number. Raises Missed."""
+        """Return the records after `number`. Raises Missed."""
         oldest = self.last - len(self._ring)
         if not oldest <= number <= self.last:
             raise Missed
         return [self._ring[place] for place in range(number - oldest, len(self._ring))]
 
     def now(self, kind: str, subject: object) -> dict[str, Any]:
-        """A record for the current state of something, numbered like the newest event."""
+        """Build a record that describes current state. It shares the newest event's number."""
         return self._record(self._now(), self.last, kind, subject, None)
 
     def _record(self, time: float, seq: int, kind: str, subject: object, cause: int | None) -> dict[str, Any]:
@@ -126,7 +131,7 @@ class ServerEventBuffer:
         return self._messages > MAX_MESSAGES_PER_S
 
     def _forget(self) -> None:
-        """Drop all records. The next event gets a gap in its number, so that older clients notice."""
+        """Drop all records, and skip an event number so that returning clients notice the gap."""
         self._ring.clear()
         self._bytes = 0
         self.last += 1
@@ -134,7 +139,7 @@ class ServerEventBuffer:
 
 
 def _is_long(value: object) -> bool:
-    """Whether the value of an outcome has a list with more than MAX_LISTED items. Recording it would take long."""
+    """Return whether an outcome's value contains a list of over MAX_LISTED items, which would be slow to record."""
     if not isinstance(value, dict):
         return False
     for part in value.values():

@@ -1,4 +1,4 @@
-"""Maps the server IDs in messages and configurations to server names."""
+"""Map the server IDs in messages and configurations to server names."""
 
 from __future__ import annotations
 
@@ -9,9 +9,10 @@ from raftsim.trace.file import Record, TraceReader
 
 
 class Names:
-    """Knows the first servers, and learns the others from the messages that they send and receive (`learn`).
+    """A lookup from server ID to name.
 
-    `ids`: by name, in the order in which the servers appeared.
+    It starts with the initial servers, and `learn` adds the others from the messages that they send and receive. `ids`
+    maps names to IDs, in order of first appearance.
     """
 
     def __init__(self, servers: Mapping[str, str]) -> None:
@@ -20,7 +21,7 @@ class Names:
 
     @classmethod
     def of(cls, path: str) -> Names:
-        """The names of all servers in a trace. Reads the file to its end. Raises BadTrace."""
+        """Read the entire trace at `path` and return the names of all its servers. Raises BadTrace."""
         with TraceReader(path) as trace:
             names = cls(trace.header.servers)
             for record in trace:
@@ -28,7 +29,7 @@ class Names:
         return names
 
     def learning(self, records: Iterable[Record]) -> Iterator[Record]:
-        """The same records. It learns from each before it passes it on."""
+        """Yield the records unchanged, learning any new server from each record before yielding it."""
         for record in records:
             if record.node not in self.ids:
                 self.learn(record)

@@ -1,4 +1,4 @@
-"""Keeps the recent events of a running simulation for the web UI."""
+"""Retain a running simulation's recent events for the web UI."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ from raftsim.trace.kept_events import KeptEvents, without_number
 
 
 class SimulationBuffer(KeptEvents):
-    """Call it with every event, and `turn` regularly between two events. `so_far` returns the state as events.
+    """An observer that retains recent events. Call it with every event, and call `turn` periodically between events.
 
-    `judged`: for each invariant the time of its first check. `show` makes plain data of the subject of an event.
+    `so_far` returns the current state as events. `judged` returns the time at which each invariant was first checked.
+    `show` converts an event's subject to plain data.
     """
 
     def __init__(
@@ -33,7 +34,7 @@ class SimulationBuffer(KeptEvents):
         self.add(event.time, self._causes(self.count + 1, event), self._text(event))
 
     def number(self, time: float, nth: int) -> int | None:
-        """The number of the `nth` event at exactly this time; None if it is no longer kept."""
+        """Return the sequence number of the `nth` event at exactly `time`, or None if it has been evicted."""
         start = compact({"time": time})[1:-1] + ","
         same_time = (seq for chapter in self._kept for seq, _, rest in chapter.events if rest.startswith(start))
         return next((seq for place, seq in enumerate(same_time, 1) if place == nth), None)

@@ -1,7 +1,7 @@
-"""Tells the state of a cluster at a time of its trace, as the events that lead to it.
+"""Summarize the cluster state at a point in a trace as the events that would reproduce it.
 
-A page that joins late begins with these events. Of each log they have the last entries; the page marks older ones as
-part of a snapshot.
+A web UI client that joins late starts with these events. They include only the most recent entries of each log, and the
+web UI shows older entries as part of a snapshot.
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ from typing import Any, Final
 from raftsim.trace import events
 from raftsim.trace.active_faults import ActiveFaults
 
-RECENT: Final = 100  # entries of a log
-# Of these kinds the last event of a server counts. They are told in this order.
+RECENT: Final = 100  # entries retained per log
+# For these kinds, only a server's latest event matters. They're emitted in this order.
 LATEST_KINDS: Final = (
     events.CONFIG,
     events.ROLE,
@@ -32,7 +32,7 @@ OTHER_STATE_KINDS: Final = frozenset(
 
 
 class StateSoFar:
-    """Call `note` with every event; `fields` are plain data, as in a trace."""
+    """The accumulated cluster state. Call `note` with every event, passing `fields` as plain data, as in a trace."""
 
     def __init__(self) -> None:
         self._servers: defaultdict[str, _Server] = defaultdict(_Server)
@@ -45,7 +45,7 @@ class StateSoFar:
             self._servers[node].note(kind, fields)
 
     def told(self, time: float) -> Iterator[tuple[str, str, Any]]:
-        """Server, kind and fields of each event."""
+        """Yield the server, kind, and fields of each event needed to reproduce the state at `time`."""
         for name, server in self._servers.items():
             yield from ((name, kind, fields) for kind, fields in server.told())
         yield from (("", events.FAULT, [*words]) for words in self._faults.told(time))
@@ -53,9 +53,9 @@ class StateSoFar:
 
 class _Server:
     def __init__(self) -> None:
-        self._disk: dict[str, Any] | None = None  # the fields of a START event with the content of the disk
-        self._durable = 0  # the last write that is durable
-        self._writes: list[Mapping[str, Any]] = []  # later ones
+        self._disk: dict[str, Any] | None = None  # the disk contents, in the form of a START event's fields
+        self._durable = 0  # the last durable write
+        self._writes: list[Mapping[str, Any]] = []  # writes that aren't durable yet
         self._latest: dict[str, Any] = {}
 
     def note(self, kind: str, fields: Any) -> None:
@@ -94,7 +94,7 @@ class _Server:
         yield from ((kind, self._latest[kind]) for kind in LATEST_KINDS if kind in self._latest)
 
     def _sync(self, durable: int) -> None:
-        """The writes up to this one are on the disk."""
+        """Apply all pending writes up to `durable` to the disk."""
         self._durable = durable
         while self._writes and self._writes[0]["seq"] <= durable:
             write = self._writes.pop(0)
@@ -105,7 +105,7 @@ class _Server:
         disk["hard"] = write["hard"] or disk["hard"]
         if write["first_index"]:
             kept = write["first_index"] - 1 - disk["base_index"]
-            if not 0 <= kept <= len(disk["entries"]):  # the log before is no longer known
+            if not 0 <= kept <= len(disk["entries"]):  # the preceding entries are no longer known
                 disk.update(base_index=write["first_index"] - 1, base_term=0, entries=[])
             disk["entries"] = disk["entries"][: max(0, kept)] + write["entries"]
             self._forget_old_entries(disk)

@@ -1,7 +1,7 @@
-"""Indexes the parts of a long trace, so that the web UI can show any point without reading everything before it.
+"""Index the parts of a long trace, so that the web UI can show any point without reading everything before it.
 
-They are in a file beside the trace: for each part the place in the trace where it begins, and the state of the
-cluster at that time, as events. The trace itself stays as it is, and is complete without that file.
+The index is a separate file next to the trace. For each part, it stores the part's offset in the trace and the cluster
+state at that point, expressed as events. The trace itself isn't modified and is complete without the index.
 """
 
 from __future__ import annotations
@@ -18,19 +18,20 @@ from raftsim.trace.events import CRASH, FAULT, ROLE, Event
 from raftsim.trace.state_so_far import LATEST_KINDS, OTHER_STATE_KINDS, StateSoFar
 
 SCHEMA: Final = "raftsim.parts/1"
-LONG_EVENTS: Final = 100_000  # a page reads a shorter trace as a whole
+LONG_EVENTS: Final = 100_000  # the web UI loads shorter traces in full
 PART_EVENTS: Final = 10_000
-MAX_PARTS: Final = 200  # of more parts every other one is left out
-MAX_MARKS: Final = 500  # the same for elections and faults
+MAX_PARTS: Final = 200  # beyond this limit, every other part is dropped
+MAX_MARKS: Final = 500  # the equivalent limit for election and fault markers
 _HEAD: Final = b'{"schema":"raftsim.parts/'
-_HEAD_BYTES: Final = 1024  # of the compressed file, enough to find its schema
-_TAIL_BYTES: Final = 64  # the end of a trace, which tells it from others
+_HEAD_BYTES: Final = 1024  # enough compressed data to find the schema
+_TAIL_BYTES: Final = 64  # these trailing bytes identify the trace
 
 
 class Part(NamedTuple):
-    """`before` is the number of the last event before it, `offset` its place in the file of the trace.
+    """The start of one part of a trace.
 
-    `so_far`: the state at `time`, as node, kind and fields of events.
+    `before` is the number of the last event that precedes the part, and `offset` is the part's position in the trace
+    file. `so_far` is the state at `time`, as (node, kind, fields) events.
     """
 
     before: int
@@ -40,9 +41,9 @@ class Part(NamedTuple):
 
 
 class PartsWriter:
-    """Call `note` with every event of the trace `path`, and `save` when the file is complete.
+    """An index builder for the trace at `path`. Call `note` with every event, and `save` once the trace is complete.
 
-    `flush` makes the trace readable from here on, and returns its length.
+    `flush` makes the trace readable from the current position and returns that position.
     """
 
     def __init__(self, path: str, flush: Callable[[], int]) -> None:
@@ -59,7 +60,7 @@ class PartsWriter:
         time, kind = event.time, event.kind
         self._events += 1
         self._now_s = time
-        if kind in LATEST_KINDS:  # few of these are ever written, so they become plain data only then
+        if kind in LATEST_KINDS:  # few of these are ever written, so defer converting them to plain data
             self._state.note(time, event.node, kind, event.subject)
         elif kind in OTHER_STATE_KINDS or kind == FAULT:
             self._state.note(time, event.node, kind, plain(event.subject))
@@ -75,9 +76,10 @@ class PartsWriter:
                 self._step *= 2
 
     def save(self, verdict: str, reason: str) -> None:
-        """Write the file of a long trace, and delete that of an earlier trace. Errors are ignored: it is optional.
+        """Write the index if the trace is long. Otherwise, delete any index left over from an earlier trace.
 
-        A file of this name with other content belongs to the user, and stays.
+        Errors are ignored because the index is optional. If a file with the same name isn't an index, it belongs to the
+        user and is left alone.
         """
         file = parts_file(self._path)
         with suppress(OSError):
@@ -97,7 +99,7 @@ def parts_file(trace: str | Path) -> Path:
 
 
 def _is_replaceable(file: Path) -> bool:
-    """Whether there is no such file, or an empty one, or one with the parts of a trace. Raises OSError."""
+    """Return whether the file is missing, empty, or a trace index. Raises OSError."""
     if not file.exists():
         return True
     with file.open("rb") as opened:
@@ -108,7 +110,7 @@ def _is_replaceable(file: Path) -> bool:
 
 
 def tail(trace: str | Path) -> str:
-    """The end of the file in hexadecimal: a digest, or the checksum of the compressed text. Raises OSError."""
+    """Return the last bytes of a trace, in hexadecimal. They contain its digest or gzip checksum. Raises OSError."""
     with open(trace, "rb") as file:
         file.seek(max(0, file.seek(0, 2) - _TAIL_BYTES))
         return file.read().hex()

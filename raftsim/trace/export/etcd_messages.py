@@ -1,4 +1,4 @@
-"""Converts raftsim's messages to the form of etcd's TLA+ specification."""
+"""Convert raftsim's messages to the format of etcd's TLA+ specification."""
 
 from __future__ import annotations
 
@@ -11,14 +11,15 @@ Json = dict[str, Any]
 
 
 def raised(term: int) -> int:
-    """The term as the specification counts it: etcd's terms begin with 1."""
+    """Convert a term to the specification's numbering, which starts at 1."""
     return term + 1
 
 
 def converted(message: Mapping[str, Any], sender: str, receiver: str, floor: int) -> tuple[str, Json] | None:
-    """The kind of the message in names of events, and its fields. None for one that the specification does not have.
+    """Return the message kind, as it appears in event names, and the message's fields.
 
-    A snapshot counts as sent, received and answered with its last chunk. `floor`: the lowest commit index.
+    Returns None if the specification has no equivalent message. A snapshot is treated as sent, received, and
+    acknowledged with its last chunk. `floor` is the minimum commit index.
     """
     form = _FORMS.get(message["type"])
     if form is None or message.get("pre") or not message.get("last", True) or not message.get("done", True):
@@ -31,13 +32,13 @@ def converted(message: Mapping[str, Any], sender: str, receiver: str, floor: int
 
 
 def fields_of(type: str, term: int, sender: str, receiver: str, **fields: int) -> Json:
-    """The fields of a message as etcd's `state_trace.go` writes them: all of them, also those that it does not use."""
+    """Build a message's fields the way etcd's `state_trace.go` writes them, including the unused ones."""
     unused = {"entries": 0, "logTerm": 0, "index": 0, "commit": 0, "vote": NOBODY, "reject": False, "rejectHint": 0}
     return {"type": type, "term": term, "from": sender, "to": receiver, **unused, **fields}
 
 
 def _term_at(index: int, term: int) -> int:
-    """The term of an entry; 0 at index 0."""
+    """Return an entry's term in the specification's numbering. The term at index 0 is always 0."""
     return raised(term) if index else 0
 
 

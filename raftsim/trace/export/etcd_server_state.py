@@ -1,4 +1,4 @@
-"""A server's state in the terms of etcd's TLA+ specification, computed from the events of a trace."""
+"""A server's state as etcd's TLA+ specification models it, computed from trace events."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ LEADER: Final = "StateLeader"
 
 @dataclass(slots=True)
 class Log:
-    """The index of the last entry, and for each term the index of its first entry: (term, index), both rising."""
+    """A log, stored as its last index and one (term, first index) pair per term, in ascending order."""
 
     last: int = 0
     terms: list[tuple[int, int]] = field(default_factory=list)
 
     def replace(self, first_index: int, entries: Sequence[Mapping[str, Any]]) -> None:
-        """Replace the log from `first_index` on by these entries."""
+        """Replace the log, starting at `first_index`, with `entries`."""
         while self.terms and self.terms[-1][1] >= first_index:
             self.terms.pop()
         for index, entry in enumerate(entries, first_index):
@@ -31,14 +31,14 @@ class Log:
         self.last = first_index + len(entries) - 1
 
     def has(self, index: int, term: int) -> bool:
-        """Whether the log has an entry with this index and term."""
+        """Return whether the log contains an entry with this index and term."""
         here = next((known for known, first in reversed(self.terms) if first <= index), None)
         return index <= self.last and here == term
 
 
 @dataclass(slots=True)
 class Durable:
-    """The state that is synced on the disk, and the writes that are not."""
+    """The state that has been synced to disk, and the writes that are still pending."""
 
     term: int = 0
     vote: str | None = None
@@ -46,7 +46,7 @@ class Durable:
     writes: deque[Mapping[str, Any]] = field(default_factory=deque)
 
     def synced(self, seq: int) -> Iterator[Mapping[str, Any]]:
-        """All writes up to number `seq` are durable. Yields what describes each snapshot that is whole with them."""
+        """Mark all writes up to `seq` as durable, and yield the metadata of each snapshot that they complete."""
         while self.writes and self.writes[0]["seq"] <= seq:
             write = self.writes.popleft()
             if write["hard"] is not None:
@@ -59,12 +59,12 @@ class Durable:
 
     @property
     def current(self) -> int:
-        """The last index of the log without the entries that a write in progress replaces."""
+        """The last durable index, excluding any entries that a pending write will overwrite."""
         return min([self.log, *(write["first_index"] - 1 for write in self.writes if write["entries"])])
 
     @property
     def installing(self) -> bool:
-        """Whether the end of a received snapshot is being written."""
+        """Whether the last chunk of a received snapshot is being written."""
         return any(map(_ends_snapshot, self.writes))
 
 
@@ -81,16 +81,18 @@ class Server:
     commit: int = 0
     log: Log = field(default_factory=Log)
     durable: Durable = field(default_factory=Durable)
-    applied: tuple[list[str], list[str]] = ([], [])  # the applied voters, and those that are leaving
-    appended: Mapping[str, Any] | None = None  # the last configuration in the log
-    acting: bool = False  # whether it had events since its last Ready
-    steps_down: bool = False  # it stops leading in this turn, and may have sent messages before
-    to_itself: list[tuple[int, str, Json]] = field(default_factory=list)  # received when the write is durable
-    snapshots: list[Mapping[str, Any]] = field(default_factory=list)  # received messages with the end of a snapshot
-    duplicated: list[Mapping[str, Any]] = field(default_factory=list)  # sent in this turn, and on their way twice
+    applied: tuple[list[str], list[str]] = ([], [])  # incoming and outgoing voters of the applied configuration
+    appended: Mapping[str, Any] | None = None  # the latest configuration in the log
+    acting: bool = False  # whether the server has had any events since its last Ready
+    steps_down: bool = False  # the leader steps down in this turn, possibly after sending messages
+    # Messages that the server sent to itself. They're received once the write is durable.
+    to_itself: list[tuple[int, str, Json]] = field(default_factory=list)
+    # Received messages carrying a snapshot's last chunk.
+    snapshots: list[Mapping[str, Any]] = field(default_factory=list)
+    duplicated: list[Mapping[str, Any]] = field(default_factory=list)  # messages sent and duplicated in this turn
 
     def start(self, restored: Mapping[str, Any], floor: int) -> None:
-        """It has this content of its disk. `floor`: the lowest commit index."""
+        """Reset the state to the `restored` disk contents. `floor` is the minimum commit index."""
         snapshot = restored["snapshot"]
         self.role = FOLLOWER
         self.steps_down = False
@@ -105,7 +107,7 @@ class Server:
         self.commit = min(self.log.last, floor) if snapshot is None else snapshot["index"]
 
     def install(self, meta: Mapping[str, Any]) -> None:
-        """A received snapshot is durable. It replaces a log that does not have its last entry."""
+        """Install a received snapshot once it's durable. It replaces the log unless the log contains its last entry."""
         if meta["index"] <= self.commit:
             return
         if not self.log.has(meta["index"], meta["term"]):

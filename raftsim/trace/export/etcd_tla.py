@@ -1,13 +1,15 @@
-"""Exports a trace for the validation with etcd's TLA+ specification (etcd-io/raft, tla/README.md).
+"""Export a trace for validation against etcd's TLA+ specification (etcd-io/raft, tla/README.md).
 
-The format is that of etcd's `state_trace.go`, one event a line. Each event has the state of its server, computed from
-the records before it. The specification also expects events that raftsim does not have, and the export adds them: the
-message in which a server sends itself its vote or its log, and a `Ready` when a write is durable and at the end of each
-turn. Terms are raised by one, because etcd's begin with 1. Pre-votes, leadership transfers and the messages of new
-clusters are left out, because the specification does not have them.
+The output uses the format of etcd's `state_trace.go`, with one event per line. Each event includes its server's state,
+computed from the preceding records.
 
-raftsim.tla needs more than etcd's format has: `seq`, the number of the event in the trace, `durable`, the state that is
-synced, and an event `Duplicate` for a message that is delivered twice.
+The specification expects some events that raftsim doesn't record, so the export adds them. These are the messages in
+which a server votes for itself or acknowledges its own log, and a `Ready` after each sync and at the end of each turn.
+Terms are incremented by one, because etcd's terms start at 1. Pre-votes, leadership transfers, and bootstrap messages
+are omitted, because the specification doesn't model them.
+
+raftsim.tla needs three extensions to etcd's format: `seq` (the event's number in the trace), `durable` (the synced
+state), and a `Duplicate` event for a message that is delivered twice.
 """
 
 from __future__ import annotations
@@ -23,13 +25,13 @@ from raftsim.trace.export.etcd_server_state import CANDIDATE, FOLLOWER, LEADER, 
 from raftsim.trace.file import Record
 from raftsim.trace.server_names import Names
 
-_ROLES: Final = {"leader": LEADER, "candidate": CANDIDATE}  # a pre-candidate counts as a follower
-# The trace has a change of role before these events of the same turn, even if they belong to the time before it.
+_ROLES: Final = {"leader": LEADER, "candidate": CANDIDATE}  # a pre-candidate is treated as a follower
+# The trace lists these events after a role change in the same turn, even if they logically precede it.
 _LISTED_LATE: Final = frozenset({events.COMMIT, events.WRITE, events.SEND, events.DUPLICATE})
 
 
 def lines(records: Iterable[Record], names: Names) -> Iterator[str]:
-    """The lines of the export. Servers are called 1, 2 and so on, in the order of `names`."""
+    """Yield the lines of the export. Servers are numbered from 1, in the order of `names`."""
     fold = _Fold(names.ids)
     for (node, _), turn in groupby(records, lambda record: (record.node, record.time)):
         for record in turn:
@@ -45,8 +47,8 @@ class _Fold:
         self._servers = {name: Server(id) for name, id in ids.items()}
         for id in ids.values():
             self._number(id)
-        self._floor = 0  # 1 if the first configuration counts as committed, as in etcd
-        self._copied_at = -1.0  # the time at which copies of held messages were delivered last
+        self._floor = 0  # 1 if the initial configuration is treated as committed, as in etcd
+        self._copied_at = -1.0  # when copies of held messages were last delivered
         self._rules: dict[str, Callable[[Server, Any], Iterator[Json]]] = {
             events.START: self._start,
             events.ROLE: self._role,
@@ -117,7 +119,7 @@ class _Fold:
             event["prop"] = {"cc": change}
         return event
 
-    # events of a server
+    # Server events
 
     def _start(self, server: Server, start: Mapping[str, Any]) -> Iterator[Json]:
         entries, snapshot = start["entries"], start["snapshot"]
@@ -156,7 +158,7 @@ class _Fold:
             yield self._tells_itself(server, "RequestVote", self._own("MsgVoteResp", server, 0))
 
     def _step_down(self, server: Server) -> Iterator[Json]:
-        """A leader has stopped leading in its term: after the messages that it sent in this turn."""
+        """Emit a leader's deferred step-down within its term. It must follow the messages sent in this turn."""
         if server.steps_down:
             server.role = FOLLOWER
             server.steps_down = False
@@ -182,7 +184,7 @@ class _Fold:
         server.to_itself = [(seq or write["seq"], name, message) for seq, name, message in server.to_itself]
 
     def _tells_itself(self, server: Server, kind: str, message: Json) -> Json:
-        """The message counts as received when the write that follows, or is in progress, is durable."""
+        """Send a message to the server itself. It's received once the current or next write is durable."""
         server.to_itself.append((0, f"Receive{kind}Response", message))
         return self._event(server, f"Send{kind}Response", message)
 
@@ -190,7 +192,7 @@ class _Fold:
         for meta in server.durable.synced(durable):
             for event in self._snapshots_received(server):
                 yield event
-                server.install(meta)  # with the first message; copies of it are received afterwards
+                server.install(meta)  # install on the first message; any copies are received afterward
         yield self._event(server, "Ready")
         arrived = [waiting for waiting in server.to_itself if 0 < waiting[0] <= durable]
         server.to_itself = [waiting for waiting in server.to_itself if not 0 < waiting[0] <= durable]
@@ -215,7 +217,7 @@ class _Fold:
         server.commit = max(server.commit, meta["index"])
         yield from ()
 
-    # configurations
+    # Configurations
 
     def _applies(self, server: Server, config: Mapping[str, Any]) -> Json:
         return self._event(server, "ApplyConfChange", change={"newconf": list(map(self._number, config["voters"]))})
@@ -235,7 +237,7 @@ class _Fold:
         changes += [("RemoveServer", server["id"]) for server in old["servers"] if server["id"] not in stay]
         return [{"nid": self._number(id), "action": action} for action, id in changes]
 
-    # messages
+    # Messages
 
     def _message(self, server: Server, verb: str, message: Mapping[str, Any]) -> Iterator[Json]:
         ends = self._number(message["src"]), self._number(message["dst"])
@@ -256,7 +258,7 @@ class _Fold:
         yield from ()
 
     def _snapshots_received(self, server: Server) -> Iterator[Json]:
-        """Snapshots count as received when they are durable, or at once if the server does not need them."""
+        """Emit the receipt of snapshots once they're durable, or immediately if the server doesn't need them."""
         if server.durable.installing:
             return
         for message in server.snapshots:

@@ -1,7 +1,7 @@
-"""Extracts the client history from a trace, for other checkers: reads and writes of variables, as registers.
+"""Extract the client history from a trace for external checkers, treating each variable as a register.
 
-As in Jepsen, a process has one operation at a time. After an unknown outcome it has no further ones, because the
-operation may still take effect; the next operation belongs to a new process.
+As in Jepsen, a process runs one operation at a time. A process is retired after an unknown outcome, because its
+operation may still take effect. The next operation is assigned to a new process.
 """
 
 from __future__ import annotations
@@ -18,18 +18,21 @@ from raftsim.trace.file import Record
 
 READ: Final = "read"
 WRITE: Final = "write"
-SESSION: Final = "c1"  # first byte of a session's command, in hexadecimal
+SESSION: Final = "c1"  # first byte of a session command, in hexadecimal
 
 Decode = Callable[[bytes], tuple[Any, ...]]
 
 
 class NoRegister(ValueError):
-    """A client used an operation that a register does not have; the message is one sentence."""
+    """The history can't be expressed as register operations. The message is a single sentence."""
 
 
 @dataclass(slots=True)
 class Operation:
-    """`ended` is "ok", "refused" or "unknown", also without any outcome. A deleted variable has the value None."""
+    """A read or write of a variable. A deleted variable has the value None.
+
+    `outcome` is "ok", "refused", or "unknown". It's also "unknown" if there was no response.
+    """
 
     process: int
     function: str
@@ -42,7 +45,7 @@ class Operation:
 
 
 def operations(records: Iterable[Record], decode: Decode) -> list[Operation]:
-    """All writes and all linearizable reads, in the order of their calls.
+    """Return all writes and linearizable reads, in call order.
 
     `decode` splits a command into its parts. Raises NoRegister for an unknown or conditional command.
     """
@@ -58,14 +61,15 @@ def operations(records: Iterable[Record], decode: Decode) -> list[Operation]:
 
 
 class _History:
-    """The operations so far. `_waiting` has those whose answer is due, by server and number of the request."""
+    """The operations seen so far. `_waiting` holds the outstanding ones, keyed by server and request number."""
 
     def __init__(self, decode: Decode) -> None:
         self.operations: list[Operation] = []
         self._decode = decode
         self._waiting: dict[tuple[str, int], Operation] = {}
-        self._tried: dict[str, Operation] = {}  # by its command: that of a session is applied once, if sent again
-        self._free: list[int] = []  # processes
+        # Keyed by command, because a session command is applied only once, even if it's resent.
+        self._tried: dict[str, Operation] = {}
+        self._free: list[int] = []  # idle processes
         self._new_processes = count()
 
     def ask(self, record: Record) -> None:
@@ -105,19 +109,19 @@ class _History:
 
 
 def _result(outcome: Any) -> tuple[str, Any]:
-    """How a request ended, and its value. A write that the machine declined ends as refused."""
+    """Return a request's outcome and value. A write that the state machine rejected is reported as refused."""
     kind = str(outcome["kind"])
     value = outcome["value"]
-    if kind == "ok" and isinstance(value, dict) and "outcome" in value:  # the answer of a session
+    if kind == "ok" and isinstance(value, dict) and "outcome" in value:  # a session response
         value = value.get("value")
-        if not isinstance(value, dict):  # the session has expired, so nobody knows whether the command was applied
+        if not isinstance(value, dict):  # the session expired, so the command may or may not have been applied
             return "unknown", None
     declined = isinstance(value, dict) and value.get("result") in ("conflict", "locked")
     return ("refused" if kind == "ok" and declined else kind), value
 
 
 def _asked(record: Record, decode: Decode) -> tuple[str, str, dict[str, str] | None] | None:
-    """(function, key, value) of a request; None if it does not read or write a variable."""
+    """Return a request's (function, key, value), or None if it doesn't read or write a variable."""
     request = record.fields[1]
     if request["type"] == "Query":
         match request["query"]:
@@ -142,7 +146,7 @@ def _asked(record: Record, decode: Decode) -> tuple[str, str, dict[str, str] | N
 
 
 def items_in(value: Any) -> dict[str, str] | None:
-    """The items of the variable in an answer; None if it has no variable."""
+    """Return the items of the variable in a response, or None if the response has no variable."""
     variable = value.get("variable") if isinstance(value, dict) else None
     items = variable.get("Items") if isinstance(variable, dict) else None
     return items if isinstance(items, dict) else None

@@ -1,8 +1,8 @@
-"""Exports a history for Jepsen's checkers: one EDN map per line.
+"""Export a history for Jepsen's checkers, with one EDN map per line.
 
-`edn` writes independent registers, with values `[key value]` as in `jepsen.independent`, or for Knossos a single
-register with plain values. `transactions` writes a transaction of one operation for each, as Elle needs it. The value
-of a variable is the map of its items, or nil.
+`edn` writes either independent registers with `[key value]` values, as in `jepsen.independent`, or a single register
+with plain values, for Knossos. `transactions` wraps each operation in its own transaction, as Elle requires. A
+variable's value is a map of its items, or nil.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _TYPES: Final = {"ok": ":ok", "refused": ":fail", "unknown": ":info"}
 
 
 def edn(records: Iterable[Record], decode: Decode, key: str = "") -> Iterator[str]:
-    """Invocations and completions in order; with `key`, only those of that variable. Raises NoRegister."""
+    """Yield invocations and completions in order, limited to one variable if `key` is set. Raises NoRegister."""
     history = operations(records, decode)
     if not key:
         return _history(history, _as_keyed_register)
@@ -32,7 +32,10 @@ def edn(records: Iterable[Record], decode: Decode, key: str = "") -> Iterator[st
 
 
 def transactions(records: Iterable[Record], decode: Decode) -> Iterator[str]:
-    """Invocations and completions in order. Raises NoRegister, also for values that are not unique for their key."""
+    """Yield invocations and completions in order, as transactions.
+
+    Raises NoRegister for an unsupported operation, or if the values written to a key aren't unique.
+    """
     history = operations(records, decode)
     written = set()
     for operation in history:
@@ -57,13 +60,13 @@ def _as_transaction(operation: Operation, value: str) -> str:
 
 
 def _history(calls: Iterable[Operation], describe: Callable[[Operation, str], str]) -> Iterator[str]:
-    """Yield the lines of a history. `describe` formats the function and the value of an operation."""
+    """Yield the lines of a history. `describe` formats an operation's function and value."""
     history: list[tuple[int, Operation, str]] = []
     for operation in calls:
         history.append((operation.called.seq, operation, ":invoke"))
         if operation.returned is not None:
             history.append((operation.returned.seq, operation, _TYPES.get(operation.ended, ":info")))
-    # A crash ends several operations at once. The sort is stable, so they stay in the order of their calls.
+    # A crash ends several operations simultaneously. The sort is stable, so they stay in call order.
     for index, (_, operation, type) in enumerate(sorted(history, key=lambda step: step[0])):
         record = operation.called if type == ":invoke" else operation.returned
         assert record is not None

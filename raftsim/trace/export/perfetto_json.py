@@ -1,8 +1,8 @@
-"""Exports a trace for Perfetto.
+"""Export a trace for Perfetto.
 
-Perfetto (ui.perfetto.dev) and chrome://tracing get one JSON object in the Trace Event Format. Each server is a process
-with a track for its roles and one for its messages, which arrows connect. Disk writes and requests are spans. All other
-events are instants with their description.
+The output is a single JSON object in the Trace Event Format, which both Perfetto (ui.perfetto.dev) and chrome://tracing
+can open. Each server is a process with one track for roles and another for messages. Arrows connect each send to its
+delivery. Disk writes and requests are spans, and all other events are instants with a description.
 """
 
 from __future__ import annotations
@@ -19,12 +19,12 @@ from raftsim.trace.server_names import Names
 _ROLES: Final = 1
 _MESSAGES: Final = 2
 _TRACKS: Final = {_ROLES: "roles", _MESSAGES: "messages"}
-_CARRIED: Final = ("Relay", "RelayReply", "Ping", "News")  # they have no SEND event
+_CARRIED: Final = ("Relay", "RelayReply", "Ping", "News")  # these messages have no SEND event
 _WORLD: Final = "world"
 
 
 def perfetto(records: Iterable[Record], names: Names) -> Iterator[str]:
-    """The lines of the JSON object, one for each of its events."""
+    """Yield the lines of the JSON object, with one event per line."""
     yield '{"displayTimeUnit":"ms","traceEvents":['
     yield compact({"ph": "M", "name": "process_name", "pid": 0, "args": {"name": _WORLD}})
     tracks = _Tracks(names)
@@ -39,7 +39,7 @@ class _Tracks:
         self._names = names
         self._pids: dict[str, int] = {"": 0}
         self._has_role: set[str] = set()
-        self._writes: dict[str, dict[int, int]] = {}  # pending writes of each server: sequence number -> event
+        self._writes: dict[str, dict[int, int]] = {}  # each server's pending writes: write number -> event number
 
     def events(self, record: Record) -> Iterator[Mapping[str, Any]]:
         yield from self._introduce(record.node)

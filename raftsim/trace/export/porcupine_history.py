@@ -1,8 +1,8 @@
-"""Exports a history for Porcupine: one JSON object per line, with the fields of its `Operation`.
+"""Export a history for Porcupine, with one JSON object per line that has the fields of Porcupine's `Operation`.
 
-Input is {"Op": "read" or "write", "Key", "Value"}, Output {"Value", "Unknown"}; a value is the object with a
-variable's items, or null. Refused operations are left out, because they had no effect. Operations with an unknown
-outcome return after all others, and their output must match any value.
+Input is {"Op": "read" or "write", "Key", "Value"}, and Output is {"Value", "Unknown"}. A value is an object containing
+the variable's items, or null. Refused operations are omitted because they had no effect. An operation with an unknown
+outcome returns after all the others, and its output must match any value.
 """
 
 from __future__ import annotations
@@ -15,9 +15,10 @@ from raftsim.trace.file import Record
 
 
 def porcupine(records: Iterable[Record], decode: Decode) -> Iterator[str]:
-    """The operations in the order of their calls. Raises NoRegister.
+    """Yield the operations in call order. Raises NoRegister.
 
-    Times are nanoseconds. Events at the same instant get different times, because their order is known and matters.
+    Times are in nanoseconds. Simultaneous events are given distinct times, because their order is known and
+    significant.
     """
     history = [operation for operation in operations(records, decode) if operation.ended != "refused"]
     moments = {

@@ -1,7 +1,7 @@
-"""Exports a trace for ShiViz, which draws the causal order. Each event has two lines: `host {vector clock}` and text.
+"""Export a trace for ShiViz, which visualizes causal order.
 
-A file that ShiViz opens begins with the expression for its parser, and a line for the delimiter of several
-executions.
+Each event takes two lines: `host {vector clock}`, then a description. ShiViz expects the file to start with the
+parser's regular expression, followed by a line for the delimiter between executions.
 """
 
 from __future__ import annotations
@@ -16,13 +16,14 @@ from raftsim.trace.file import Record
 from raftsim.trace.sentences import printable, sentence
 from raftsim.trace.server_names import Names
 
-_WORLD: Final = "world"  # the host of events without a server
+_WORLD: Final = "world"  # the host for events that have no server
 PARSER: Final = r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)"
-_HEARD_ELSEWHERE: Final = {events.SEND, events.REQUEST, events.OUTCOME, events.FAULT}  # can cause events elsewhere
+# These can cause events on other hosts.
+_HEARD_ELSEWHERE: Final = {events.SEND, events.REQUEST, events.OUTCOME, events.FAULT}
 
 
 def shiviz(records: Iterable[Record], names: Names) -> Iterator[str]:
-    """All events, with the vector clocks that follow from the delivered messages."""
+    """Yield every event with its vector clock, derived from the delivered messages."""
     yield PARSER
     yield ""
     clocks: defaultdict[str, dict[str, int]] = defaultdict(dict)
