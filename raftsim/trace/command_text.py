@@ -36,7 +36,7 @@ def command(data: str) -> str:
         words = ""
     if len(words) > _LONG:
         return f"{words[:_LONG]}…"
-    return words or f"a command of {size} bytes"
+    return words or f"a {size}-byte command"
 
 
 def inner(data: bytes) -> bytes | None:
@@ -57,10 +57,10 @@ def inner(data: bytes) -> bytes | None:
 def _words(data: bytes) -> str:
     """Describe a command, or return "" if its format isn't recognized. Exceptions from msgpack propagate."""
     if around := _AROUND.match(data):
-        return f"a command about {around[1].decode()}"
+        return f"an internal command ({around[1].decode()})"
     inner_data = inner(data)
     if inner_data is None:
-        return "a command about sessions"
+        return "a session command"
     if _TEXT.fullmatch(inner_data):
         return inner_data.decode()
     match msgpack.unpackb(inner_data):

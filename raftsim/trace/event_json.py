@@ -55,7 +55,7 @@ def plain(value: object) -> Any:
         if rare is not None and getattr(value, rare) is not None:
             record[rare] = plain(getattr(value, rare))
         return record
-    raise TypeError(f"cannot record a {type(value).__name__}")
+    raise TypeError(f"can't record a value of type {type(value).__name__}")
 
 
 _encode: Final = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode

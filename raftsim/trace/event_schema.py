@@ -126,7 +126,7 @@ def _named(names: tuple[str, ...] | None) -> Fits:
         for key, kind in simple:
             if type(value.get(key)) is not kind:
                 return False
-        for key, other in others:  # noqa: SIM110 - a generator takes twice the time
+        for key, other in others:  # noqa: SIM110 - a generator takes twice as long
             if key not in value or not other(value[key]):
                 return False
         return True

@@ -234,7 +234,7 @@ class TraceReader(AbstractContextManager["TraceReader"]):
             self.header = self._header()
         except OSError as error:
             self._open.close()
-            raise BadTrace(f"{path}: cannot be read: {error.strerror or error}") from None
+            raise BadTrace(f"{path}: can't read the file: {error.strerror or error}") from None
         except BadTrace:
             self._open.close()
             raise
@@ -249,58 +249,58 @@ class TraceReader(AbstractContextManager["TraceReader"]):
             seq += 1
             record = self._record(document)
             if record.seq != seq:
-                self._fail(f"event {record.seq} where event {seq} is due")
+                self._fail(f"expected event {seq}, got event {record.seq}")
             if record.time < time:
-                self._fail("its time is before that of the line before")
+                self._fail("the event's time is earlier than the previous event's")
             time = record.time
             yield record
         if not _is(document, _ENDING) or document["events"] != seq:
-            self._fail(f"not the last line of a trace of {seq} events")
+            self._fail(f"expected an event, or a closing line with an event count of {seq}")
         self.ending = Ending(**{key: document[key] for key in _ENDING})
         while more := self._read():
             if not more.isspace():
-                self._fail("there is more after the last line of the trace")
+                self._fail("unexpected data after the end of the trace")
 
     def _header(self) -> Header:
         document = self._document()
         if type(document.get("schema")) is str and document["schema"] != SCHEMA:
-            self._fail(f"its schema is {document['schema'][:40]!r}; this is read: {SCHEMA}")
+            self._fail(f"unsupported schema {document['schema'][:40]!r} (expected {SCHEMA!r})")
         rare = {key: document.pop(key, type()) for key, type in _RARE.items()}
         if (
             not _is(document, _HEADER)
             or not _is(rare, _RARE)
             or not all(type(id) is str for id in document["servers"].values())
         ):
-            self._fail("not the first line of a trace")
+            self._fail("not a valid trace header")
         return Header(**{key: document[key] for key in _HEADER if key != "schema"}, **rare)
 
     def _record(self, document: dict[str, Any]) -> Record:
         try:
             time, seq, node, kind, cause, fields = _values(document)
         except KeyError:
-            self._fail("not an event")
+            self._fail("not a valid event")
         is_time = (type(time) is float or type(time) is int) and isfinite(time)
         if len(document) != len(_RECORD) or not is_time or type(seq) is not int or type(node) is not str:
-            self._fail("not an event")
+            self._fail("not a valid event")
         if type(kind) is not str or kind not in _FITS:
-            self._fail(f"there is no kind of event {kind!r:.40}")
+            self._fail(f"unknown event kind {kind!r:.40}")
         if cause is not None and not (type(cause) is int and 0 < cause < seq):
-            self._fail("the cause of an event is an earlier event, or null")
+            self._fail("an event's cause must be an earlier event or null")
         if not _FITS[kind](fields):
-            self._fail(f"these are not the fields of the kind {kind!r}")
+            self._fail(f"invalid fields for event kind {kind!r}")
         return Record(float(time), seq, node, kind, cause, fields)
 
     def _document(self) -> dict[str, Any]:
         """Parse the next line as a JSON object. Raises BadTrace if it's invalid or the file has ended."""
         text = self._read()
         if len(text) > MAX_LINE_BYTES:
-            self._fail(f"longer than {MAX_LINE_BYTES >> 20} MiB")
+            self._fail(f"the line is longer than {MAX_LINE_BYTES >> 20} MiB")
         try:
             document = _loads(text)
         except (ValueError, RecursionError):
             if text.endswith(b"\n"):
-                self._fail("not JSON")
-            self._fail("the file ends here, before the trace does" if self._line > 1 else "not a trace")
+                self._fail("invalid JSON")
+            self._fail("unexpected end of file: the trace is incomplete" if self._line > 1 else "not a trace")
         if type(document) is not dict:
             self._fail("not a JSON object")
         return document
@@ -310,11 +310,11 @@ class TraceReader(AbstractContextManager["TraceReader"]):
         try:
             return self._file.readline(MAX_LINE_BYTES + 1)
         except EOFError:
-            self._fail("the file ends here, before the trace does")
+            self._fail("unexpected end of file: the trace is incomplete")
         except (gzip.BadGzipFile, zlib.error):
-            self._fail("the compressed data is damaged")
+            self._fail("the compressed data is corrupt")
         except OSError as error:
-            self._fail(f"cannot be read: {error.strerror or error}")
+            self._fail(f"can't read the file: {error.strerror or error}")
 
     def _fail(self, what: str) -> NoReturn:
         raise BadTrace(f"{self.path}:{self._line}: error: {what}") from None

@@ -32,7 +32,7 @@ class Chapter:
     """
 
     start_s: float
-    so_far: list[str]
+    checkpoint: list[str]
     before: int
     size: int  # in characters
     events: list[Told] = field(default_factory=list)
@@ -40,7 +40,7 @@ class Chapter:
 
     def tell(self, events: Iterable[Told]) -> list[str]:
         """Format events from this or a later chapter, renumbered for a trace that starts with this chapter."""
-        moved = len(self.so_far) - self.before
+        moved = len(self.checkpoint) - self.before
         return [
             _line(seq + moved, cause + moved if cause is not None and cause > self.before else None, rest)
             for seq, cause, rest in events
@@ -65,7 +65,7 @@ class KeptEvents:
         self._followers: set[object] = set()  # modified by multiple threads
         self._over = False
         self._ending: tuple[str, str] | None = None
-        self._newest = Chapter(start_s=0.0, so_far=[], before=0, size=0)
+        self._newest = Chapter(start_s=0.0, checkpoint=[], before=0, size=0)
         self._kept = deque([self._newest])
 
     def add(self, time: float, cause: int | None, event: str) -> None:
@@ -97,8 +97,8 @@ class KeptEvents:
         """Start a new chapter if the current one is full, and drop chapters that exceed the age or size limit."""
         if self._newest.size < CHAPTER_BYTES and self._now_s - self._newest.start_s < CHAPTER_S:
             return
-        so_far = [*self._so_far()]
-        chapter = Chapter(start_s=self._now_s, so_far=so_far, before=self.count, size=sum(map(len, so_far)))
+        state = [*self._so_far()]
+        chapter = Chapter(start_s=self._now_s, checkpoint=state, before=self.count, size=sum(map(len, state)))
         self._newest.next = chapter
         self._newest = chapter
         self._kept.append(chapter)
@@ -152,7 +152,7 @@ class KeptEvents:
         yield [self._end(len(opening) - 1 + len(lines), *(self._ending or ("stopped", "")))]
 
     def _opening(self, chapter: Chapter) -> list[str]:
-        return [self._header.line(), *(_line(seq, None, rest) for seq, rest in enumerate(chapter.so_far, 1))]
+        return [self._header.line(), *(_line(seq, None, rest) for seq, rest in enumerate(chapter.checkpoint, 1))]
 
     def _end(self, events: int, verdict: str, reason: str) -> str:
         return Ending(events, "", verdict, reason, {**self._judged()}).line()

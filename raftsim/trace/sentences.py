@@ -17,6 +17,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import cache
 from typing import Any, Final, NamedTuple
 
+from raftsim.raft import vote_refusals
 from raftsim.trace import events
 from raftsim.trace.command_text import command
 from raftsim.trace.event_json import compact
@@ -28,89 +29,98 @@ FIELD: Final = r"\{([\w.]*)(?:=([\w-]+))?(?::(\w+))?(?:\?" + _CONTENT + r"(?:\|"
 
 WORDS: Final[Mapping[str, Mapping[str, str]]] = {
     "event": {
-        events.WRITE: "writes to its disk: {:write} (write {seq})",
-        events.SYNCED: "has all writes up to write {} on its disk",
+        events.WRITE: "writes to disk: {:write} (write {seq})",
+        events.SYNCED: "has synced its disk up to write {}",
         events.ROLE: "{:role}",
         events.CONFIG: (
-            "uses the configuration of entry {index}: voters {config.voters:servers}"
-            "{config.outgoing?; leaving {config.outgoing:servers}}"
+            "uses the configuration in entry {index}: voters {config.voters:servers}"
+            "{config.outgoing?; outgoing voters {config.outgoing:servers}}"
             "{config.learners?; non-voters {config.learners:servers}}"
         ),
-        events.COMMIT: "has committed up to entry {index}, as {role} of term {term}",
-        events.MEMORY: "learns from {witness:server} that it lost its disk: it cannot vote now",
-        events.APPLY: "applies entry {0} of term {1.term}: {1:content}",
-        events.RESTORE: "loads the snapshot up to entry {index}",
+        events.COMMIT: "commits up to entry {index} as {role} in term {term}",
+        events.MEMORY: "learns from {witness:server} that it lost its disk, so it can't vote",
+        events.APPLY: "applies entry {0} (term {1.term}): {1:content}",
+        events.RESTORE: "restores a snapshot up to entry {index}",
         events.SEND: "sends {dst:server} {:message}",
-        events.READ: "can answer read {0} after entry {1}",
+        events.READ: "can serve read {0} once entry {1} is applied",
         events.REQUEST: "receives a request: {1:request} (request {0})",
-        events.OUTCOME: "answers {1.kind}{1.reason?: {1.reason}} (request {0})",
-        events.DELIVER: "receives from {src:server} {:message}",
-        events.DROP: "does not receive from {0.src:server} {0:message}: {1:loss}",
-        "drop by sender": "does not reach {0.dst:server} with {0:message}: {1:loss}",
-        events.DUPLICATE: "sends {dst:server} {:message}: the network doubles it",
-        events.START: "starts in term {hard.term}, with a log up to entry {:last}",
-        events.SNAPSHOT: "has a snapshot up to entry {0.index} on its disk",
-        events.CRASH: "is down; its disk has all writes up to write {}",
-        events.PAUSE: "is frozen",
-        events.RESUME: "runs again",
+        events.OUTCOME: "responds with {1.kind}{1.reason?: {1.reason}} (request {0})",
+        events.DELIVER: "receives {:message} from {src:server}",
+        events.DROP: "doesn't receive {0:message} from {0.src:server}: {1:loss}",
+        "drop by sender": "fails to deliver {0:message} to {0.dst:server}: {1:loss}",
+        events.DUPLICATE: "sends {dst:server} {:message}, which the network duplicates",
+        events.START: "starts in term {hard.term} with last log index {:last}",
+        events.SNAPSHOT: "has saved a snapshot up to entry {0.index}",
+        events.CRASH: "is down (disk intact up to write {})",
+        events.PAUSE: "is paused",
+        events.RESUME: "resumes",
         events.ERROR: "fails: {}",
-        events.HALT: "stops because of its disk: {}",
-        events.WIPE: "has lost the data on its disk",
+        events.HALT: "halts because of a disk problem: {}",
+        events.WIPE: "loses all data on its disk",
         events.FAULT: "{:fault}",
     },
     "root": {  # explanations for events that have no cause, keyed by event kind
-        **dict.fromkeys((events.START, events.CONFIG), "the run began with this"),
-        **dict.fromkeys((events.ROLE, events.SEND), "a timer expired, or a connection began or ended"),
+        **dict.fromkeys((events.START, events.CONFIG), "this happened at the start of the run"),
+        **dict.fromkeys((events.ROLE, events.SEND), "a timer expired, or a connection opened or closed"),
         **dict.fromkeys(
-            (events.FAULT, events.PAUSE, events.RESUME, events.WIPE), "this was a step of the scenario, or of a user"
+            (events.FAULT, events.PAUSE, events.RESUME, events.WIPE), "a scenario step or a user triggered this"
         ),
         events.REQUEST: "a client or an operator sent this request",
-        "other": "the trace has no cause of this event",
+        "other": "the trace doesn't record a cause for this event",
     },
     "message": {
         "Vote": (
-            "a {pre?pre-}vote request for term {term}{force? after a transfer}"
-            " (log up to entry {last_index} of term {last_term})"
+            "a {pre?pre-}vote request for term {term}{force? after a leadership transfer}"
+            " (last entry {last_index}, term {last_term})"
         ),
         "VoteReply": (
-            "{granted?its {pre?pre-}vote for term {term}|a refused {pre?pre-}vote{reason?: {reason}} (term {term})}"
+            "{granted?a {pre?pre-}vote for term {term}"
+            "|a {pre?pre-}vote rejection in term {term}{reason? (the voter {reason:refusal})}}"
         ),
         "Append": (
             "{entries?{entries.1?entries {:first} to {:last}|entry {:first}}|a heartbeat} in term {term}"
-            " (after entry {prev_index} of term {prev_term}; committed up to {commit})"
+            " (previous entry {prev_index}, term {prev_term}; commit index {commit})"
         ),
         "AppendReply": (
-            "its answer in term {term}: its log {ok?agrees up to|does not agree at} entry {index}"
-            "{ok?|, perhaps at entry {hint_index} of term {hint_term}}"
+            "{ok?an acknowledgment|a rejection} in term {term} (log {ok?matches up to|doesn't match at} entry {index}"
+            "{ok?|; may match at entry {hint_index}, term {hint_term}})"
         ),
-        "Install": "{last?the last|a} part of the snapshot up to entry {meta.index}, from byte {offset} on",
+        "Install": "{last?the last|a} chunk of the snapshot up to entry {meta.index} (offset {offset})",
         "InstallReply": (
-            "its answer in term {term}: it has {done?all|{offset} bytes} of the snapshot up to entry {index}"
+            "an acknowledgment in term {term} (has {done?all|{offset} bytes} of the snapshot up to entry {index})"
         ),
-        "TimeoutNow": "the order to start an election at once (term {term})",
-        "Hail": "{answer?the reply to its|an} incarnation check",
-        "Relay": "a client's request ({request.type})",
-        "RelayReply": "the outcome of a client's request: {outcome.kind}",
-        "Ping": "a sign of life",
-        "News": "news about {known:count} servers",
+        "TimeoutNow": "a request to start an election immediately (term {term})",
+        "Hail": "{answer?a reply to an|an} incarnation check",
+        "Relay": "a forwarded client request ({request.type})",
+        "RelayReply": "the outcome of a forwarded client request ({outcome.kind})",
+        "Ping": "a ping",
+        "News": "a membership update ({known:count} known)",
         "Packet": (
-            "{kind=connect?the request for}{kind=accept?its consent to}{kind=reset?the abort of}"
-            "{kind=end?the end of its data on}{kind=data?{text?{text}|{size} bytes} on} connection {connection}"
-            "{unanswered?, without an answer to {unanswered}}"
+            "{kind=connect?a request for}{kind=accept?an acceptance of}{kind=reset?a reset of}"
+            "{kind=end?EOF on}{kind=data?{text?{text}|{size} bytes} on} connection {connection}"
+            "{unanswered? (no response to {unanswered})}"
         ),
         "CustomMessage": "{text}",
     },
     "loss": {  # why a message was lost, keyed by the reasons in server/faults/link_model.py
         "cut": "the link is cut",
         "blocked": "all traffic between the two servers is blocked",
-        "loss": "lost by the network",
-        "down": "the receiver is down or not connected",
-        "queue": "the queue of the link is full",
-        "dropped by hand": "dropped by hand",
+        "loss": "dropped by the network",
+        "down": "the receiver is down or disconnected",
+        "queue": "the link's queue is full",
+        "dropped by hand": "dropped manually",
+    },
+    "refusal": {  # why a server rejected a vote request; any other reason is printed as is
+        vote_refusals.HEARS_LEADER: "still has a leader",
+        vote_refusals.IS_BOUND: "may still be bound by a leader's lease",
+        vote_refusals.KNOWS_LATER_TERM: "has a higher term",
+        vote_refusals.HAS_VOTED: "already voted for another candidate",
+        vote_refusals.HAS_NEWER_LOG: "has a newer log",
+        vote_refusals.LOST_ITS_MEMORY: "can't vote because it lost its data",
     },
     "role": {
         "follower": (  # `refusals` has each voter's reason for rejecting the preceding campaign
-            "{leader?follows {leader:server} in term {term}|is a follower in term {term}, without a leader}"
+            "{leader?follows {leader:server} in term {term}|is a follower in term {term}, with no leader}"
             "{refusals?: {refusals:refusals}}"
         ),
         "pre-candidate": "asks for pre-votes in term {term}",
@@ -118,17 +128,17 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
         "leader": "is the leader in term {term}",
     },
     "write": {  # the parts of a write, each of which is optional
-        "hard": "term {hard.term}{hard.vote?, its vote for {hard.vote:server}}",
+        "hard": "term {hard.term}{hard.vote?, vote for {hard.vote:server}}",
         "entries": (
-            "{entries.1?entries {:first} to {:last}|entry {:first} of term {entries.0.term}: {entries.0:content}}"
+            "{entries.1?entries {:first} to {:last}|entry {:first} (term {entries.0.term}): {entries.0:content}}"
         ),
-        "chunk": "a part of a snapshot",
+        "chunk": "a snapshot chunk",
     },
     "content": {  # the contents of a log entry
-        "kind 0": "the empty entry of a new leader",
+        "kind 0": "a new leader's no-op",
         "kind 1": "{data:command}",
         "kind 2": "a configuration",
-        "kind 3": "a step of a restore",
+        "kind 3": "a restore step",
         "kind 4": "{data:command}",  # an entry in a user's Raft that doesn't change the state
     },
     "request": {  # other requests are printed as they appear in the trace
@@ -136,48 +146,45 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
         "Command": "{data:command}",
     },
     "fault": {  # other faults are printed as they appear in the trace
-        "add": "{1} is a new server",
+        "add": "{1} is added as a new server",
         "ask": "Question: {1}",
-        "clock": (
-            "the clock of {1} {3=0?runs {2=1?at the right speed|{2} times as fast}"
-            "|jumps {3} s ahead{2=1?| and runs {2} times as fast}}"
-        ),
-        "clog": "nothing arrives over the link from {1} to {2} for {3} s",
+        "clock": ("{1}'s clock {3=0?runs at {2=1?normal|{2}x} speed|jumps {3} s ahead{2=1?| and runs at {2}x speed}}"),
+        "clog": "the link from {1} to {2} stalls for {3} s",
         "crash": "{1} is killed",
-        "crash in call": "{1} is killed in the middle of a call, after {2} of its {3} outputs",
+        "crash in call": "{1} is killed during a call, after {2} of its {3} outputs",
         "cut": "the link from {1} to {2} is cut",
-        "disk": "the disk of {1} {:disk}",
-        "heal": "all cut links work again",
-        "held": "{2} held messages are {1=deliver?delivered}{1=drop?dropped}{1=duplicate?delivered twice}",
-        "hold": ("{1=any?all messages|messages ({1:list})}{2=any?| from {2:list}}{3=any?| to {3:list}} are held back"),
-        "link": "the link from {1} to {2} {3=None?works as before|has another quality: {3}}",
+        "disk": "{1}'s disk {:disk}",
+        "heal": "all cut links are healed",
+        "held": "{2} held {2=1?message is|messages are} {1=deliver?delivered}{1=drop?dropped}{1=duplicate?duplicated}",
+        "hold": ("{1=any?all messages|messages ({1:list})}{2=any?| from {2:list}}{3=any?| to {3:list}} are held"),
+        "link": "the link from {1} to {2} {3=None?is back to normal|has new settings: {3}}",
         "note": "Note: {1}",
         "peer protocol": "{1} will use peer protocol {2}",
-        "readdress": "{1} moves to the address {2}",
-        "recover": "{1} gets a new list of members: {:members}",
-        "restart": "{1} is started again",
+        "readdress": "{1} moves to address {2}",
+        "recover": "{1} is given a new member list: {:members}",
+        "restart": "{1} is restarted",
         "say": "“{1}”",
-        "slow apply": "{1} takes {2} s to apply an entry",
-        "slow disk": "the disk of {1} {2=0?is fast again|takes {2} s for each state}",
-        "stale data": "{1} is restarted with data from an earlier cluster",
+        "slow apply": "{1} takes {2} s to apply each entry",
+        "slow disk": "{1}'s disk {2=0?is back to normal speed|takes {2} s per save}",
+        "stale data": "{1} is restarted with data from a previous cluster",
         "stop": "{1} is stopped",
-        "wipe": "the disk of {1} is lost",
+        "wipe": "{1}'s disk is wiped",
     },
     "cuts": {  # links that were cut simultaneously
-        "apart": "{few.1?{few:servers} are|{few.0} is} cut off from {others?{others:servers}|the others}",
+        "apart": "{few.1?{few:servers} are|{few.0} is} isolated from {others?{others:servers}|the other servers}",
         "links": "{} links are cut",
     },
     "disk": {
         "stall": "hangs",
-        "slow": "takes {3} times as long",
-        "fail": "fails to {3} ({4})",
+        "slow": "is {3}x slower",
+        "fail": "fails every {3} with {4}",
         "read-only": "is read-only",
-        "full": "is full after {3} more bytes",
-        "lying syncs": "confirms syncs that it did not do",
-        "misdirected write": "writes to the wrong place",
+        "full": "has {3} bytes of free space",
+        "lying syncs": "reports syncs without performing them",
+        "misdirected write": "writes to the wrong location",
         "power cut": "loses power during a write",
         "rot": "has a flipped bit in {3}",
-        "mend": "works again",
+        "mend": "is back to normal",
     },
 }
 
@@ -236,7 +243,7 @@ class _Field(NamedTuple):
 
     before: str  # the text between the previous field and this one
     path: Sequence[str]
-    wanted: str | None  # the value that a condition tests for
+    expected: str | None  # the value that a condition tests for
     form: str | None
     yes: str | None  # None if the field isn't a condition
     no: str | None
@@ -288,7 +295,7 @@ def _index_before(fields: Mapping[str, Any]) -> int:
 
 def _write(write: Mapping[str, Any], names: Names) -> str:
     parts = [phrase("write", part, write, names) for part in WORDS["write"] if write[part]]
-    return "; ".join(parts) or "nothing new"
+    return "; ".join(parts) or "no changes"
 
 
 def _request(request: Mapping[str, Any], names: Names) -> str:
@@ -339,7 +346,10 @@ _FORMS: Final[Mapping[str, Callable[[Any, Names], str]]] = {
     "loss": lambda reason, _: loss_text(reason),
     "members": lambda words, _: ", ".join(words[2:]),
     "message": message_text,
-    "refusals": lambda refusals, names: ", ".join(f"{names(voter)} {reason}" for voter, reason in refusals.items()),
+    "refusal": lambda reason, names: phrase("refusal", reason, None, names),
+    "refusals": lambda refusals, names: ", ".join(
+        f"{names(voter)} {phrase('refusal', reason, None, names)}" for voter, reason in refusals.items()
+    ),
     "request": _request,
     "role": lambda change, names: phrase("role", change["role"], change, names),
     "server": lambda id, names: names(id),

@@ -45,4 +45,4 @@ class Names:
         return self._names.get(id, id)
 
     def all(self, ids: Iterable[str]) -> str:
-        return ", ".join(map(self, ids)) or "nobody"
+        return ", ".join(map(self, ids)) or "none"

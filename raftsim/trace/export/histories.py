@@ -136,13 +136,17 @@ def _asked(record: Record, decode: Decode) -> tuple[str, str, dict[str, str] | N
             return None
         command = decode(data)
     except ValueError as error:
-        raise NoRegister(f"event {record.seq} is a command that no register knows: {error}") from None
+        raise NoRegister(
+            f"event {record.seq} is a command that can't be exported as a register operation: {error}"
+        ) from None
     match command:
         case ("put", str(namespace), str(path), dict(items), None, _):
             return WRITE, f"{namespace}/{path}", items
         case ("delete", str(namespace), str(path), None):
             return WRITE, f"{namespace}/{path}", None
-    raise NoRegister(f"event {record.seq} is a check-and-set by index or about a lock, which no register knows")
+    raise NoRegister(
+        f"event {record.seq} is a check-and-set by index or a lock operation, which registers don't support"
+    )
 
 
 def items_in(value: Any) -> dict[str, str] | None:

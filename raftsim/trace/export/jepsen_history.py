@@ -42,7 +42,9 @@ def transactions(records: Iterable[Record], decode: Decode) -> Iterator[str]:
         value = operation.key, _value(operation)
         if operation.function == WRITE and (operation.value is None or value in written):
             seq = operation.called.seq
-            raise NoRegister(f"event {seq} deletes {operation.key}, or writes a value again: Elle needs unique ones")
+            raise NoRegister(
+                f"event {seq} deletes {operation.key} or repeats an earlier value, but Elle requires unique values"
+            )
         written.add(value)
     return _history(history, _as_transaction)
 
