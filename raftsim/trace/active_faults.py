@@ -43,17 +43,17 @@ class ActiveFaults:
 
     def told(self, time: float) -> Iterator[tuple[str, ...]]:
         """Yield the fields of the `fault` events that would recreate the faults active at `time`."""
-        for what, (since, how) in self._faults.items():
-            if what[0] == "clock":
-                yield *what, how[0], str(self._ahead_s(what[1], time))
-            elif what[0] == "clog" or what[2:] == ("stall",):  # these faults expire
-                if (left_s := since + float(how[0]) - time) > 0:
-                    yield *what, str(left_s)
+        for identity, (since, arguments) in self._faults.items():
+            if identity[0] == "clock":
+                yield *identity, arguments[0], str(self._ahead_s(identity[1], time))
+            elif identity[0] == "clog" or identity[2:] == ("stall",):  # these faults expire
+                if (remaining_s := since + float(arguments[0]) - time) > 0:
+                    yield *identity, str(remaining_s)
             else:
-                yield *what, *how
+                yield *identity, *arguments
 
-    def _forget(self, *what: str) -> None:
-        self._faults = {key: fault for key, fault in self._faults.items() if key[: len(what)] != what}
+    def _forget(self, *prefix: str) -> None:
+        self._faults = {key: fault for key, fault in self._faults.items() if key[: len(prefix)] != prefix}
 
     def _ahead_s(self, server: str, time: float) -> float:
         """Return how many seconds the server's clock is ahead of true time."""

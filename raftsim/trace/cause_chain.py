@@ -28,13 +28,13 @@ class Chain:
         return chain
 
 
-def pick(path: str, wanted: Collection[int]) -> dict[int, Record]:
+def pick(path: str, seqs: Collection[int]) -> dict[int, Record]:
     """Return the records with the given sequence numbers, in trace order. Raises BadTrace."""
-    last = max(wanted, default=0)
+    last = max(seqs, default=0)
     records: dict[int, Record] = {}
     with TraceReader(path) as trace:
         for record in trace:
-            if record.seq in wanted:
+            if record.seq in seqs:
                 records[record.seq] = record
             if record.seq >= last:
                 break

@@ -51,8 +51,8 @@ class Causes:
     `capacity` is the maximum number of in-flight messages to track. It defaults to MAX_IN_FLIGHT.
     """
 
-    def __init__(self, remembered: int = 0) -> None:
-        self._remembered = remembered or MAX_ON_THEIR_WAY
+    def __init__(self, capacity: int = 0) -> None:
+        self._remembered = capacity or MAX_ON_THEIR_WAY
         self._servers: dict[str, _Server] = {}
         self._on_their_way: OrderedDict[int, tuple[object, int, int]] = OrderedDict()  # keyed by `id`
         self._fault: tuple[float, int, tuple[str, ...]] = (-1.0, 0, ())
@@ -154,18 +154,18 @@ class Causes:
 
     def _outcome(self, server: _Server, seq: int, subject: Any) -> int | None:
         number, outcome = subject
-        asked = server.asked.pop(number, None)
+        request_seq = server.asked.pop(number, None)
         self._put(outcome, seq)
         server.outcome = server.time, seq
-        return asked if server.newest is None else server.newest
+        return request_seq if server.newest is None else server.newest
 
-    def _put(self, thing: object, seq: int) -> None:
-        self._on_their_way[id(thing)] = thing, seq, 1
+    def _put(self, item: object, seq: int) -> None:
+        self._on_their_way[id(item)] = item, seq, 1
         if len(self._on_their_way) > self._remembered:
             self._on_their_way.popitem(last=False)
 
-    def _find(self, thing: object) -> int | None:
-        sent = self._on_their_way.get(id(thing))
+    def _find(self, item: object) -> int | None:
+        sent = self._on_their_way.get(id(item))
         return None if sent is None else sent[1]
 
     def _take(self, message: object) -> int | None:

@@ -31,12 +31,12 @@ def command(data: str) -> str:
     """Describe a command, given in hexadecimal as in a trace. Any bytes are accepted."""
     size = len(data) // 2
     try:
-        words = _words(bytes.fromhex(data)) if size <= _READ else ""
+        text = _words(bytes.fromhex(data)) if size <= _READ else ""
     except (ValueError, msgpack.UnpackException):
-        words = ""
-    if len(words) > _LONG:
-        return f"{words[:_LONG]}…"
-    return words or f"a {size}-byte command"
+        text = ""
+    if len(text) > _LONG:
+        return f"{text[:_LONG]}…"
+    return text or f"a {size}-byte command"
 
 
 def inner(data: bytes) -> bytes | None:
@@ -56,8 +56,8 @@ def inner(data: bytes) -> bytes | None:
 
 def _words(data: bytes) -> str:
     """Describe a command, or return "" if its format isn't recognized. Exceptions from msgpack propagate."""
-    if around := _AROUND.match(data):
-        return f"an internal command ({around[1].decode()})"
+    if internal := _AROUND.match(data):
+        return f"an internal command ({internal[1].decode()})"
     inner_data = inner(data)
     if inner_data is None:
         return "a session command"
@@ -72,5 +72,5 @@ def _words(data: bytes) -> str:
 def _tells(part: Any) -> bool:
     if isinstance(part, int):
         return abs(part) < _TIMES
-    inner = [*part, *part.values()] if isinstance(part, dict) else part
-    return isinstance(inner, str | list) and all(isinstance(item, str) for item in inner)
+    items = [*part, *part.values()] if isinstance(part, dict) else part
+    return isinstance(items, str | list) and all(isinstance(item, str) for item in items)

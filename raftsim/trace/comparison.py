@@ -42,11 +42,11 @@ class Comparison:
         record = next(self._recorded, None)
         # Causes are derived from the events, so there's no need to recompute them.
         cause = None if record is None else record.cause
-        now = Record(event.time, self._seq, event.node, event.kind, cause, plain(event.subject))
-        if now != record:
-            self.difference = Difference(record, now)
+        actual = Record(event.time, self._seq, event.node, event.kind, cause, plain(event.subject))
+        if actual != record:
+            self.difference = Difference(record, actual)
 
     def finish(self) -> None:
         """Mark the end of the run. If the recording has more events, that counts as a difference."""
-        if self.difference is None and (left := next(self._recorded, None)) is not None:
-            self.difference = Difference(left, None)
+        if self.difference is None and (extra := next(self._recorded, None)) is not None:
+            self.difference = Difference(extra, None)

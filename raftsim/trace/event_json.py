@@ -29,9 +29,9 @@ RECORDED_NAMES: Final[Mapping[str, str]] = {
 RARE_FIELDS: Final[Mapping[str, str]] = {"Append": "lost_by"}
 
 
-def recorded_name(of: type) -> str:
+def recorded_name(cls: type) -> str:
     """Return the name that traces use for this class."""
-    return RECORDED_NAMES.get(of.__name__, of.__name__)
+    return RECORDED_NAMES.get(cls.__name__, cls.__name__)
 
 
 def plain(value: object) -> Any:
@@ -49,9 +49,9 @@ def plain(value: object) -> Any:
     if isinstance(value, (list, tuple, Sequence)):  # common types first, because the Sequence check is slow
         return [plain(item) for item in value]
     if is_dataclass(value) and not isinstance(value, type):
-        of = type(value)
-        record = {"type": recorded_name(of)} | {name: plain(getattr(value, name)) for name in _names(of)}
-        rare = RARE_FIELDS.get(of.__name__)
+        cls = type(value)
+        record = {"type": recorded_name(cls)} | {name: plain(getattr(value, name)) for name in _names(cls)}
+        rare = RARE_FIELDS.get(cls.__name__)
         if rare is not None and getattr(value, rare) is not None:
             record[rare] = plain(getattr(value, rare))
         return record
@@ -68,8 +68,8 @@ def compact(value: object) -> str:
 
 def as_json(value: Any) -> str:
     """Return the same string as `compact(plain(value))`, several times faster, by encoding common types directly."""
-    of: type = type(value)
-    return _writer(of)(value)
+    cls: type = type(value)
+    return _writer(cls)(value)
 
 
 def _by_plain(value: Any) -> str:
@@ -99,11 +99,11 @@ _WRITERS: Final[Mapping[type, Callable[[Any], str]]] = {
 
 
 @cache
-def _writer(of: type) -> Callable[[Any], str]:
-    if not is_dataclass(of) or issubclass(of, (*PLAIN, dict, Sequence)):
-        return _WRITERS.get(of, _by_plain)
-    names, rare = _names(of), RARE_FIELDS.get(of.__name__)
-    template = f'{{"type":{_encode(recorded_name(of))}' + "".join([f',"{name}":%s' for name in names]) + "}"
+def _writer(cls: type) -> Callable[[Any], str]:
+    if not is_dataclass(cls) or issubclass(cls, (*PLAIN, dict, Sequence)):
+        return _WRITERS.get(cls, _by_plain)
+    names, rare = _names(cls), RARE_FIELDS.get(cls.__name__)
+    template = f'{{"type":{_encode(recorded_name(cls))}' + "".join([f',"{name}":%s' for name in names]) + "}"
 
     def write(value: Any) -> str:
         if rare is not None and getattr(value, rare) is not None:
@@ -119,5 +119,5 @@ def _writer(of: type) -> Callable[[Any], str]:
 
 
 @cache
-def _names(of: type) -> tuple[str, ...]:
-    return tuple(field.name for field in fields(of) if field.name != RARE_FIELDS.get(of.__name__))
+def _names(cls: type) -> tuple[str, ...]:
+    return tuple(field.name for field in fields(cls) if field.name != RARE_FIELDS.get(cls.__name__))

@@ -21,21 +21,21 @@ def excerpt(path: str) -> Iterator[str]:
     An event caused by an omitted message inherits that message's cause. Raises BadTrace.
     """
     times = _times(path)
-    numbers = [0]  # Each event's new sequence number. An omitted event maps to its cause, or to 0 if it has none.
-    left_out: set[int] = set()  # the omitted SEND events
+    new_seqs = [0]  # Each event's new sequence number. An omitted event maps to its cause, or to 0 if it has none.
+    omitted: set[int] = set()  # the omitted SEND events
     seq = 0
     with TraceReader(path) as trace:
         yield replace(trace.header, lease_s=0.0).line()  # the web UI needs every message to derive leases
         for record in trace:
             cause = record.cause or 0
             if record.kind == SEND and not _near(times, record.time):
-                left_out.add(record.seq)
-            elif record.kind not in (DELIVER, DROP, DUPLICATE) or cause not in left_out:
+                omitted.add(record.seq)
+            elif record.kind not in (DELIVER, DROP, DUPLICATE) or cause not in omitted:
                 seq += 1
-                yield compact({**asdict(record), "seq": seq, "cause": numbers[cause] or None})
-                numbers.append(seq)
+                yield compact({**asdict(record), "seq": seq, "cause": new_seqs[cause] or None})
+                new_seqs.append(seq)
                 continue
-            numbers.append(numbers[cause])
+            new_seqs.append(new_seqs[cause])
         yield replace(trace.ending, events=seq).line()
 
 
@@ -46,5 +46,5 @@ def _times(path: str) -> list[float]:
 
 
 def _near(times: list[float], time: float) -> bool:
-    place = bisect_left(times, time - NEAR_S)
-    return place < len(times) and times[place] <= time + NEAR_S
+    position = bisect_left(times, time - NEAR_S)
+    return position < len(times) and times[position] <= time + NEAR_S

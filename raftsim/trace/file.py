@@ -257,22 +257,22 @@ class TraceReader(AbstractContextManager["TraceReader"]):
         if not _is(document, _ENDING) or document["events"] != seq:
             self._fail(f"expected an event, or a closing line with an event count of {seq}")
         self.ending = Ending(**{key: document[key] for key in _ENDING})
-        while more := self._read():
-            if not more.isspace():
+        while trailing := self._read():
+            if not trailing.isspace():
                 self._fail("unexpected data after the end of the trace")
 
     def _header(self) -> Header:
         document = self._document()
         if type(document.get("schema")) is str and document["schema"] != SCHEMA:
             self._fail(f"unsupported schema {document['schema'][:40]!r} (expected {SCHEMA!r})")
-        rare = {key: document.pop(key, type()) for key, type in _RARE.items()}
+        optional = {key: document.pop(key, type()) for key, type in _RARE.items()}
         if (
             not _is(document, _HEADER)
-            or not _is(rare, _RARE)
+            or not _is(optional, _RARE)
             or not all(type(id) is str for id in document["servers"].values())
         ):
             self._fail("not a valid trace header")
-        return Header(**{key: document[key] for key in _HEADER if key != "schema"}, **rare)
+        return Header(**{key: document[key] for key in _HEADER if key != "schema"}, **optional)
 
     def _record(self, document: dict[str, Any]) -> Record:
         try:
@@ -316,8 +316,8 @@ class TraceReader(AbstractContextManager["TraceReader"]):
         except OSError as error:
             self._fail(f"can't read the file: {error.strerror or error}")
 
-    def _fail(self, what: str) -> NoReturn:
-        raise BadTrace(f"{self.path}:{self._line}: error: {what}") from None
+    def _fail(self, message: str) -> NoReturn:
+        raise BadTrace(f"{self.path}:{self._line}: error: {message}") from None
 
 
 def _loads(line: bytes) -> Any:
@@ -330,5 +330,5 @@ def _loads(line: bytes) -> Any:
     return document if text[end:] in ("\n", "\r\n") else json.loads(line)
 
 
-def _is(document: dict[str, Any], form: dict[str, type]) -> bool:
-    return document.keys() == form.keys() and all(type(document[key]) is form[key] for key in form)
+def _is(document: dict[str, Any], types: dict[str, type]) -> bool:
+    return document.keys() == types.keys() and all(type(document[key]) is types[key] for key in types)

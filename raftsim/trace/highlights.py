@@ -77,12 +77,12 @@ def _with_unanswered(records: Iterable[Record]) -> Iterator[Record]:
     for record in records:
         if record.kind in _PACKETS and record.fields["type"] == "Packet":
             packet = record.fields
-            place = (record.node, packet["connection"])
+            connection = (record.node, packet["connection"])
             if packet["text"].startswith("HTTP/"):
-                requests.pop(place, None)
+                requests.pop(connection, None)
             elif packet["text"] and record.kind == events.SEND:
-                requests[place] = packet["text"].rpartition(" ")[0]
-            elif packet["kind"] in ("end", "reset") and (request := requests.pop(place, "")):
+                requests[connection] = packet["text"].rpartition(" ")[0]
+            elif packet["kind"] in ("end", "reset") and (request := requests.pop(connection, "")):
                 record = replace(record, fields={**packet, "unanswered": request})
         yield record
 

@@ -40,9 +40,9 @@ class Chapter:
 
     def tell(self, events: Iterable[Told]) -> list[str]:
         """Format events from this or a later chapter, renumbered for a trace that starts with this chapter."""
-        moved = len(self.checkpoint) - self.before
+        offset = len(self.checkpoint) - self.before
         return [
-            _line(seq + moved, cause + moved if cause is not None and cause > self.before else None, rest)
+            _line(seq + offset, cause + offset if cause is not None and cause > self.before else None, rest)
             for seq, cause, rest in events
         ]
 
@@ -103,7 +103,7 @@ class KeptEvents:
         self._newest = chapter
         self._kept.append(chapter)
         while len(self._kept) > 1 and (
-            self._kept[1].start_s <= self._now_s - KEPT_S or sum(kept.size for kept in self._kept) > MAX_BYTES
+            self._kept[1].start_s <= self._now_s - KEPT_S or sum(retained.size for retained in self._kept) > MAX_BYTES
         ):
             self._kept.popleft()
 
@@ -118,17 +118,17 @@ class KeptEvents:
 
     def _lines(self) -> Generator[list[str], None, None]:
         chapter = first = self._kept[0]
-        place = 0
+        position = 0
         opening = self._opening(first)
         count = len(opening) - 1
         while True:
             ending = self._ending
-            following = chapter.next  # read this first: if it's set, the events read below are complete
-            events = chapter.events[place : place + AT_ONCE]
-            place += len(events)
-            if not events and following is not None:
-                chapter = following
-                place = 0
+            next_chapter = chapter.next  # read this first: if it's set, the events read below are complete
+            events = chapter.events[position : position + AT_ONCE]
+            position += len(events)
+            if not events and next_chapter is not None:
+                chapter = next_chapter
+                position = 0
                 continue
             yield [*opening, *first.tell(events)]
             opening = []

@@ -64,9 +64,9 @@ class Merge:
 
     def _cause(self, record: Record) -> int | None:
         kind, fields = record["kind"], record["fields"]
-        answer = self._relayed.note(record, self._seq)
-        if answer is not None:
-            return answer
+        outcome_seq = self._relayed.note(record, self._seq)
+        if outcome_seq is not None:
+            return outcome_seq
         if kind == events.SEND:
             self._sent[fields["src"], fields["dst"]].append((self._seq, fields))
         elif kind in (events.DELIVER, events.DROP, events.DUPLICATE):
@@ -103,10 +103,10 @@ class _Relayed:
         match record["kind"]:
             case events.DELIVER if fields["type"] == "Relay":
                 self._arrived[node, record["seq"]] = fields["dst"], fields["src"], fields["id"]
-            case events.REQUEST if answer := self._arrived.pop((node, record["cause"]), None):
-                self._asked[node, fields[0]] = answer
-            case events.OUTCOME if answer := self._asked.pop((node, fields[0]), None):
-                self._told[answer] = seq
+            case events.REQUEST if relay := self._arrived.pop((node, record["cause"]), None):
+                self._asked[node, fields[0]] = relay
+            case events.OUTCOME if relay := self._asked.pop((node, fields[0]), None):
+                self._told[relay] = seq
             case events.DELIVER if fields["type"] == "RelayReply":
                 return self._told.pop((fields["src"], fields["dst"], fields["id"]), None)
         return None

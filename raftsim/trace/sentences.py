@@ -252,14 +252,14 @@ class _Field(NamedTuple):
 def _filled(template: str, value: Any, names: Names) -> str:
     fields, end = _parsed(template)
     text = ""
-    for before, path, wanted, form, yes, no in fields:
+    for before, path, expected, form, yes, no in fields:
         text += before
         part = value
         for key in path:
             part = part.get(key) if type(part) is dict else _part(part, key)
         if yes is not None:
-            holds = part == wanted if wanted else part
-            branch = yes if holds else no
+            is_true = part == expected if expected else part
+            branch = yes if is_true else no
             text += _filled(branch or "", value, names)
         elif form:
             text += _FORMS[form](part, names)
@@ -274,9 +274,9 @@ def _parsed(template: str) -> tuple[list[_Field], str]:
     fields = []
     start = 0
     for match in _FIELD.finditer(template):
-        path, wanted, form, yes, no = match.groups()
+        path, expected, form, yes, no = match.groups()
         keys = path.split(".") if path else []
-        fields.append(_Field(template[start : match.start()], keys, wanted, form, yes, no))
+        fields.append(_Field(template[start : match.start()], keys, expected, form, yes, no))
         start = match.end()
     return fields, template[start:]
 
@@ -301,8 +301,10 @@ def _write(write: Mapping[str, Any], names: Names) -> str:
 def _request(request: Mapping[str, Any], names: Names) -> str:
     if request["type"] in WORDS["request"]:
         return phrase("request", request["type"], request, names)
-    given = [f"{key} {_word(value)}" for key, value in request.items() if key != "type" and value not in (None, "", [])]
-    return f"{request['type']}: {', '.join(given)}" if given else str(request["type"])
+    arguments = [
+        f"{key} {_word(value)}" for key, value in request.items() if key != "type" and value not in (None, "", [])
+    ]
+    return f"{request['type']}: {', '.join(arguments)}" if arguments else str(request["type"])
 
 
 def _word(value: Any) -> str:
@@ -319,18 +321,18 @@ def _fault(words: Sequence[str], names: Names) -> str:
 
 def _cuts(cuts: Sequence[Sequence[str]], names: Names) -> str:
     """Describe the partition that these cuts create. If they aren't a clean split, just report the number of links."""
-    away: dict[str, set[str]] = {}
+    cut_peers: dict[str, set[str]] = {}
     for src, dst in cuts:
-        away.setdefault(src, set()).add(dst)
-    first = next(iter(away))
-    side = [name for name in away if away[name] == away[first]]
-    other_side = [name for name in away if name not in side]
-    is_cut_outward = all(away[name] == set(other_side) for name in side)
-    is_cut_inward = all(away[name] == set(side) for name in other_side)
+        cut_peers.setdefault(src, set()).add(dst)
+    first = next(iter(cut_peers))
+    side = [name for name in cut_peers if cut_peers[name] == cut_peers[first]]
+    other_side = [name for name in cut_peers if name not in side]
+    is_cut_outward = all(cut_peers[name] == set(other_side) for name in side)
+    is_cut_inward = all(cut_peers[name] == set(side) for name in other_side)
     if not (other_side and is_cut_outward and is_cut_inward):
         return phrase("cuts", "links", len(cuts), names)
     few, many = sorted((side, other_side), key=len)
-    involves_all_servers = len(away) == len(names.ids)
+    involves_all_servers = len(cut_peers) == len(names.ids)
     return phrase("cuts", "apart", {"few": few, "others": None if involves_all_servers else many}, names)
 
 

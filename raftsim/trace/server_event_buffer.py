@@ -79,7 +79,7 @@ class ServerEventBuffer:
         oldest = self.last - len(self._ring)
         if not oldest <= number <= self.last:
             raise Missed
-        return [self._ring[place] for place in range(number - oldest, len(self._ring))]
+        return [self._ring[position] for position in range(number - oldest, len(self._ring))]
 
     def now(self, kind: str, subject: object) -> dict[str, Any]:
         """Build a record that describes current state. It shares the newest event's number."""

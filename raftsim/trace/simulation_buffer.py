@@ -37,7 +37,7 @@ class SimulationBuffer(KeptEvents):
         """Return the sequence number of the `nth` event at exactly `time`, or None if it has been evicted."""
         start = compact({"time": time})[1:-1] + ","
         same_time = (seq for chapter in self._kept for seq, _, rest in chapter.events if rest.startswith(start))
-        return next((seq for place, seq in enumerate(same_time, 1) if place == nth), None)
+        return next((seq for position, seq in enumerate(same_time, 1) if position == nth), None)
 
     def _text(self, event: Event) -> str:
         return without_number(event.time, event.node, event.kind, self._show(event.subject))

@@ -104,10 +104,10 @@ class _Server:
     def _write(self, disk: dict[str, Any], write: Mapping[str, Any]) -> None:
         disk["hard"] = write["hard"] or disk["hard"]
         if write["first_index"]:
-            kept = write["first_index"] - 1 - disk["base_index"]
-            if not 0 <= kept <= len(disk["entries"]):  # the preceding entries are no longer known
+            retained = write["first_index"] - 1 - disk["base_index"]
+            if not 0 <= retained <= len(disk["entries"]):  # the preceding entries are no longer known
                 disk.update(base_index=write["first_index"] - 1, base_term=0, entries=[])
-            disk["entries"] = disk["entries"][: max(0, kept)] + write["entries"]
+            disk["entries"] = disk["entries"][: max(0, retained)] + write["entries"]
             self._forget_old_entries(disk)
         chunk = write["chunk"]
         if chunk and chunk["last"]:

@@ -32,8 +32,8 @@ class Log:
 
     def has(self, index: int, term: int) -> bool:
         """Return whether the log contains an entry with this index and term."""
-        here = next((known for known, first in reversed(self.terms) if first <= index), None)
-        return index <= self.last and here == term
+        entry_term = next((log_term for log_term, first in reversed(self.terms) if first <= index), None)
+        return index <= self.last and entry_term == term
 
 
 @dataclass(slots=True)

@@ -32,12 +32,12 @@ _LISTED_LATE: Final = frozenset({events.COMMIT, events.WRITE, events.SEND, event
 
 def lines(records: Iterable[Record], names: Names) -> Iterator[str]:
     """Yield the lines of the export. Servers are numbered from 1, in the order of `names`."""
-    fold = _Fold(names.ids)
+    converter = _Fold(names.ids)
     for (node, _), turn in groupby(records, lambda record: (record.node, record.time)):
         for record in turn:
-            for event in fold.events(record):
+            for event in converter.events(record):
                 yield compact({"tag": "trace", "seq": record.seq, "event": event})
-        for event in fold.end_turn(node):
+        for event in converter.end_turn(node):
             yield compact({"tag": "trace", "seq": record.seq, "event": event})
 
 
@@ -126,7 +126,7 @@ class _Fold:
         genesis = start["base_index"] == 0 and entries and entries[0]["term"] == 0 and type(entries[0]["data"]) is dict
         if genesis:
             self._floor = 1
-        first = server.log.last == 0
+        is_first_start = server.log.last == 0
         server.start(start, self._floor)
         config = None
         if snapshot is not None:
@@ -137,7 +137,7 @@ class _Fold:
             server.appended = config
             server.applied = config["voters"], config["outgoing"]
         yield self._event(server, "InitState")
-        if config is not None and first:
+        if config is not None and is_first_start:
             yield self._event(server, "BecomeFollower")
             yield self._applies(server, config)
         server.acting = False
@@ -231,17 +231,17 @@ class _Fold:
 
     def _changes(self, before: Mapping[str, Any] | None, after: Mapping[str, Any]) -> list[Json]:
         old: Mapping[str, Any] = before or {"voters": [], "learners": [], "servers": []}
-        stay = [server["id"] for server in after["servers"]]
+        remaining = [server["id"] for server in after["servers"]]
         changes = [("AddNewServer", id) for id in after["voters"] if id not in old["voters"]]
         changes += [("AddLearner", id) for id in after["learners"] if id not in old["learners"]]
-        changes += [("RemoveServer", server["id"]) for server in old["servers"] if server["id"] not in stay]
+        changes += [("RemoveServer", server["id"]) for server in old["servers"] if server["id"] not in remaining]
         return [{"nid": self._number(id), "action": action} for action, id in changes]
 
     # Messages
 
     def _message(self, server: Server, verb: str, message: Mapping[str, Any]) -> Iterator[Json]:
-        ends = self._number(message["src"]), self._number(message["dst"])
-        exported = converted(message, *ends, self._floor)
+        endpoints = self._number(message["src"]), self._number(message["dst"])
+        exported = converted(message, *endpoints, self._floor)
         if exported is not None:
             kind, fields = exported
             yield self._event(server, "Duplicate" if verb == "Duplicate" else verb + kind, fields)

@@ -73,14 +73,14 @@ class _History:
         self._new_processes = count()
 
     def ask(self, record: Record) -> None:
-        what = _asked(record, self._decode)
-        if what is None:
+        request = _asked(record, self._decode)
+        if request is None:
             return
         command = str(record.fields[1].get("data", ""))
         operation = self._tried.get(command)
         if operation is None or operation.ended != "unknown":
             process = heappop(self._free) if self._free else next(self._new_processes)
-            function, key, value = what
+            function, key, value = request
             operation = Operation(process, function, key, value, called=record)
             self.operations.append(operation)
             if command.startswith(SESSION):
@@ -102,8 +102,8 @@ class _History:
             heappush(self._free, operation.process)
 
     def crash(self, record: Record) -> None:
-        for place in [place for place in self._waiting if place[0] == record.node]:
-            operation = self._waiting.pop(place)
+        for request_key in [request_key for request_key in self._waiting if request_key[0] == record.node]:
+            operation = self._waiting.pop(request_key)
             if operation.ended == "unknown":
                 operation.returned = record
 

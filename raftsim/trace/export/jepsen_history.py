@@ -23,12 +23,12 @@ def edn(records: Iterable[Record], decode: Decode, key: str = "") -> Iterator[st
     history = operations(records, decode)
     if not key:
         return _history(history, _as_keyed_register)
-    chosen = [operation for operation in history if operation.key == key]
-    if not chosen:
-        near = get_close_matches(key, {operation.key for operation in history}, n=1, cutoff=0)
-        hint = f" (did you mean {near[0]!r}?)" if near else ""
+    matching = [operation for operation in history if operation.key == key]
+    if not matching:
+        closest = get_close_matches(key, {operation.key for operation in history}, n=1, cutoff=0)
+        hint = f" (did you mean {closest[0]!r}?)" if closest else ""
         raise NoRegister(f"no client read or wrote {key!r}{hint}")
-    return _history(chosen, _as_single_register)
+    return _history(matching, _as_single_register)
 
 
 def transactions(records: Iterable[Record], decode: Decode) -> Iterator[str]:

@@ -43,22 +43,29 @@ class _Tracks:
 
     def events(self, record: Record) -> Iterator[Mapping[str, Any]]:
         yield from self._introduce(record.node)
-        at = {"pid": self._pids[record.node], "ts": round(record.time * 1e6, 3)}
-        what = sentence(record, self._names)
+        position = {"pid": self._pids[record.node], "ts": round(record.time * 1e6, 3)}
+        description = sentence(record, self._names)
         if record.kind in (events.ROLE, events.START):
-            yield from self._role(record, at)
+            yield from self._role(record, position)
         elif record.kind in (events.SEND, events.DELIVER):
-            yield from self._message(record, at, what)
+            yield from self._message(record, position, description)
         elif record.kind in (events.WRITE, events.SYNCED):
-            yield from self._disk(record, at, what)
+            yield from self._disk(record, position, description)
         elif record.kind in (events.REQUEST, events.OUTCOME):
-            begins = record.kind == events.REQUEST
+            is_request = record.kind == events.REQUEST
             id = f"{record.node}/{record.fields[0]}"
-            yield {"ph": "b" if begins else "e", "cat": "request", "name": "request", "id": id, **at, **_args(what)}
+            yield {
+                "ph": "b" if is_request else "e",
+                "cat": "request",
+                "name": "request",
+                "id": id,
+                **position,
+                **_args(description),
+            }
         else:
-            yield {"ph": "i", "s": "p", "name": record.kind, "tid": _ROLES, **at, **_args(what)}
+            yield {"ph": "i", "s": "p", "name": record.kind, "tid": _ROLES, **position, **_args(description)}
             if record.kind == events.CRASH:
-                yield from self._gone(record.node, at)
+                yield from self._gone(record.node, position)
 
     def _introduce(self, node: str) -> Iterator[Mapping[str, Any]]:
         if node not in self._pids:
@@ -67,44 +74,44 @@ class _Tracks:
             for tid, name in _TRACKS.items():
                 yield {"ph": "M", "name": "thread_name", "pid": pid, "tid": tid, **_named(name)}
 
-    def _role(self, record: Record, at: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
+    def _role(self, record: Record, position: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
         if record.node in self._has_role:
-            yield {"ph": "E", "tid": _ROLES, **at}
+            yield {"ph": "E", "tid": _ROLES, **position}
         self._has_role.add(record.node)
         if record.kind == events.START:
             role, term = "follower", record.fields["hard"]["term"]
         else:
             role, term = record.fields["role"], record.fields["term"]
-        yield {"ph": "B", "name": f"{role}, term {term}", "tid": _ROLES, **at}
+        yield {"ph": "B", "name": f"{role}, term {term}", "tid": _ROLES, **position}
 
-    def _message(self, record: Record, at: Mapping[str, Any], what: str) -> Iterator[Mapping[str, Any]]:
+    def _message(self, record: Record, position: Mapping[str, Any], description: str) -> Iterator[Mapping[str, Any]]:
         sent = record.kind == events.SEND
-        place = {"tid": _MESSAGES, "cat": "message", **at}
-        yield {"ph": "X", "dur": 1, "name": record.fields["type"], **place, **_args(what)}
+        track = {"tid": _MESSAGES, "cat": "message", **position}
+        yield {"ph": "X", "dur": 1, "name": record.fields["type"], **track, **_args(description)}
         id = record.seq if sent else record.cause
         if id is not None and record.fields["type"] not in _CARRIED:
-            yield {"ph": "s" if sent else "f", "bp": "e", "id": id, "name": record.fields["type"], **place}
+            yield {"ph": "s" if sent else "f", "bp": "e", "id": id, "name": record.fields["type"], **track}
 
-    def _disk(self, record: Record, at: Mapping[str, Any], what: str) -> Iterator[Mapping[str, Any]]:
+    def _disk(self, record: Record, position: Mapping[str, Any], description: str) -> Iterator[Mapping[str, Any]]:
         writes = self._writes.setdefault(record.node, {})
-        span = {"cat": "disk", "name": "write", **at}
+        span = {"cat": "disk", "name": "write", **position}
         if record.kind == events.WRITE:
             writes[record.fields["seq"]] = record.seq
-            yield {"ph": "b", "id": record.seq, **span, **_args(what)}
+            yield {"ph": "b", "id": record.seq, **span, **_args(description)}
             return
         for number in [number for number in writes if number <= record.fields]:
             yield {"ph": "e", "id": writes.pop(number), **span}
 
-    def _gone(self, node: str, at: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
+    def _gone(self, node: str, position: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
         for id in self._writes.pop(node, {}).values():
-            yield {"ph": "e", "cat": "disk", "name": "write", "id": id, **at}
+            yield {"ph": "e", "cat": "disk", "name": "write", "id": id, **position}
         if node in self._has_role:
             self._has_role.discard(node)
-            yield {"ph": "E", "tid": _ROLES, **at}
+            yield {"ph": "E", "tid": _ROLES, **position}
 
 
-def _args(what: str) -> dict[str, Any]:
-    return {"args": {"what": what}}
+def _args(description: str) -> dict[str, Any]:
+    return {"args": {"what": description}}
 
 
 def _named(name: str) -> dict[str, Any]:

@@ -21,24 +21,24 @@ def porcupine(records: Iterable[Record], decode: Decode) -> Iterator[str]:
     significant.
     """
     history = [operation for operation in operations(records, decode) if operation.ended != "refused"]
-    moments = {
+    event_times = {
         record.seq: record.time for operation in history for record in (operation.called, operation.returned) if record
     }
     times: dict[int, int] = {}
     last = -1
-    for seq, time in sorted(moments.items()):
+    for seq, time in sorted(event_times.items()):
         last = max(last + 1, round(time * 1e9))
         times[seq] = last
     for operation in history:
-        known = operation.ended == "ok" and operation.returned is not None
-        wrote = operation.value if operation.function == "write" else None
-        read = operation.value if operation.function == "read" and known else None
+        succeeded = operation.ended == "ok" and operation.returned is not None
+        written_value = operation.value if operation.function == "write" else None
+        read_value = operation.value if operation.function == "read" and succeeded else None
         yield compact(
             {
                 "ClientId": operation.process,
-                "Input": {"Op": operation.function, "Key": operation.key, "Value": wrote},
+                "Input": {"Op": operation.function, "Key": operation.key, "Value": written_value},
                 "Call": times[operation.called.seq],
-                "Output": {"Value": read, "Unknown": not known},
-                "Return": times[operation.returned.seq] if known and operation.returned else last + 1,
+                "Output": {"Value": read_value, "Unknown": not succeeded},
+                "Return": times[operation.returned.seq] if succeeded and operation.returned else last + 1,
             }
         )
