@@ -1,15 +1,15 @@
-"""The checkers. `Judges` checks the events of a run, and `linearizable` checks the clients' history.
+"""The checkers. `Judges` checks a run's events, and `linearizable` checks a client history.
 
-- `all_checkers.py`: the list of invariants, and `Judges`, which passes each event to them
+- `all_checkers.py` lists the invariants and defines `Judges`, which dispatches each event to them.
 - `elections.py`, `logs.py`, `commitment.py`, `membership.py`, `reads.py`, `messages.py`, `queues.py`, and
-  `server_errors.py`: the invariants. Each takes O(1) per event.
-- `expected_state.py` and `reference_log.py`: the state of every server, rebuilt from events alone
-- `recorded_events.py`: runs the same checks on a trace file
-- `violation.py`: what a failed check reports
-- `client_history/`: checks that see only the clients' operations
-- `ddmin.py`: reduces a failing input to a minimal one
+  `server_errors.py` define the invariants. Each takes O(1) time per event.
+- `expected_state.py` and `reference_log.py` reconstruct each server's state from the events alone.
+- `recorded_events.py` runs the same checks on a trace file.
+- `violation.py` defines what a failed check reports.
+- `client_history/` contains the checks that see only client operations.
+- `ddmin.py` minimizes a failing input.
 
-This package doesn't import the servers' code. A checker that shared code with them would share their bugs.
+This package doesn't import the server code. A checker that shared code with the servers would share their bugs.
 """
 
 from raftsim.check.client_history.linearizable import Budget, linearizable

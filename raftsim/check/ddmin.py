@@ -1,6 +1,6 @@
-"""Delta debugging: finds a minimal part of an input that still fails, in the form that tries complements only.
+"""Minimize a failing input with delta debugging, using the variant that tests only complements.
 
-Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input, 2002.
+See Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input, 2002.
 """
 
 from __future__ import annotations
@@ -12,10 +12,10 @@ T = TypeVar("T")
 
 
 def ddmin(items: Sequence[T], fails: Callable[[Sequence[T]], bool]) -> list[T]:
-    """A part of `items`, in their order, that still fails, and passes if any single item more is left out.
+    """Return a subsequence of `items` that still fails, but passes if any one more item is removed.
 
-    All `items` together must fail. The result is minimal only if `fails` always gives the same answer to the same
-    question. An exception of `fails` ends the search.
+    The full input must fail. The result is minimal only if `fails` is deterministic. An exception from `fails` aborts
+    the search.
     """
     kept = list(items)
     size = max(1, len(kept) // 2)
@@ -28,7 +28,7 @@ def ddmin(items: Sequence[T], fails: Callable[[Sequence[T]], bool]) -> list[T]:
 
 
 def _without_parts(kept: list[T], size: int, fails: Callable[[Sequence[T]], bool]) -> tuple[list[T], bool]:
-    """Leave out every group of `size` neighbours that is not needed, the last ones first: late items are often idle."""
+    """Remove every unneeded chunk of `size` items. Start from the end, because late items are often irrelevant."""
     less = False
     end = len(kept)
     while end > 0:

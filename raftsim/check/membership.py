@@ -1,4 +1,4 @@
-"""The invariant of membership changes: the old and the new quorums always overlap."""
+"""The invariant for membership changes: the old and new quorums always overlap."""
 
 from __future__ import annotations
 
@@ -9,12 +9,15 @@ from raftsim.check.violation import HELD
 
 
 class ConfigurationSafety(Invariant):
-    """Membership changes (dissertation chapter 4): at every step, the old and the new majorities overlap.
+    """The old and new majorities overlap at every step of a membership change (dissertation chapter 4).
 
-    A change alters one voter, or enters or leaves a joint configuration. The configuration in force is the last one in
-    the log. A leader begins a change only when the previous one and an entry of its own term are committed (the bug of
-    2015). Before that it may only roll the change back by appending the last committed configuration again. Only such a
-    rollback may go from a joint configuration to its old voters.
+    A change either adds or removes one voter, or enters or leaves a joint configuration. The active configuration is
+    the last one in the log.
+
+    A leader starts a change only after committing both the previous change and an entry from its own term. (The second
+    condition fixes the bug reported in 2015.) While the previous change is uncommitted, the leader may only roll it
+    back, by appending the last committed configuration again. Only such a rollback may return from a joint
+    configuration to its old voters.
     """
 
     name: ClassVar[str] = "configuration safety"

@@ -1,4 +1,4 @@
-"""The invariant that queues are bounded: uncommitted entries, the size of a command, and pending requests."""
+"""The invariant that uncommitted entries, command sizes, and pending requests are bounded."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from raftsim.check.violation import HELD
 
 @dataclass(slots=True)
 class Queues:
-    """The queues of one server."""
+    """One server's queues."""
 
-    requests: int = 0  # without an outcome
-    entries: deque[tuple[int, int]] = field(default_factory=deque)  # that are not committed: (index, bytes)
-    bytes: int = 0  # of these entries
+    requests: int = 0  # requests that have no outcome yet
+    entries: deque[tuple[int, int]] = field(default_factory=deque)  # (index, size) of each uncommitted entry
+    bytes: int = 0  # total size of the uncommitted entries
 
 
 class BoundedQueues(Invariant):
@@ -28,7 +28,7 @@ class BoundedQueues(Invariant):
 
     def __init__(self, expected: ExpectedState) -> None:
         self._limits = expected.limits
-        self._queues: defaultdict[str, Queues] = defaultdict(Queues)  # by server
+        self._queues: defaultdict[str, Queues] = defaultdict(Queues)  # keyed by server
 
     def on_start(self, node: ExpectedServer, restored: Any) -> str | None:
         queues = self._queues[node.name] = Queues()
@@ -42,7 +42,7 @@ class BoundedQueues(Invariant):
             return None
         queues = self._queues[node.name]
         grown = _take(queues, write.first_index, write.entries)
-        _commit(queues, node.commit)  # a follower's COMMIT event may come before the write
+        _commit(queues, node.commit)  # a follower's COMMIT event may precede the write
         held = queues.bytes
         most = self._limits.uncommitted_bytes
         if not grown or node.role != LEADER or isinf(most):
@@ -62,7 +62,7 @@ class BoundedQueues(Invariant):
         queues = self._queues[node.name]
         queues.requests += 1
         most = self._limits.pending_requests
-        # The new request may be one too many: it is refused at once.
+        # The new request may exceed the limit by one, in which case it's rejected immediately.
         if queues.requests - 1 > most:
             return f"{node.name} works on more than {most} requests"
         return None if isinf(most) else HELD
@@ -79,7 +79,7 @@ def _commit(queues: Queues, index: int) -> None:
 
 
 def _take(queues: Queues, first_index: int, entries: Any) -> int:
-    """Add these entries to the uncommitted ones. Returns their size in bytes."""
+    """Add `entries` to the uncommitted queue, and return their size in bytes."""
     while queues.entries and queues.entries[-1][0] >= first_index:
         queues.bytes -= queues.entries.pop()[1]
     grown = 0

@@ -1,4 +1,4 @@
-"""The invariant of linearizable reads."""
+"""The invariant for linearizable reads."""
 
 from __future__ import annotations
 
@@ -9,17 +9,15 @@ from raftsim.check.violation import HELD
 
 
 class ReadIndex(Invariant):
-    """Linearizable reads (dissertation 6.4): a read sees all entries that were committed on any server when it was
-    requested.
-    """
+    """A read sees every entry that was committed on any server before the read was requested (dissertation 6.4)."""
 
     name: ClassVar[str] = "read index"
     says: ClassVar[str] = "a read sees all that was committed anywhere when it was asked for"
 
     def __init__(self, expected: ExpectedState) -> None:
         super().__init__(expected)
-        self._floors: dict[str, dict[int, int]] = {}  # server -> request -> the last committed index at its arrival
-        self._indexes: dict[str, set[int]] = {}  # server -> requests of other servers for the index alone
+        self._floors: dict[str, dict[int, int]] = {}  # server -> request -> the commit index when it arrived
+        self._indexes: dict[str, set[int]] = {}  # server -> ReadIndex requests from other servers
 
     def on_start(self, node: ExpectedServer, _: Any) -> str | None:
         self._floors[node.name] = {}
@@ -46,7 +44,8 @@ class ReadIndex(Invariant):
         floor = self._floors.get(node.name, {}).pop(number, None)
         if number in self._indexes.get(node.name, ()):
             self._indexes[node.name].remove(number)
-            return None  # `on_read` has checked it, and the query's outcome is checked at the server that got the query
+            # `on_read` checked the index, and the query's outcome is checked on the server that received the query.
+            return None
         if floor is None or outcome.kind != "ok" or outcome.forwarded:
             return None
         if node.applied < floor:

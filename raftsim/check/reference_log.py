@@ -1,7 +1,7 @@
-"""The checkers' copy of a server log. It's complete from index 1, even if the server has compacted its log.
+"""The checkers' copy of a server's log. It's complete from index 1, even if the server has compacted its log.
 
-`hashes[i]` is the hash of the whole prefix up to index i, so that equal logs are recognised in one comparison. Hashes
-are compared and never shown, stored or ordered.
+`hashes[i]` is the hash of the entire prefix up to index i, so two logs can be compared in a single step. Hashes are
+only tested for equality. They're never displayed, stored, or sorted.
 """
 
 from __future__ import annotations
@@ -15,16 +15,16 @@ Hard = tuple[int, str | None]  # (term, vote)
 
 @dataclass(slots=True)
 class ReferenceLog:
-    """A log. Index 0 is the empty beginning."""
+    """A log, with an empty sentinel at index 0."""
 
     terms: list[int] = field(default_factory=lambda: [0])
     hashes: list[int] = field(default_factory=lambda: [0])
-    configs: list[tuple[int, Any]] = field(default_factory=list)  # those in the log, in order, each with its index
+    configs: list[tuple[int, Any]] = field(default_factory=list)  # (index, configuration) pairs, in log order
     last: int = 0  # the index of the last entry
 
     @property
     def end(self) -> tuple[int, int]:
-        """(last term, last index): of two logs, the one with the higher end is more up to date (paper 5.4.1)."""
+        """The (last term, last index) pair. The log with the higher pair is more up to date (paper 5.4.1)."""
         return self.terms[-1], self.last
 
     def hash_at(self, index: int) -> int | None:
@@ -34,18 +34,18 @@ class ReferenceLog:
         return self.terms[index] if index < len(self.terms) else None
 
     def config_at(self, index: int) -> tuple[int, Any]:
-        """The last configuration in the log up to `index`, with its own index; (0, None) if there is none."""
+        """Return the latest configuration at or before `index` as (its index, configuration), or (0, None) if none."""
         for at, config in self.configs[::-1]:
             if at <= index:
                 return at, config
         return 0, None
 
     def agrees(self, other: ReferenceLog, index: int) -> bool:
-        """Whether both logs reach `index` and are equal up to it."""
+        """Return whether both logs reach `index` and are identical up to it."""
         return index < len(self.hashes) and index < len(other.hashes) and self.hashes[index] == other.hashes[index]
 
     def copy(self, end: int) -> ReferenceLog:
-        """The log up to `end`. Entries beyond the end of this log are placeholders that equal no other entry."""
+        """Copy the log up to `end`. If it's shorter than that, pad it with placeholders that match no real entry."""
         configs = [(index, config) for index, config in self.configs if index <= end]
         copy = ReferenceLog(self.terms[: end + 1], self.hashes[: end + 1], configs, end)
         while len(copy.terms) <= end:
@@ -65,24 +65,24 @@ class ReferenceLog:
 
 @dataclass(slots=True)
 class Change:
-    """A change of a log from `first_index` on (0: unchanged), and the other parts of the same write."""
+    """A write that replaces the log starting at `first_index`, which is 0 if the log is unchanged."""
 
     first_index: int
     terms: list[int] = field(default_factory=list)
     hashes: list[int] = field(default_factory=list)
-    configs: list[tuple[int, Any]] = field(default_factory=list)  # the configurations among the entries
+    configs: list[tuple[int, Any]] = field(default_factory=list)  # the configuration entries in this write
     seq: int = 0
     hard: Hard | None = None
-    snapshot: Any = None  # the snapshot that is complete with this write
+    snapshot: Any = None  # the snapshot that this write completes
 
     @property
     def last(self) -> int:
-        """The last index of the log after a change that adds entries."""
+        """The log's last index after a change that adds entries."""
         return self.first_index + len(self.terms) - 1
 
 
 def changed(log: ReferenceLog, first_index: int, entries: Sequence[Any]) -> Change:
-    """The change that puts `entries` into `log` from `first_index` on."""
+    """Return the change that writes `entries` to `log`, starting at `first_index`."""
     change = Change(first_index)
     previous = (log.hash_at(first_index - 1) or 0) if first_index else 0
     for place, entry in enumerate(entries):

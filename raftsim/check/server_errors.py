@@ -8,15 +8,15 @@ from raftsim.check.expected_state import ExpectedServer, ExpectedState, Invarian
 from raftsim.check.violation import HELD
 from raftsim.trace.events import LOG_FAILED
 
-# A trace stores only the text of a `halt` event, so the check has to look for these parts of it.
+# A trace stores only the text of a `halt` event, so the check has to match on these substrings.
 SNAPSHOT_PATH: Final = "/snapshots/"
-NO_SPACE: Final = "No space left"  # the operating system's text for ENOSPC
+NO_SPACE: Final = "No space left"  # the operating system's message for ENOSPC
 
 
 class NoException(Invariant):
-    """No exception ever escapes a server, and a server goes on without a snapshot for which there is no space.
+    """No exception ever escapes a server, and a server keeps running if it has no space for a snapshot.
 
-    Servers with equal disks take a snapshot at the same entry, so they would all stop together.
+    Servers with identical disks take a snapshot at the same entry, so they would otherwise all stop together.
     """
 
     name: ClassVar[str] = "no exception"
@@ -25,7 +25,7 @@ class NoException(Invariant):
     def __init__(self, _: ExpectedState) -> None: ...
 
     def on_start(self, _: ExpectedServer, __: Any) -> str | None:
-        return HELD  # as long as there is no error
+        return HELD  # holds until an error occurs
 
     def on_error(self, node: ExpectedServer, error: Any) -> str | None:
         return f"{node.name} failed: {error}"

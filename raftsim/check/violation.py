@@ -1,18 +1,19 @@
-"""The violation of an invariant, as data and as an exception."""
+"""An invariant violation, as data and as an exception."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from typing import Final
 
-HELD: Final = ""  # the event was relevant, and the invariant holds
+HELD: Final = ""  # the event exercised the invariant without violating it
 
 
 @dataclass(frozen=True, slots=True)
 class Violation:
-    """`node` broke `invariant` at `time`; `sentence` describes it with names, terms and indexes.
+    """A violation of `invariant` by `node` at `time`. `sentence` gives the server names, terms, and indexes involved.
 
-    `shown`: the number of events that were checked by then, this one included; 0 if the violation was found otherwise.
+    `shown` is the number of events checked up to and including this one, or 0 if the violation wasn't found by checking
+    an event.
     """
 
     invariant: str
@@ -23,7 +24,7 @@ class Violation:
 
     @property
     def detail(self) -> str:
-        """The time and the description, without the name of the invariant."""
+        """The time and description, without the invariant's name."""
         return f"at {self.time:.6f} s: {self.sentence}"
 
     def __str__(self) -> str:
@@ -31,12 +32,12 @@ class Violation:
 
 
 def violation_message(invariant: str, detail: str) -> str:
-    """Return the message of a run that violated an invariant. Failure signatures rely on its one format."""
+    """Return the failure message for a run that violated an invariant. Failure signatures rely on this format."""
     return f"invariant {invariant}, {detail}"
 
 
 class InvariantViolated(AssertionError):
-    """A run was stopped because of `violation`."""
+    """Raised to stop a run because of `violation`."""
 
     def __init__(self, violation: Violation) -> None:
         super().__init__(str(violation))

@@ -1,4 +1,4 @@
-"""Replays the operations in the order that the system claims. If that order is valid, the history is linearizable."""
+"""Replay the operations in the order that the system claims. If that order is valid, the history is linearizable."""
 
 from __future__ import annotations
 
@@ -10,10 +10,11 @@ from raftsim.check.client_history.operation import Operation, shown
 
 
 def claimed_order(history: Sequence[Operation], effects: Sequence[Effect]) -> list[int] | None:
-    """The numbers of the operations in the order of their `index`; None if an answered one has no index.
+    """Return the operation numbers, sorted by `index`, or None if a completed operation has no index.
 
-    A write is placed at its index. A read is placed after the write at its index, and after all operations that had
-    returned when it was called: its index may only reflect its own key, while newer entries were written to others.
+    A write is placed at its index. A read is placed after the write at its index, and also after every operation that
+    returned before the read was called. That's because a read's index may reflect only its own key, while newer entries
+    were written to other keys.
     """
     events = []
     for number, operation in enumerate(history):
@@ -39,13 +40,13 @@ def claimed_order(history: Sequence[Operation], effects: Sequence[Effect]) -> li
 def refutation(
     history: Sequence[Operation], effects: Sequence[Effect], initial: Value, order: Sequence[int]
 ) -> str | None:
-    """The reason why `order` (numbers of operations) is no proof, as a sentence; None if it is a proof."""
+    """Explain why `order`, a list of operation numbers, isn't a valid linearization. Return None if it's valid."""
     wanted = {number for number, operation in enumerate(history) if operation.returned is not None}
     given = set(order)
     if len(given) != len(order) or not wanted <= given <= set(range(len(history))):
         return "the order does not name every answered operation once"
     state: dict[Any, Value] = {}
-    last: Operation | None = None  # of the operations so far, the one that was called last
+    last: Operation | None = None  # the most recently called operation so far
     for number in order:
         operation, effect = history[number], effects[number]
         if last is not None and operation.returned is not None and operation.returned < last.called:

@@ -1,4 +1,4 @@
-"""Guarantees that are checked without a search: fresh reads, no lost writes, no command applied twice."""
+"""Check the guarantees that don't require a search: reads are fresh, and writes are neither lost nor applied twice."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ MONOTONIC_READS: Final = "monotonic reads"
 FRESH_READS: Final = "fresh reads"
 DURABILITY: Final = "durability"
 EXACTLY_ONCE: Final = "exactly once"
-# All rules of histories. linearizable.py checks the first one.
+# All invariants on client histories. The first is checked by linearizable.py.
 HISTORY_RULES: Final[Mapping[str, str]] = {
     LINEARIZABILITY: "clients see the cluster as one server that handles one request after another",
     PHANTOM: "a client reads only values that were written",
@@ -28,41 +28,44 @@ HISTORY_RULES: Final[Mapping[str, str]] = {
     EXACTLY_ONCE: "every write takes effect once, at an index of its own",
 }
 
-Seen = tuple[Fact, Operation]  # a value, and the operation that set or found it
+Seen = tuple[Fact, Operation]  # a value and the operation that wrote or read it
 
 
 def broken_guarantees(history: list[Operation], final: Mapping[str, Value], at: float, model: Model) -> list[Violation]:
-    """The violations of all rules in this file. `final`: the values of the keys at time `at`, after all operations."""
+    """Return the violations of every guarantee in this module.
+
+    `final` holds the value of each key at time `at`, after all operations have finished.
+    """
     return [*freshness(history, model), *exactly_once(history, model), *lost_writes(history, final, at, model)]
 
 
 class Freshness:
-    """Checks each read as it returns, in O(1). This is a weak form of linearizability that identifies the stale read.
+    """Checks each read in O(1) as it returns. This is a weak form of linearizability that pinpoints the stale read.
 
-    Pass every operation to `called` and, once complete, to `returned`, both in time order.
+    Pass every operation to `called`, and again to `returned` once it completes, both in time order.
 
-    A value is obsolete once a newer one has appeared: an operation that was called after the first value was known
-    wrote or read another value. No operation that is called after *that* operation returns may find the old value,
-    whether it comes from the same client (read your writes, monotonic reads) or from any other. Only values that a
-    single operation sets are checked, because they can't come back.
+    A value becomes obsolete when an operation that was called after the value became known writes or reads a different
+    value. Once *that* operation returns, no subsequently called operation may read the old value. This applies both to
+    the same client (read your writes, monotonic reads) and to any other. Only values that are written exactly once are
+    checked, because they can't reappear.
     """
 
     def __init__(self, model: Model) -> None:
         self._model = model
-        self._writes: dict[Fact, int] = {}  # the number of calls that set it
-        self._known: dict[Fact, float] = {}  # time of the first answer that shows it
-        self._newest: dict[str, list[Seen]] = {}  # by key: the two values of the operations that were called last
-        self._floors: dict[str, list[Seen]] = {}  # by process: the newest values of its key at the time of the call
+        self._writes: dict[Fact, int] = {}  # how many calls have written each value
+        self._known: dict[Fact, float] = {}  # time of the first response that revealed each value
+        self._newest: dict[str, list[Seen]] = {}  # per key, the two values from the most recently called operations
+        self._floors: dict[str, list[Seen]] = {}  # per process, the key's newest values at the time of the call
 
     def called(self, operation: Operation) -> None:
-        """The operation was called; its output does not count yet."""
+        """Record an operation's call. Its output is ignored until it returns."""
         self._floors[operation.process] = self._newest.get(operation.key, [])
         sets = self._model.effect(operation, (operation.key,)).sets
         if sets is not None:
             self._writes[sets] = self._writes.get(sets, 0) + 1
 
     def returned(self, operation: Operation) -> Violation | None:
-        """The operation was answered. Returns a violation if its answer is wrong."""
+        """Record an operation's response, and return a violation if the response is wrong."""
         floor = self._floors.pop(operation.process, [])
         if operation.returned is None or self._model.keys(operation) != (operation.key,):
             return None
@@ -93,7 +96,7 @@ class Freshness:
         return Violation(_broken(operation, newer, self._model), operation.returned, operation.process, sentence)
 
     def _over(self, fact: Fact, floor: list[Seen]) -> Operation | None:
-        """The operation that had shown a newer value when this operation was called."""
+        """Return the operation in `floor` that had already made `fact` obsolete, or None."""
         if self._writes.get(fact) != 1:
             return None
         known = self._known.get(fact, float("inf"))
@@ -101,8 +104,9 @@ class Freshness:
 
 
 def freshness(history: Iterable[Operation], model: Model) -> list[Violation]:
-    """All violations that `Freshness` finds in a finished history. A process must not have two operations at the same
-    time.
+    """Return all violations that `Freshness` finds in a finished history.
+
+    Each process must run only one operation at a time.
     """
     events = []
     for number, operation in enumerate(history):
@@ -120,9 +124,9 @@ def freshness(history: Iterable[Operation], model: Model) -> list[Violation]:
 
 
 def _newest(seen: list[Seen], new: Seen) -> list[Seen]:
-    """The operations with the latest calls, for two different values.
+    """Return the most recently called operations for up to two distinct values.
 
-    A read finds at most one of these values, so the other one is there to compare with.
+    A read can return at most one of these values, which leaves the other to compare against.
     """
     best: dict[Fact, Seen] = {}
     for fact, operation in sorted([*seen, new], key=lambda pair: pair[1].called, reverse=True):
@@ -142,7 +146,7 @@ class _Write:
     operation: Operation
     value: Value
     index: int
-    known: float | None  # time of the first answer that shows that it happened
+    known: float | None  # time of the first response showing that the write took effect
     how: str = "acknowledged"
 
     def may_follow(self, other: _Write) -> bool:
@@ -152,11 +156,12 @@ class _Write:
 
 
 def lost_writes(history: Iterable[Operation], final: Mapping[str, Value], at: float, model: Model) -> list[Violation]:
-    """The writes that are missing in `final`, the values of the keys at time `at`, when no operation was under way.
+    """Return a violation for each write that is missing from `final`.
 
-    Every write that was acknowledged or read must be there at the end, or have been replaced. This applies to values
-    that a single operation sets. A write is missing if the final value of its key cannot have come after it: it was
-    written before the write was called, or it has a lower index.
+    `final` holds the value of each key at time `at`, when no operation was in progress. Every write that was
+    acknowledged or read must either still be there or have been overwritten. This applies only to values that are
+    written exactly once. A write is missing if the key's final value can't have come after it, because that value has a
+    lower index or was written before the write was called.
     """
     violations = []
     for key, writes in sorted(_writes(checked(history), model).items()):
@@ -173,7 +178,7 @@ def lost_writes(history: Iterable[Operation], final: Mapping[str, Value], at: fl
 
 
 def _writes(history: list[Operation], model: Model) -> dict[str, list[_Write]]:
-    """All operations that set a value, by key; also deletes."""
+    """Return all writes, including deletes, grouped by key."""
     writes: dict[str, list[_Write]] = {}
     reads: dict[Fact, float] = {}
     for operation in history:
@@ -204,15 +209,15 @@ def _lost(key: str, value: Value, write: _Write, at: float) -> Violation:
 
 
 def exactly_once(history: Iterable[Operation], model: Model) -> list[Violation]:
-    """Return the writes that took effect twice, or that share a place in the system's order. O(1) per operation.
+    """Return a violation for each write that took effect twice or shares an index with another write.
 
-    Pass the operations in the order of their returns. This applies to values that a single operation sets, and to
-    operations that report the index of the value they set or read.
+    Pass the operations in the order they returned. This applies only to values that are written exactly once, and to
+    operations that report the index of the value they wrote or read. It takes O(1) time per operation.
     """
     places: dict[Fact, tuple[int, Operation]] = {}
     facts: dict[int, tuple[Fact, Operation]] = {}
     takers: dict[Fact, Operation] = {}  # the check-and-set that replaced a value
-    broken: list[tuple[Operation, str]] = []  # with the beginning of the sentence about it
+    broken: list[tuple[Operation, str]] = []  # each with the start of its message
     for operation in history:
         if operation.returned is None or model.keys(operation) != (operation.key,):
             continue

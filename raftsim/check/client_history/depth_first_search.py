@@ -1,7 +1,8 @@
 """A resumable depth-first search for a linearization (Wing and Gong 1993, Lowe 2017).
 
-A sweep follows all orders at once; this follows one to its end and remembers visited places. A place is short: the
-first answered operation that has not happened, and the later ones that have.
+A sweep explores all orders simultaneously. This search instead follows one order to its end and memoizes the nodes that
+it has visited. A node is compact: it identifies the first completed operation that hasn't been linearized yet, and
+which later operations have been.
 """
 
 from __future__ import annotations
@@ -11,11 +12,13 @@ from collections.abc import Iterator
 from raftsim.check.client_history.independent_histories import NEVER, Partition, State, Step
 from raftsim.check.client_history.simplify import finders
 
-Place = tuple[int, int, int, State]  # first answered step not done; bits of those done behind it; open ones done; state
+# (first completed step not yet linearized, bitmask of linearized steps from there on, bitmask of linearized open steps,
+# state)
+Place = tuple[int, int, int, State]
 
 
 class Search:
-    """`nodes` is the number of visited places, all of which are remembered."""
+    """A search over one part. `nodes` is the number of visited nodes, all of which are kept in memory."""
 
     def __init__(self, part: Partition) -> None:
         self._steps = [step for step in part.steps if not step.open]
@@ -32,8 +35,9 @@ class Search:
         return len(self._seen)
 
     def go_on(self, max_nodes: int) -> bool | None:
-        """Search until `max_nodes` places were visited. Returns whether the part is linearizable; None: not decided
-        yet.
+        """Continue searching until `max_nodes` nodes have been visited.
+
+        Returns whether the part is linearizable, or None if that's still undecided.
         """
         while self._stack:
             if len(self._seen) >= max_nodes:
@@ -48,7 +52,10 @@ class Search:
         return False
 
     def _successors(self, place: Place) -> list[Place]:
-        """The places after one more operation. The one that returns first comes last, so that it is tried first."""
+        """Return the nodes that are reachable by linearizing one more operation.
+
+        The operation that returns earliest comes last, so that it's popped and tried first.
+        """
         base, done, used, state = place
         candidates, horizon = self._candidates(base, done)
         later = []
@@ -59,7 +66,7 @@ class Search:
                 continue
             bits = done | 1 << (position - base)
             if step.sets is None:
-                return [_place(base, bits, used, after)]  # it changes nothing: to do it now excludes no order
+                return [_place(base, bits, used, after)]  # a read-only step can go now without ruling out any order
             if self._may_leave(state, step, position, base, bits):
                 later.append((step.returned, _place(base, bits, used, after)))
         later.sort(key=lambda pair: pair[0], reverse=True)
@@ -78,9 +85,7 @@ class Search:
                 yield base, done, used | 1 << number, after
 
     def _candidates(self, base: int, done: int) -> tuple[list[int], float]:
-        """The answered operations that may come next, and the time before which one must have been called to be among
-        them.
-        """
+        """Return the completed operations that may come next, and the latest call time that still qualifies."""
         horizon = NEVER
         positions = []
         for position in range(base, len(self._steps)):
@@ -93,7 +98,7 @@ class Search:
         return positions, horizon
 
     def _may_leave(self, state: State, step: Step, position: int, base: int, done: int) -> bool:
-        """Whether no remaining operation has found the value that `step` replaces."""
+        """Return whether `step` can overwrite its key, meaning that no remaining operation reads the current value."""
         assert step.sets is not None
         slot = step.sets[0]
         to_come = self._finders.get((slot, state[slot]), ())
@@ -108,7 +113,7 @@ def _place(base: int, done: int, used: int, state: State) -> Place:
 
 
 def _equal_before(steps: list[Step]) -> list[int | None]:
-    """For each open step, the number of the last equal one before it."""
+    """Return, for each open step, the position of the closest identical step before it."""
     last: dict[tuple[object, ...], int] = {}
     equal: list[int | None] = []
     for number, step in enumerate(steps):

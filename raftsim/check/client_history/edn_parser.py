@@ -1,7 +1,7 @@
-"""Parses EDN, the Clojure notation in which Jepsen writes histories.
+"""Parse EDN, the Clojure notation that Jepsen uses for histories.
 
-A scalar is its text, as in `42`, `:read` and `"a"`, so that values of different types differ. A map has such texts as
-keys.
+Scalars are represented by their source text, such as `42`, `:read`, and `"a"`, so that values of different types
+compare unequal. Map keys use the same representation.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _CLOSED_BY: Final = {"[": "]", "(": ")", "{": "}", "#{": "}"}
 
 
 def forms(text: str) -> Iterator[tuple[int, Form]]:
-    """The values of `text`, each with the line in which it ends. Raises BadHistory."""
+    """Yield each top-level value in `text`, along with the line it ends on. Raises BadHistory."""
     reader = _Reader(text)
     while (token := reader.token()) != "":
         form = reader.form(token, 0)
@@ -32,7 +32,7 @@ def forms(text: str) -> Iterator[tuple[int, Form]]:
 
 
 def shown(form: Form) -> str:
-    """The text of a value, the same for equal values."""
+    """Return the canonical text of a value, which is the same for equal values."""
     if isinstance(form, dict):
         return "{" + ", ".join(f"{key} {shown(value)}" for key, value in sorted(form.items())) + "}"
     if isinstance(form, list):
@@ -48,13 +48,13 @@ class _Reader:
 
     @property
     def line(self) -> int:
-        """The line of the last token."""
+        """The line number of the last token."""
         self._line += self._text.count("\n", self._counted, self._end)
         self._counted = self._end
         return self._line
 
     def token(self) -> str:
-        """The next token, "" at the end of the text."""
+        """Return the next token, or "" at the end of the input."""
         match = _TOKEN.match(self._text, self._end)
         if match is None:
             raise BadHistory(self.line, "a text in quotes has no end")
@@ -62,7 +62,7 @@ class _Reader:
         return match[1]
 
     def form(self, token: str, depth: int) -> Form | None:
-        """The value that begins with `token`, None for a value behind `#_`, which is a comment."""
+        """Parse the value that starts with `token`. Return None if `#_` comments it out."""
         if depth > MAX_DEPTH:
             raise BadHistory(self.line, f"nested more than {MAX_DEPTH} deep")
         if token in _CLOSED_BY:
@@ -70,7 +70,7 @@ class _Reader:
         if token == "#_":
             self.form(self._more(), depth + 1)
             return None
-        if token.startswith("#"):  # a tag, such as that of a record: the value follows
+        if token.startswith("#"):  # a tag, such as a record type, which precedes the value
             return self.form(self._more(), depth + 1)
         if token in ("]", ")", "}"):
             raise BadHistory(self.line, f"unexpected {token!r}")
@@ -99,7 +99,7 @@ class _Reader:
 
 
 def _text(token: str) -> str:
-    """A text in quotes with the same escapes for the same characters."""
+    """Normalize the escapes in a quoted string."""
     try:
         return json.dumps(json.loads(token, strict=False), ensure_ascii=False)
     except ValueError:

@@ -1,4 +1,4 @@
-"""Builds a counterexample: the shortest prefix that isn't linearizable, and the possible states before its end."""
+"""Build a counterexample: the shortest non-linearizable prefix, and the states possible just before it ends."""
 
 from __future__ import annotations
 
@@ -18,8 +18,9 @@ LIMITS: Final = Limits(configurations=20_000)
 
 
 class Evidence:
-    """For the part of `keys`, which is not linearizable. `violated`: whether a tidied part is proven not to be
-    linearizable.
+    """A counterexample builder for the non-linearizable part that covers `keys`.
+
+    `violated` returns whether a simplified part is provably not linearizable.
     """
 
     def __init__(self, parts: Parts, keys: tuple[str, ...], violated: Callable[[Partition], bool]) -> None:
@@ -34,7 +35,7 @@ class Evidence:
         self._violated = violated
 
     def counterexample(self) -> Counterexample:
-        """The history up to the first return that no order allows."""
+        """Return the history up to the first response that no order can explain."""
         first = self._first_illegal()
         prefix = self._until(first)
         return Counterexample(
@@ -46,9 +47,10 @@ class Evidence:
         )
 
     def _first_illegal(self) -> int:
-        """The number of returns after which the history is illegal; it stays so, because a history only grows.
+        """Return the number of responses after which the history is first illegal. It can't become legal again later.
 
-        A sweep finds how far it is certainly legal. If the sweep gave up, the rest is found by doubling and halving.
+        A sweep establishes how long the history is certainly legal. If the sweep gives up, an exponential search
+        followed by a binary search covers the rest.
         """
         sweep = Sweep(tidy(self._part(self._operations)), LIMITS, foresee=False)
         with suppress(GaveUp):
@@ -71,11 +73,11 @@ class Evidence:
         return self._violated(tidy(self._part(self._until(count))))
 
     def _states(self, count: int, prefix: Sequence[Operation]) -> tuple[Mapping[str, Value], ...] | None:
-        """All possible states after `count` returns, if the calls of `prefix` are known."""
+        """Return all states that are possible after `count` responses, given the calls in `prefix`."""
         known = {number for _, number in self._returns[:count]}
         before = [operation if number in known else _pending(operation) for number, operation in enumerate(prefix)]
         part = self._part(before)
-        for rename in (False, True):  # first with the names of all values; without them if those are too many
+        for rename in (False, True):  # try distinct values first, and merge the unread ones if there are too many
             sweep = Sweep(tidy(part, leave_out=False, rename=rename), LIMITS)
             with suppress(GaveUp):
                 states = sweep.states() if sweep.run() else frozenset()
@@ -83,7 +85,7 @@ class Evidence:
         return None
 
     def _until(self, count: int) -> list[Operation]:
-        """The operations as they were known at the `count`th return."""
+        """Return the operations as they were known at the time of the `count`th response."""
         if count == 0:
             return []
         end = self._returns[count - 1]

@@ -1,4 +1,4 @@
-"""Reduces a history that isn't linearizable to the few operations that prove it, so that a person can check them."""
+"""Reduce a non-linearizable history to the few operations that prove it, so that a person can verify the result."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from raftsim.check.ddmin import ddmin
 
 
 def fewest(counterexample: Counterexample, model: Model) -> list[Operation]:
-    """A part of the counterexample that is not linearizable by itself; its last operation is the impossible one.
+    """Return a minimal non-linearizable subset of the counterexample, ending with the impossible operation.
 
-    A write may be left out only if no remaining operation found its value, or the rest would be wrong for another
-    reason. All writes are kept if a remaining operation reports a value that it did *not* find.
+    A write can be omitted only if no remaining operation read its value. Otherwise, the subset would be illegal for a
+    different reason. All writes are retained if a remaining operation reports a value that it did *not* find.
     """
     others = [operation for operation in counterexample.prefix if operation is not counterexample.last]
     effects = {id(operation): model.effect(operation, counterexample.keys) for operation in counterexample.prefix}

@@ -1,4 +1,4 @@
-"""What the readers of history files share: the result, as operations on a `Map`, and the error for a bad file."""
+"""Types shared by the history file readers: the parsed history, as `Map` operations, and the error for a bad file."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from raftsim.check.client_history.operation import Operation
 
 
 class BadHistory(ValueError):
-    """The text is not a history of registers. `line` counts from 1."""
+    """The input isn't a valid register history. `line` starts at 1."""
 
     def __init__(self, line: int, message: str) -> None:
         super().__init__(message)
@@ -17,7 +17,7 @@ class BadHistory(ValueError):
 
 
 class History(NamedTuple):
-    """`times`: the seconds at every time of the operations' clock."""
+    """A parsed history. `times` maps each timestamp in the operations to seconds."""
 
     operations: list[Operation]
     times: Mapping[float, float]
@@ -26,7 +26,7 @@ class History(NamedTuple):
 def read_or_write(
     process: str, key: str, *, wrote: bool, value: str | None, called: float, returned: float | None
 ) -> Operation:
-    """A read or a write of a register. The value None means that there is nothing at the key."""
+    """Build a register read or write. A value of None means that the key is absent."""
     if not wrote:
         return Operation(process, "get", key, None, None if returned is None else value, called, returned)
     return Operation(process, "delete" if value is None else "put", key, value, None, called, returned)

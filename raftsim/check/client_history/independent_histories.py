@@ -1,11 +1,11 @@
-"""Splits a history into parts that can be checked independently.
+"""Split a history into parts that can be checked independently.
 
-A history is linearizable if, and only if, that of every key is (Herlihy and Wing 1990, locality). An operation that
-reads several keys at once, a list, ties those keys together. So there are two ways to cut:
+A history is linearizable if and only if each key's subhistory is (Herlihy and Wing 1990, locality). However, a list
+operation reads several keys atomically, which ties those keys together. There are therefore two ways to split:
 
-By single keys: the value that a list found at a key counts as a read of that key. If one of these parts is not
-linearizable, the whole is not; without lists the converse holds, too. By tied keys: keys that lists tie together are
-one part.
+- By single key. The value that a list returned for a key is treated as a read of that key. If any of these parts isn't
+  linearizable, neither is the whole history. If there are no lists, the converse also holds.
+- By tied keys. Keys that are tied together by lists form a single part.
 """
 
 from __future__ import annotations
@@ -18,29 +18,28 @@ from raftsim.check.client_history.models import Effect, Fact, Model, Value
 from raftsim.check.client_history.operation import Operation
 
 NEVER: Final = float("inf")
-State = tuple[Value, ...]  # by slot
+State = tuple[Value, ...]  # indexed by slot
 
 
 @dataclass(slots=True)
 class Step:
-    """The part of an operation that concerns one partition. The first item of every fact is a slot: the number of the
-    key.
+    """An operation restricted to one partition. Its facts identify each key by slot, the key's position in the state.
     """
 
-    number: int  # of the operation in the history
+    number: int  # the operation's position in the history
     called: float
-    returned: float  # NEVER: open, it may have happened
+    returned: float  # NEVER for an open operation, which may or may not have taken effect
     finds: tuple[Fact, ...]
     misses: tuple[Fact, ...]
     sets: Fact | None
-    inferred: bool = False  # `returned` is the time at which an open operation was known to have happened
+    inferred: bool = False  # the operation is open, and `returned` is when it was known to have taken effect
 
     @property
     def open(self) -> bool:
         return self.returned == NEVER
 
     def after(self, state: State) -> State | None:
-        """The state after the step, None if it cannot happen in `state`."""
+        """Return the state after this step, or None if the step is impossible in `state`."""
         for slot, value in self.finds:
             if state[slot] != value:
                 return None
@@ -55,7 +54,7 @@ class Step:
 
 @dataclass(slots=True)
 class Partition:
-    """`steps` in the order of their calls."""
+    """The part of a history that involves `keys`. `steps` is in call order."""
 
     keys: tuple[str, ...]
     initial: State
@@ -63,10 +62,10 @@ class Partition:
 
 
 class Parts:
-    """A history by the keys it touches. Raises ValueError for an operation that the model does not know."""
+    """A history indexed by key. Raises ValueError for an operation that the model doesn't support."""
 
     def __init__(self, history: Sequence[Operation], model: Model, keys: Sequence[str] | None = None) -> None:
-        """`keys`: all keys, if there are more than the history names."""
+        """Index `history`. Pass `keys` to include keys that the history doesn't mention."""
         self.history = history
         self.model = model
         self.keys = sorted({key for operation in history for key in model.keys(operation)} | set(keys or ()))
@@ -77,11 +76,11 @@ class Parts:
                 self._touching[key].append(number)
 
     def single(self) -> list[tuple[str, ...]]:
-        """Each key as a part of its own."""
+        """Return each key as a separate part."""
         return [(key,) for key in self.keys]
 
     def tied(self) -> list[tuple[str, ...]]:
-        """The sets of several keys that lists tie together."""
+        """Return the groups of two or more keys that are tied together by list operations."""
         group = {key: {key} for key in self.keys}
         for effect in self.effects:
             first, *others = sorted(touched(effect)) or [""]
@@ -93,12 +92,12 @@ class Parts:
         return sorted({tuple(sorted(keys)) for keys in group.values() if len(keys) > 1})
 
     def operations(self, keys: Sequence[str]) -> list[int]:
-        """The numbers of the operations that touch any of these keys, in the order of their calls."""
+        """Return the numbers of the operations that access any of these keys, in call order."""
         numbers = {number for key in keys for number in self._touching[key]}
         return sorted(numbers, key=lambda number: (self.history[number].called, number))
 
     def part(self, keys: tuple[str, ...]) -> Partition:
-        """The part of the history that concerns these keys."""
+        """Return the part of the history that involves these keys."""
         slots = {key: slot for slot, key in enumerate(keys)}
         steps = []
         for number in self.operations(keys):
@@ -112,6 +111,6 @@ class Parts:
 
 
 def touched(effect: Effect) -> set[str]:
-    """The keys of an effect."""
+    """Return the keys that an effect reads or writes."""
     keys = {key for key, _ in (*effect.finds, *effect.misses)}
     return keys | {effect.sets[0]} if effect.sets else keys

@@ -1,8 +1,9 @@
-"""Reads Jepsen histories in EDN: registers for Knossos, and single-operation transactions for Elle.
+"""Read Jepsen histories in EDN: registers for Knossos, and single-operation transactions for Elle.
 
-An operation is two maps, its invocation and its completion, with `:process`, `:type`, `:f` and `:value`. Their order
-is the clock. The value is that of the only register, or `[key value]` as in `jepsen.independent`. A read of nil found
-nothing, where Knossos would accept any value.
+Each operation consists of two maps, an invocation and a completion, with the keys `:process`, `:type`, `:f`, and
+`:value`. Their order in the file serves as the clock. The value is either a plain value for a single register, or `[key
+value]` as in `jepsen.independent`. A read of nil means that the register was empty, whereas Knossos would let it match
+any value.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from raftsim.check.client_history.edn_parser import Form, forms, shown
 from raftsim.check.client_history.history_files import BadHistory, History, read_or_write
 from raftsim.check.client_history.operation import Operation
 
-REGISTER: Final = "the register"  # the key in a history of a single one
+REGISTER: Final = "the register"  # the key used for a single-register history
 _NIL: Final = "nil"
 _READS: Final = (":read", ":r")
 _WRITES: Final = (":write", ":w")
@@ -26,7 +27,7 @@ _KINDS: Final = (":invoke", ":ok", ":fail", ":info")
 
 @dataclass(frozen=True, slots=True)
 class _Event:
-    """An invocation or a completion. `place`: its number in the file."""
+    """An invocation or a completion. `position` is its index in the file."""
 
     line: int
     place: int
@@ -38,13 +39,13 @@ class _Event:
 
 
 def read_jepsen(text: str) -> History:
-    """The history in `text`. Raises BadHistory."""
+    """Parse a Jepsen history. Raises BadHistory."""
     maps: list[tuple[int, Form]] = []
     for line, form in forms(text):
-        items = form if isinstance(form, list) else [form]  # a file has one vector of maps, or one map after another
+        items = form if isinstance(form, list) else [form]  # a file is either one vector of maps or a series of maps
         maps += [(line, item) for item in items]
     events = [_event(line, place, item) for place, (line, item) in enumerate(maps)]
-    events = [event for event in events if not event.process.startswith(":")]  # without the nemesis
+    events = [event for event in events if not event.process.startswith(":")]  # skip the nemesis
     keyed = all(_has_key(event) for event in events)
     operations = [
         _operation(asked, answer, keyed=keyed)
@@ -65,7 +66,7 @@ def _event(line: int, place: int, form: Form) -> _Event:
 
 
 def _pairs(events: Sequence[_Event]) -> Iterator[tuple[_Event, _Event | None]]:
-    """Every invocation with its completion, in the order of the invocations."""
+    """Yield each invocation with its completion, in invocation order."""
     answers: dict[int, _Event] = {}
     waiting: dict[str, _Event] = {}
     for event in events:
@@ -106,7 +107,7 @@ def _operation(asked: _Event, answer: _Event | None, *, keyed: bool) -> Operatio
 
 
 def _parts(event: _Event, *, keyed: bool) -> tuple[str, str, Form]:
-    """The function, the key and the value of an event."""
+    """Return an event's function, key, and value."""
     match event.function, event.value:
         case ":txn", [[str(function), key, value]]:
             return function, shown(key), value
@@ -118,7 +119,7 @@ def _parts(event: _Event, *, keyed: bool) -> tuple[str, str, Form]:
 
 
 def _has_key(event: _Event) -> bool:
-    """Whether the value can be `[key value]`. That of :cas is a pair without a key, too."""
+    """Return whether the value could be `[key value]`. The value of a :cas is a pair even when it has no key."""
     value = event.value
     if not isinstance(value, list) or len(value) != _PAIR:
         return False

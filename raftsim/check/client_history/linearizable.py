@@ -25,25 +25,31 @@ SEARCH: Final = "search"
 
 @dataclass(frozen=True, slots=True)
 class Budget:
-    """The work that is spent before a part is given up as unknown. Counts, not times: a verdict is the same on every
-    machine.
+    """Limits on the work to do before reporting a part as unknown.
+
+    The limits are counts rather than timeouts, so the verdict is the same on every machine.
     """
 
-    sweep: Limits = field(default_factory=Limits)  # of each part
-    search_rounds: tuple[int, ...] = (10_000, 100_000, 400_000)  # places visited in a part before the next's turn
-    search_nodes: int = 800_000  # in all parts together; they are remembered, so this bounds memory
+    sweep: Limits = field(default_factory=Limits)  # per part
+    search_rounds: tuple[int, ...] = (10_000, 100_000, 400_000)  # nodes per part in each round-robin pass
+    search_nodes: int = 800_000  # total across all parts; visited nodes are memoized, so this bounds memory
 
 
 def linearizable(
     history: Iterable[Operation], model: Model, *, order: Sequence[int] | None = None, budget: Budget | None = None
 ) -> Judgement:
-    """Whether `history` could come from a system in which each operation takes effect at one moment between call and
-    return.
+    """Check whether `history` is linearizable.
 
-    `order`: the numbers of the operations in the order in which the system claims that they took effect; without it,
-    the order of their `index`. It is replayed, and if it is correct it decides. Otherwise the history is cut into parts
-    by key, and each goes through zones, a sweep, and a search in turns with the other parts. Raises ValueError for an
-    invalid history: a function that the model does not know, or an operation that returned before it was called.
+    A history is linearizable if it could have come from a system in which each operation takes effect atomically at
+    some point between its call and its return.
+
+    `order` lists the operation numbers in the order that the system claims they took effect. By default, operations are
+    ordered by `index`. This order is replayed first, and if it's valid, the history is linearizable. Otherwise, the
+    history is split into parts by key. Each part goes through the zone check, a sweep, and finally a search that is
+    interleaved with the searches of the other parts.
+
+    Raises ValueError if the history is invalid, because the model doesn't support one of its functions or an operation
+    returned before it was called.
     """
     operations = checked(history)
     parts = Parts(operations, model)
@@ -56,7 +62,7 @@ def linearizable(
 
 
 class _Trial:
-    """The check of one history without a correct order."""
+    """The check of a single history that has no valid claimed order."""
 
     def __init__(self, parts: Parts, budget: Budget, refuted: str) -> None:
         self._parts = parts
@@ -65,7 +71,7 @@ class _Trial:
         self._decided_by: Counter[str] = Counter()
 
     def judge(self) -> Judgement:
-        """Check single keys first: a violation there is found sooner, and is easier to explain."""
+        """Check the history, starting with single keys, where violations are faster to find and easier to explain."""
         tied = self._parts.tied()
         undecided: list[tuple[str, ...]] = []
         for group in (self._parts.single(), tied):
@@ -74,12 +80,12 @@ class _Trial:
                 evidence = Evidence(self._parts, violated, self._known_illegal)
                 return self._judgement(VIOLATED, counterexample=evidence.counterexample())
             undecided += given_up
-        in_ties = {(key,) for keys in tied for key in keys}  # the verdict on tied keys holds for each of them
+        in_ties = {(key,) for keys in tied for key in keys}  # the verdict for a group of tied keys covers each of them
         undecided = [keys for keys in undecided if keys not in in_ties]
         return self._judgement(UNKNOWN, tuple(undecided)) if undecided else self._judgement(OK)
 
     def _decide(self, parts: dict[tuple[str, ...], Partition]) -> tuple[tuple[str, ...] | None, list[tuple[str, ...]]]:
-        """The keys of the first part that is not linearizable, and the keys of all parts that are given up."""
+        """Return the keys of the first non-linearizable part, and the keys of every part that exceeded the budget."""
         for stage, decide in ((ZONES, zones.linearizable_by_zones), (SWEEP, self._sweep)):
             for keys, part in list(parts.items()):
                 is_legal = decide(part)
@@ -95,7 +101,7 @@ class _Trial:
 
     def _search(self, parts: dict[tuple[str, ...], Partition]) -> tuple[tuple[str, ...] | None, list[tuple[str, ...]]]:
         searches = {keys: Search(part) for keys, part in parts.items()}
-        nodes = 0  # of searches that have ended
+        nodes = 0  # nodes visited by finished searches
         for max_nodes in self._budget.search_rounds:
             for keys, search in list(searches.items()):
                 spent = nodes + sum(other.nodes for other in searches.values())
@@ -108,7 +114,7 @@ class _Trial:
         return None, list(searches)
 
     def _known_illegal(self, part: Partition) -> bool:
-        """Whether a part is proven not to be linearizable, within the budget."""
+        """Return whether a part can be proven non-linearizable within the budget."""
         is_legal = zones.linearizable_by_zones(part)
         if is_legal is None:
             is_legal = self._sweep(part)

@@ -1,8 +1,10 @@
-"""Models of the checked data types. They reduce each operation to the values it found and the value it set.
+"""Models of the data types that can be checked.
 
-Every operation has the same form, `Effect`: the values it found at keys, those it did not find, and the one it set.
-An operation without an answer may have happened. A check-and-set that found another value changed nothing, which
-equals not having happened, so an open one counts as one that may have succeeded.
+A model reduces every operation to an `Effect`: the values that it found, the values that it didn't find, and the value
+that it set.
+
+An operation with no response may have taken effect. A failed check-and-set changes nothing, which is equivalent to
+never having run, so an open check-and-set is treated as one that may have succeeded.
 """
 
 from __future__ import annotations
@@ -12,7 +14,7 @@ from typing import Any, Final, NamedTuple, Protocol
 
 from raftsim.check.client_history.operation import Operation
 
-Value = Hashable  # None: the key is absent
+Value = Hashable  # None means the key is absent
 Fact = tuple[Any, Value]  # a key and its value
 
 
@@ -21,11 +23,12 @@ class _Some:
         return "something"
 
 
-SOME: Final = _Some()  # in a list: the key was there, its value was not returned
+SOME: Final = _Some()  # in a list result, the key exists but its value wasn't returned
 
 
 class Effect(NamedTuple):
-    """The operation happened in a state with all of `finds` and none of `misses`; from then on `sets` was true."""
+    """What an operation observed and changed. All of `finds` and none of `misses` were true before, and `sets` after.
+    """
 
     finds: tuple[Fact, ...] = ()
     misses: tuple[Fact, ...] = ()
@@ -33,21 +36,27 @@ class Effect(NamedTuple):
 
 
 class Model(Protocol):
-    """A data type. `initial` is the first value of every key."""
+    """A data type. `initial` is the initial value of every key."""
 
     initial: Value
 
     def effect(self, operation: Operation, keys: Collection[str]) -> Effect:
-        """The effect of `operation`; `keys` are all keys of the history. Raises ValueError for an unknown function."""
+        """Return the effect of `operation`, given all `keys` in the history.
+
+        Raises ValueError for an unknown function.
+        """
         ...
 
     def keys(self, operation: Operation) -> Collection[str]:
-        """The keys that the operation names."""
+        """Return the keys that the operation refers to."""
         ...
 
 
 class Register:
-    """A register at each key: `read` -> value, `write` value, `cas` (expected, new) -> whether it was done."""
+    """One register per key.
+
+    `read` returns the value, and `write` takes a value. `cas` takes (expected, new) and returns whether it succeeded.
+    """
 
     def __init__(self, initial: Value = None) -> None:
         self.initial = initial
@@ -67,10 +76,11 @@ class Register:
 
 
 class Map:
-    """A map from keys to values, of which None says that the key is absent.
+    """A map from keys to values, where None means that the key is absent.
 
-    `get` -> value, `put` value, `cas` (expected, new) -> whether it was done (None on either side: absent), `delete`,
-    and `list`, whose `key` is a prefix -> {key: value or SOME} of all keys that begin so.
+    - `get` returns the value, `put` takes a value, and `delete` removes the key.
+    - `cas` takes (expected, new) and returns whether it succeeded. Either value can be None.
+    - `list` treats `key` as a prefix and returns {key: value or SOME} for every matching key.
     """
 
     initial: Value = None
@@ -116,7 +126,8 @@ def _list(operation: Operation, keys: Collection[str]) -> Effect:
     listed = operation.output
     facts = [(key, listed.get(key)) for key in sorted(keys) if key.startswith(operation.key)]
     finds = [fact for fact in facts if fact[1] is not SOME]
-    # A key without the prefix must not be in the answer: no key ever holds SOME, so this effect is impossible.
+    # The response must not include a key outside the prefix. No key ever holds SOME, so this makes the effect
+    # impossible.
     finds += [(key, SOME) for key in sorted(listed) if not key.startswith(operation.key)]
     misses = [(key, None) for key, value in facts if value is SOME]
     return Effect(tuple(finds), tuple(misses))

@@ -1,4 +1,4 @@
-"""One operation of a client: the call, the result, and their times."""
+"""A client operation: its call, its result, and their times."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ _SILENT = frozenset({"write", "put", "delete"})
 
 @dataclass(slots=True)
 class Operation:
-    """`process` called the operation at `called` and got its answer at `returned`; both by one clock that never goes
-    back.
+    """An operation that `process` called at time `called` and that returned at time `returned`.
 
-    `returned` is None for an open operation: its outcome is unknown, it may have happened or may yet happen. A refused
-    operation did not happen and is no part of a history. Functions, arguments and outputs are those of a model
-    (raftsim/check/client_history/models.py); values are hashable.
+    Both times must come from the same monotonic clock. `returned` is None for an open operation, whose outcome is
+    unknown: it may have taken effect, or it may still do so. A refused operation had no effect and doesn't belong in a
+    history. The model defines the functions, arguments, and outputs (see raftsim/check/client_history/models.py).
+    Values must be hashable.
 
-    `index`: the operation's place in the system's own order, as the system reports it: for a write, the index of its
-    log entry; for a read, that of the newest entry it is known to have seen. 0: not reported. It is checked, never
-    trusted.
+    `index` is the operation's position in the system's own order, as reported by the system, or 0 if it wasn't
+    reported. For a write, it's the index of the log entry. For a read, it's the index of the newest entry that the read
+    is known to have seen. The index is always verified, never trusted.
     """
 
     process: str
@@ -41,7 +41,7 @@ class Operation:
 
 
 def shown(value: Any) -> str:
-    """A value of a key, or an output, as text."""
+    """Format a key's value or an operation's output."""
     if value is None:
         return "nothing"
     if isinstance(value, Mapping):
@@ -50,7 +50,7 @@ def shown(value: Any) -> str:
 
 
 def checked(history: Iterable[Operation]) -> list[Operation]:
-    """The operations as a list. Raises ValueError for one that returned before it was called."""
+    """Return the operations as a list. Raises ValueError if any of them returned before it was called."""
     operations = list(history)
     for operation in operations:
         if operation.returned is not None and operation.returned < operation.called:

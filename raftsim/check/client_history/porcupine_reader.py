@@ -1,4 +1,4 @@
-"""Reads a history as `raftsim export porcupine` writes it: one JSON object per operation."""
+"""Read a history in the format that `raftsim export porcupine` writes, with one JSON object per operation."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from raftsim.check.client_history.history_files import BadHistory, History, read
 
 
 def read_porcupine(text: str) -> History:
-    """The history in `text`. Raises BadHistory."""
+    """Parse a Porcupine history. Raises BadHistory."""
     operations = []
     for number, line in enumerate(text.splitlines(), 1):
         if not line.strip():

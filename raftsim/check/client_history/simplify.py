@@ -1,9 +1,9 @@
-"""Simplifies a part before a search. Open operations, not length, are what make a history hard to check.
+"""Simplify a part before searching it. What makes a history hard to check is its open operations, not its length.
 
-This is sound for values that only one operation of the part sets, which is why loads write unique ones. An open
-operation whose value was found must have happened before the first answer that shows it. One whose value was never
-found can be left out, unless an operation that did *not* find a value may need it. Times inside the servers are not
-used.
+These simplifications are sound for values that only one operation in the part writes, which is why workloads write
+unique values. If an open operation's value was read, the operation must have taken effect before the first response
+that returned the value. If its value was never read, the operation can be omitted, unless it might explain why another
+operation did *not* find a value. Server-side timestamps aren't used.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ UNREAD: Final = _Unread()  # replaces every unique value that no operation found
 
 
 def tidy(part: Partition, *, leave_out: bool = True, rename: bool = True) -> Partition:
-    """An equivalent part that is easier to check: it is linearizable if and only if `part` is.
+    """Return a part that is easier to check, and that is linearizable if and only if `part` is.
 
-    `leave_out`: whether open operations may be left out. The possible final states are the same only with all of them.
-    `rename`: whether all values that were never read may become the same one, UNREAD.
+    `omit_open` allows open operations to be omitted, which can change the set of possible final states. `rename` allows
+    all values that were never read to be merged into a single value, UNREAD.
     """
     unique = unique_facts(part)
     steps = _with_returns(part.steps, unique)
@@ -44,14 +44,17 @@ def tidy(part: Partition, *, leave_out: bool = True, rename: bool = True) -> Par
 
 
 def unique_facts(part: Partition) -> set[Fact]:
-    """Values that can be set at most once in any order: by one step, or at the beginning and by no step."""
+    """Return the values that appear at most once in any order.
+
+    Such a value is either written by exactly one step, or is an initial value that no step writes.
+    """
     counts = Counter(step.sets for step in part.steps if step.sets is not None)
     counts.update(enumerate(part.initial))
     return {fact for fact, count in counts.items() if count == 1}
 
 
 def _with_returns(steps: list[Step], unique: set[Fact]) -> list[Step]:
-    """Give an open step whose value was found a return: the first answer that shows the value."""
+    """Infer a return time for each open step whose value was read: the time of the first response with that value."""
     first: dict[Fact, float] = {}
     for step in steps:
         if not step.open:
@@ -68,7 +71,7 @@ def _with_returns(steps: list[Step], unique: set[Fact]) -> list[Step]:
         if returned >= step.returned:
             continue
         steps[position] = replace(step, returned=returned, inferred=True)
-        for fact in step.finds:  # the values that it found must have been there by then, too
+        for fact in step.finds:  # the values that this step read must also have been written by then
             first[fact] = min(returned, first.get(fact, returned))
             if fact in by_fact:
                 seen.append(fact)
@@ -76,7 +79,7 @@ def _with_returns(steps: list[Step], unique: set[Fact]) -> list[Step]:
 
 
 def _without_unseen(steps: list[Step], unique: set[Fact]) -> list[Step]:
-    """Leave out open steps if no other step needs their values."""
+    """Omit the open steps whose values no other step depends on."""
     missed = {slot for step in steps for slot, _ in step.misses}
     doubtful = {
         step.sets: step
@@ -92,10 +95,10 @@ def _without_unseen(steps: list[Step], unique: set[Fact]) -> list[Step]:
 
 
 def finders(part: Partition) -> dict[Fact, list[Step]]:
-    """For every value that cannot come back, the answered steps that found it, in the order of their calls.
+    """Map each value that can't reappear to the completed steps that read it, in call order.
 
-    A value that is set only once never comes back. So a search can abandon any order that replaces it before all of
-    these steps have happened.
+    A value that is set only once never reappears. A search can therefore abandon any order that overwrites the value
+    before all of these steps have run.
     """
     steps_by_fact: dict[Fact, list[Step]] = {fact: [] for fact in unique_facts(part)}
     for step in part.steps:

@@ -1,15 +1,16 @@
-"""Decides linearizability in one pass over the calls and returns of a part, tracking all possible states.
+"""Decide linearizability in a single pass over a part's calls and returns, tracking all possible states.
 
-A configuration is a state and the set of pending operations that have happened. At a return, every configuration in
-which that operation has not happened is followed through the pending ones until it has. The cost depends on the
-number of operations that are pending at the same time, not on the length. Three prunings keep the set small:
+A configuration is a state plus the set of pending operations that have taken effect. When an operation returns, each
+configuration that doesn't include it yet is extended with pending operations until it does. The cost depends on the
+number of concurrent operations, not on the length of the history. Three pruning rules keep the set small:
 
-- An operation that changes nothing happens as soon as it can: this excludes no order.
-- Equal open operations happen in the order of their calls.
-- Of two configurations with equal state and the same answered operations done, one that has used a subset of the
-  other's open operations makes that one redundant.
+- A read-only operation takes effect as early as possible, which doesn't rule out any order.
+- Identical open operations take effect in call order.
+- A configuration is redundant if another one has the same state and the same completed operations, but has used only a
+  subset of its open operations.
 
-And no configuration replaces a value that a remaining operation has found (`finders` in simplify.py).
+In addition, no configuration overwrites a value that a remaining operation reads (see `readers_by_fact` in
+simplify.py).
 """
 
 from __future__ import annotations
@@ -24,25 +25,26 @@ from raftsim.check.client_history.simplify import finders
 
 _CALL: Final = 0
 _RETURN: Final = 1
-_INFERRED: Final = 2  # comes after the return from which it is inferred
+_INFERRED: Final = 2  # sorts after the return that it's inferred from
 
-Configuration = tuple[State, int, int]  # the state; bits of the answered, and of the open operations that have happened
+# (state, bitmask of completed operations that took effect, bitmask of open operations that took effect)
+Configuration = tuple[State, int, int]
 
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """The limits of a sweep. Counts, not times: a verdict is the same on every machine."""
+    """Limits on a sweep. They're counts rather than timeouts, so the verdict is the same on every machine."""
 
-    configurations: int = 2_000  # at one return
-    steps: int = 1_000_000  # operations tried in all
+    configurations: int = 2_000  # per return
+    steps: int = 1_000_000  # total operations tried
 
 
 class GaveUp(Exception):
-    """A limit is reached."""
+    """The sweep reached one of its limits."""
 
 
 def linearizable_by_sweep(part: Partition, limits: Limits) -> bool | None:
-    """Whether a tidied part is linearizable; None if a limit was reached."""
+    """Return whether a simplified part is linearizable, or None if a limit was reached."""
     try:
         return Sweep(part, limits).run()
     except GaveUp:
@@ -50,9 +52,9 @@ def linearizable_by_sweep(part: Partition, limits: Limits) -> bool | None:
 
 
 class Sweep:
-    """`returns`: the number of returns that were passed; up to there the part is linearizable.
+    """A sweep over one part. `returns` counts the returns processed so far, up to which the part is linearizable.
 
-    Without `foresee` the sweep ignores later reads, and so comes as far as the part is linearizable.
+    If `look_ahead` is false, the sweep ignores later reads, so it continues for as long as the part is linearizable.
     """
 
     def __init__(self, part: Partition, limits: Limits, *, foresee: bool = True) -> None:
@@ -62,18 +64,18 @@ class Sweep:
         self._steps = 0
         self._configurations = Configurations()
         self._configurations.add((part.initial, 0, 0))
-        self._bits: dict[int, int] = {}  # number of a pending answered step -> its bit
+        self._bits: dict[int, int] = {}  # pending step number -> its bit, for steps that will return
         self._free: list[int] = []
-        self._readers: dict[int, Step] = {}  # by bit: pending steps that change nothing
+        self._readers: dict[int, Step] = {}  # pending read-only steps, keyed by bit
         self._writers: dict[int, Step] = {}
-        self._open: list[tuple[Step, int, int]] = []  # each with its bit, and the bit of the equal one before it
+        self._open: list[tuple[Step, int, int]] = []  # (step, its bit, bit of the previous identical step)
         self._last_equal: dict[tuple[object, ...], int] = {}
         readers = finders(part) if foresee else {}
-        self._future = {fact: len(steps) for fact, steps in readers.items()}  # not called yet
-        self._pending: dict[Fact, int] = dict.fromkeys(readers, 0)  # called, not returned: their bits
+        self._future = {fact: len(steps) for fact, steps in readers.items()}  # readers that haven't been called yet
+        self._pending: dict[Fact, int] = dict.fromkeys(readers, 0)  # bitmask of readers that haven't returned yet
 
     def run(self) -> bool:
-        """Whether the part is linearizable. Raises GaveUp."""
+        """Return whether the part is linearizable. Raises LimitReached."""
         for kind, step in _events(self._part):
             if kind == _CALL:
                 self._call(step)
@@ -84,7 +86,7 @@ class Sweep:
         return True
 
     def states(self) -> frozenset[State]:
-        """After a run: all possible states at its end. Raises GaveUp."""
+        """Return all possible final states. Call this after `run`. Raises LimitReached."""
         seen, _ = self._follow(bit=0)
         return seen.states()
 
@@ -110,7 +112,7 @@ class Sweep:
             self._configurations.add((state, forced if step.after(state) is None else forced | bit, optional))
 
     def _return(self, step: Step) -> bool:
-        """Follow all configurations until `step` has happened. Returns False if it cannot have."""
+        """Extend every configuration until `step` has taken effect. Return False if that's impossible."""
         bit = self._bits.pop(step.number)
         _, done = self._follow(bit)
         self._free.append(bit)
@@ -124,7 +126,7 @@ class Sweep:
         return len(done) > 0
 
     def _follow(self, bit: int) -> tuple[Configurations, list[Configuration]]:
-        """All configurations that can be reached before the operation `bit`, and those in which it just happened."""
+        """Return the configurations reachable up to operation `bit`, and those in which it has just taken effect."""
         seen = Configurations()
         done = []
         todo = list(self._configurations)
@@ -156,14 +158,14 @@ class Sweep:
                     yield after, self._absorb(after, forced), optional | bit
 
     def _absorb(self, state: State, forced: int) -> int:
-        """Let every step happen that can and that changes nothing."""
+        """Apply every pending read-only step that is possible in `state`."""
         for bit, step in self._readers.items():
             if not forced & bit and step.after(state) is not None:
                 forced |= bit
         return forced
 
     def _may_leave(self, state: State, step: Step, forced: int) -> bool:
-        """Whether no remaining operation has found the value that `step` replaces."""
+        """Return whether `step` can overwrite its key, meaning that no remaining operation reads the current value."""
         assert step.sets is not None
         slot = step.sets[0]
         fact = (slot, state[slot])
@@ -171,7 +173,7 @@ class Sweep:
 
 
 def _events(part: Partition) -> list[tuple[int, Step]]:
-    """Calls and returns in order; at the same time calls come first, because such operations are concurrent."""
+    """Return the calls and returns in time order. Calls win ties, because such operations are concurrent."""
     events: list[tuple[float, int, int, Step]] = []
     for step in part.steps:
         events.append((step.called, _CALL, step.number, step))
@@ -182,7 +184,7 @@ def _events(part: Partition) -> list[tuple[int, Step]]:
 
 
 class Configurations:
-    """A set without redundant configurations: equal to another one, except that they have used more open operations."""
+    """A set of configurations that drops any that differ from another only by having used more open operations."""
 
     def __init__(self) -> None:
         self._optional: dict[tuple[State, int], list[int]] = {}
@@ -197,7 +199,7 @@ class Configurations:
                 yield state, forced, optional
 
     def add(self, configuration: Configuration) -> bool:
-        """Returns False if the configuration is redundant."""
+        """Add a configuration, or return False if it's redundant."""
         state, forced, optional = configuration
         masks = self._optional.get((state, forced))
         if masks is None:

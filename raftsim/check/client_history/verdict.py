@@ -13,15 +13,16 @@ OK: Final = "ok"
 VIOLATED: Final = "violated"
 UNKNOWN: Final = "unknown"
 
-_SHOWN: Final = 12  # operations, or states, in a paragraph
+_SHOWN: Final = 12  # maximum number of operations or states to list
 
 
 @dataclass(frozen=True, slots=True)
 class Counterexample:
-    """The shortest history, of these keys, that is not linearizable: it ends when `last` returns.
+    """The shortest non-linearizable history for these keys. It ends when `last` returns.
 
-    `prefix` is that history; in it, operations that returned later than `last` are open. `states` are all possible
-    states just before, by key, and None if they are too many to be found. `pending` had been called, and not returned.
+    `prefix` is that history, with any operation that returned after `last` treated as open. `states` lists every
+    possible state just before the end, as a mapping from key to value, or is None if there are too many to compute.
+    `pending` lists the operations that had been called but hadn't returned.
     """
 
     keys: tuple[str, ...]
@@ -49,17 +50,20 @@ class Counterexample:
 
 @dataclass(frozen=True, slots=True)
 class Judgement:
-    """`verdict` is OK, VIOLATED (then there is a counterexample) or UNKNOWN, which is not a pass.
+    """The result of a linearizability check.
 
-    `decided_by`: how many parts of the history each stage decided. `order`: why the order that the system claims is
-    wrong, "" if it is correct or none was given; a wrong order is a bug of the system even if clients could not see it.
+    `verdict` is OK, VIOLATED (with a counterexample), or UNKNOWN. UNKNOWN isn't a pass. `decided_by` counts the parts
+    of the history that each stage decided.
+
+    `order` explains why the order that the system claims is invalid. It's "" if the order is valid or none was given.
+    An invalid order is a bug in the system, even if clients couldn't observe it.
     """
 
     verdict: Literal["ok", "violated", "unknown"]
     operations: int
     decided_by: Mapping[str, int] = field(default_factory=dict)
     counterexample: Counterexample | None = None
-    undecided: tuple[tuple[str, ...], ...] = ()  # the keys of each part that was given up
+    undecided: tuple[tuple[str, ...], ...] = ()  # the keys of each part that exceeded the budget
     order: str = ""
 
     def __str__(self) -> str:

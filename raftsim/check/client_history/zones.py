@@ -1,9 +1,11 @@
-"""Zones (Gibbons and Korach 1997): decides linearizability without a search, if each read identifies its write.
+"""Decide linearizability without a search, using zones (Gibbons and Korach 1997), if each read identifies its write.
 
-For one key on which every value is written once and there are only reads and writes. A write and its reads are a
-cluster, which must be contiguous in any order. Its zone lies between the first return and the last call in it. If the
-return comes first, the value was there for the whole of that time (a forward zone). A history is linearizable exactly
-if no read ends before its write begins, no two forward zones overlap, and no other zone lies inside a forward one.
+This applies to a single key that has only reads and writes, where every value is written once. A write and its reads
+form a cluster, which must be contiguous in any valid order. The cluster's zone lies between its first return and its
+last call. If the return comes first, the key held that value for the entire interval, which is called a forward zone.
+
+A history is linearizable if and only if no read ends before its write starts, no two forward zones overlap, and no
+other zone lies inside a forward zone.
 """
 
 from __future__ import annotations
@@ -18,13 +20,13 @@ from raftsim.check.client_history.simplify import UNREAD, unique_facts
 
 @dataclass(slots=True)
 class _Zone:
-    begun: float  # the time at which the write was called
+    begun: float  # when the write was called
     first_return: float
     last_call: float
 
 
 def linearizable_by_zones(part: Partition) -> bool | None:
-    """Whether a tidied part is linearizable; None if zones cannot decide it."""
+    """Return whether a simplified part is linearizable, or None if zones can't decide it."""
     zones = _zones(part)
     if zones is None:
         return None
@@ -39,14 +41,17 @@ def linearizable_by_zones(part: Partition) -> bool | None:
     starts = [start for start, _ in forward]
     for zone in zones:
         if zone.first_return >= zone.last_call:
-            before = bisect_left(starts, zone.last_call) - 1  # the last forward zone that begins before this one
+            before = bisect_left(starts, zone.last_call) - 1  # the last forward zone that starts before this one
             if before >= 0 and forward[before][1] > zone.first_return:
                 return False
     return True
 
 
 def _zones(part: Partition) -> list[_Zone] | None:
-    """All zones; None if the method does not fit the part. A read of a value without a write ends before its write."""
+    """Return all zones, or None if the method doesn't apply to this part.
+
+    A read of a value that was never written is treated as ending before its write starts.
+    """
     unique = unique_facts(part)
     if len(part.keys) != 1 or (0, part.initial[0]) not in unique:
         return None
