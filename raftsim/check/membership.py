@@ -21,7 +21,7 @@ class ConfigurationSafety(Invariant):
     """
 
     name: ClassVar[str] = "configuration safety"
-    says: ClassVar[str] = "at every membership change the old and the new majorities overlap"
+    says: ClassVar[str] = "the old and new majorities overlap in every membership change"
 
     def on_config(self, node: ExpectedServer, config: Any) -> str | None:
         if node.role != LEADER:
@@ -29,16 +29,16 @@ class ConfigurationSafety(Invariant):
         _, committed = node.log.config_at(node.commit)
         rolls_back = committed is not None and _votes(config.config) == _votes(committed)
         if committed is not None and _returns_to_old_voters(committed, config.config):
-            return f"{node.name} left a committed joint configuration for its old voters at index {config.index}"
+            return f"{node.name} reverted a committed joint configuration to its old voters at index {config.index}"
         if node.config_index > node.commit and not rolls_back:
             return (
-                f"{node.name} began a change at index {config.index} "
-                f"while the one at index {node.config_index} is not committed"
+                f"{node.name} started a membership change at index {config.index} "
+                f"before the change at index {node.config_index} was committed"
             )
         if node.log.term_at(node.commit) != node.term:
             return (
-                f"{node.name} began a change at index {config.index} "
-                f"before it had committed an entry of its term {node.term}"
+                f"{node.name} started a membership change at index {config.index} "
+                f"before committing an entry in term {node.term}"
             )
         return HELD
 
@@ -54,9 +54,12 @@ class ConfigurationSafety(Invariant):
             if before is not None and _returns_to_old_voters(before, config):
                 # A later leader commits the joint configuration with its first entry, so it can't roll it back.
                 if term != term_before:
-                    return f"{node.name} accepted a rollback at index {last} of a joint configuration of another term"
+                    return f"{node.name} accepted a rollback at index {last} of a joint configuration from another term"
             elif before is not None and not overlap(before, config):
-                return f"{node.name} took the configuration at index {last}; majorities of it and the last may not meet"
+                return (
+                    f"{node.name} accepted a configuration at index {last} whose majority may not overlap with the "
+                    "previous configuration's"
+                )
             before, term_before = config, term
         return self._last_in_force(node, last) or verdict
 
@@ -65,7 +68,10 @@ class ConfigurationSafety(Invariant):
 
     def _last_in_force(self, node: ExpectedServer, last: int) -> str | None:
         if last != node.config_index:
-            return f"{node.name} goes by the configuration at index {node.config_index}; its log has one at {last}"
+            return (
+                f"{node.name} is using the configuration at index {node.config_index}, but the latest in its log is "
+                f"at index {last}"
+            )
         return None
 
 

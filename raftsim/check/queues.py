@@ -22,9 +22,7 @@ class Queues:
 
 class BoundedQueues(Invariant):
     name: ClassVar[str] = "bounded queues"
-    says: ClassVar[str] = (
-        "uncommitted entries, the size of a command and the pending requests of a server stay within their limits"
-    )
+    says: ClassVar[str] = "a server's uncommitted entries, command sizes, and pending requests stay within their limits"
 
     def __init__(self, expected: ExpectedState) -> None:
         self._limits = expected.limits
@@ -48,10 +46,10 @@ class BoundedQueues(Invariant):
         if not grown or node.role != LEADER or isinf(most):
             return None
         if held > most:
-            return f"{node.name} leads and has taken {held} bytes that are not committed, of {most} it may take"
+            return f"leader {node.name} has accepted {held} bytes of uncommitted entries, but the limit is {most}"
         largest = self._limits.command_bytes
         if grown > largest and any(len(entry.data) > largest for entry in write.entries if type(entry.data) is bytes):
-            return f"{node.name} leads and has taken a command of more than {largest} bytes"
+            return f"leader {node.name} accepted a command larger than {largest} bytes"
         return HELD
 
     def on_commit(self, node: ExpectedServer, commit: Any) -> str | None:
@@ -64,7 +62,7 @@ class BoundedQueues(Invariant):
         most = self._limits.pending_requests
         # The new request may exceed the limit by one, in which case it's rejected immediately.
         if queues.requests - 1 > most:
-            return f"{node.name} works on more than {most} requests"
+            return f"{node.name} has more than {most} pending requests"
         return None if isinf(most) else HELD
 
     def on_outcome(self, node: ExpectedServer, _: Any) -> str | None:

@@ -12,7 +12,7 @@ class ReadIndex(Invariant):
     """A read sees every entry that was committed on any server before the read was requested (dissertation 6.4)."""
 
     name: ClassVar[str] = "read index"
-    says: ClassVar[str] = "a read sees all that was committed anywhere when it was asked for"
+    says: ClassVar[str] = "a read sees every entry that was committed before the read was requested"
 
     def __init__(self, expected: ExpectedState) -> None:
         super().__init__(expected)
@@ -36,7 +36,10 @@ class ReadIndex(Invariant):
         number, index = confirmed
         floor = self._floors.get(node.name, {}).get(number, 0)
         if index < floor:
-            return f"{node.name} confirmed a read at index {index}; index {floor} was committed when it was asked for"
+            return (
+                f"{node.name} confirmed a read at index {index}, but index {floor} was committed before the read was "
+                "requested"
+            )
         return HELD
 
     def on_outcome(self, node: ExpectedServer, answered: tuple[int, Any]) -> str | None:
@@ -50,7 +53,7 @@ class ReadIndex(Invariant):
             return None
         if node.applied < floor:
             return (
-                f"{node.name} answered a read from its state at index {node.applied}; "
-                f"index {floor} was committed when it was asked for"
+                f"{node.name} served a read from its state at index {node.applied}, "
+                f"but index {floor} was committed before the read was requested"
             )
         return HELD

@@ -20,7 +20,9 @@ class NoException(Invariant):
     """
 
     name: ClassVar[str] = "no exception"
-    says: ClassVar[str] = "no exception ever escapes a server, and none stops because a snapshot has no space"
+    says: ClassVar[str] = (
+        "no exception ever escapes a server, and no server stops because it has no space for a snapshot"
+    )
 
     def __init__(self, _: ExpectedState) -> None: ...
 

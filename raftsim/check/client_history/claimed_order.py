@@ -44,21 +44,21 @@ def refutation(
     wanted = {number for number, operation in enumerate(history) if operation.returned is not None}
     given = set(order)
     if len(given) != len(order) or not wanted <= given <= set(range(len(history))):
-        return "the order does not name every answered operation once"
+        return "the order doesn't include every completed operation exactly once"
     state: dict[Any, Value] = {}
     last: Operation | None = None  # the most recently called operation so far
     for number in order:
         operation, effect = history[number], effects[number]
         if last is not None and operation.returned is not None and operation.returned < last.called:
-            return f"the order has [{last}] before [{operation}], which had returned when the first was called"
+            return f"the order puts [{last}] before [{operation}], which returned before the former was called"
         if last is None or operation.called > last.called:
             last = operation
         for key, value in effect.finds:
             if state.get(key, initial) != value:
-                return f"in the order, {key!r} holds {shown(state.get(key, initial))} at [{operation}]"
+                return f"in this order, {key!r} holds {shown(state.get(key, initial))} at [{operation}]"
         for key, value in effect.misses:
             if state.get(key, initial) == value:
-                return f"in the order, {key!r} holds {shown(value)} at [{operation}]"
+                return f"in this order, {key!r} holds {shown(value)} at [{operation}]"
         if effect.sets is not None:
             state[effect.sets[0]] = effect.sets[1]
     return None

@@ -19,13 +19,13 @@ DURABILITY: Final = "durability"
 EXACTLY_ONCE: Final = "exactly once"
 # All invariants on client histories. The first is checked by linearizable.py.
 HISTORY_RULES: Final[Mapping[str, str]] = {
-    LINEARIZABILITY: "clients see the cluster as one server that handles one request after another",
-    PHANTOM: "a client reads only values that were written",
-    READ_YOUR_WRITES: "a client reads no value that is older than its own last write",
-    MONOTONIC_READS: "a client reads no value that is older than one that it has read",
-    FRESH_READS: "a client reads no value that is older than one that another client has written or read before",
+    LINEARIZABILITY: "to clients, the cluster behaves like a single server that handles one request at a time",
+    PHANTOM: "a client only reads values that were actually written",
+    READ_YOUR_WRITES: "a client never reads a value older than its own last write",
+    MONOTONIC_READS: "a client never reads a value older than one it has already read",
+    FRESH_READS: "a client never reads a value older than one that another client has already written or read",
     DURABILITY: "no acknowledged command is lost",
-    EXACTLY_ONCE: "every write takes effect once, at an index of its own",
+    EXACTLY_ONCE: "every write takes effect exactly once, at a unique index",
 }
 
 Seen = tuple[Fact, Operation]  # a value and the operation that wrote or read it
@@ -86,13 +86,13 @@ class Freshness:
             newer: Operation | None = floor[0][1]
         elif fact not in self._writes and fact[1] != self._model.initial:
             return Violation(
-                PHANTOM, operation.returned, operation.process, f"nobody had written what [{operation}] found"
+                PHANTOM, operation.returned, operation.process, f"[{operation}] read a value that was never written"
             )
         else:
             newer = self._over(fact, floor)
         if newer is None:
             return None
-        sentence = f"[{operation}] found {shown(fact[1])}, which was over: [{newer}]"
+        sentence = f"[{operation}] read {shown(fact[1])}, which was already stale after [{newer}]"
         return Violation(_broken(operation, newer, self._model), operation.returned, operation.process, sentence)
 
     def _over(self, fact: Fact, floor: list[Seen]) -> Operation | None:
@@ -168,7 +168,7 @@ def lost_writes(history: Iterable[Operation], final: Mapping[str, Value], at: fl
         value = final.get(key)
         last = [write for write in writes if write.value == value]
         if not last and value is not None:
-            violations.append(Violation(DURABILITY, at, "", f"{key!r} holds {shown(value)}, which nobody wrote"))
+            violations.append(Violation(DURABILITY, at, "", f"{key!r} holds {shown(value)}, which was never written"))
             continue
         for write in writes:
             lasting = write.known is not None and write.value not in {None, value}
@@ -202,7 +202,7 @@ def _writes(history: list[Operation], model: Model) -> dict[str, list[_Write]]:
 def _lost(key: str, value: Value, write: _Write, at: float) -> Violation:
     index = f" at index {write.index}" if write.index else ""
     sentence = (
-        f"write {shown(write.value)} {write.how} at {write.known:.6f} s{index}, gone at {at:.6f} s: "
+        f"the write of {shown(write.value)} was {write.how} at {write.known:.6f} s{index} but lost by {at:.6f} s: "
         f"{key!r} holds {shown(value)}"
     )
     return Violation(DURABILITY, at, write.operation.process, sentence)
@@ -226,20 +226,22 @@ def exactly_once(history: Iterable[Operation], model: Model) -> list[Violation]:
         if effect.sets and effect.finds and effect.finds[0][1] is not None:
             first = takers.setdefault(effect.finds[0], operation)
             if first is not operation:
-                broken.append((operation, f"{_named(effect.finds[0])} was replaced twice: [{first}] and"))
+                broken.append((operation, f"{_named(effect.finds[0])} was replaced twice, by [{first}] and by"))
         if fact is None or fact[1] is None or not operation.index:
             continue
         index, first = places.setdefault(fact, (operation.index, operation))
         if index != operation.index:
-            broken.append((operation, f"{_named(fact)} is at index {index} by [{first}] and at another by"))
+            broken.append((operation, f"{_named(fact)} is at index {index} according to [{first}], which contradicts"))
         other, first = facts.setdefault(operation.index, (fact, operation))
         if other != fact:
-            broken.append((operation, f"index {operation.index} is {_named(other)} by [{first}] and not by"))
+            broken.append(
+                (operation, f"index {operation.index} holds {_named(other)} according to [{first}], which contradicts")
+            )
     return [_repeated(operation, beginning) for operation, beginning in broken]
 
 
 def _named(fact: Fact) -> str:
-    return f"{shown(fact[1])} of {fact[0]!r}"
+    return f"value {shown(fact[1])} of key {fact[0]!r}"
 
 
 def _repeated(operation: Operation, beginning: str) -> Violation:

@@ -57,14 +57,14 @@ class _Reader:
         """Return the next token, or "" at the end of the input."""
         match = _TOKEN.match(self._text, self._end)
         if match is None:
-            raise BadHistory(self.line, "a text in quotes has no end")
+            raise BadHistory(self.line, "unterminated string")
         self._end = match.end()
         return match[1]
 
     def form(self, token: str, depth: int) -> Form | None:
         """Parse the value that starts with `token`. Return None if `#_` comments it out."""
         if depth > MAX_DEPTH:
-            raise BadHistory(self.line, f"nested more than {MAX_DEPTH} deep")
+            raise BadHistory(self.line, f"nested more than {MAX_DEPTH} levels deep")
         if token in _CLOSED_BY:
             return self._collection(token, depth)
         if token == "#_":
@@ -94,7 +94,7 @@ class _Reader:
     def _more(self) -> str:
         token = self.token()
         if token == "":
-            raise BadHistory(self.line, "the file ends here, before the history does")
+            raise BadHistory(self.line, "unexpected end of file: the history is incomplete")
         return token
 
 

@@ -57,7 +57,7 @@ def read_jepsen(text: str) -> History:
 
 def _event(line: int, place: int, form: Form) -> _Event:
     if not isinstance(form, dict) or not {":type", ":process", ":f"} <= form.keys():
-        raise BadHistory(line, f"not an operation with :type, :process and :f: {shown(form):.60}")
+        raise BadHistory(line, f"expected an operation with :type, :process, and :f, got {shown(form):.60}")
     time_s = float(place)
     with suppress(ValueError):
         time_s = float(shown(form.get(":time", ""))) / 1e9
@@ -71,19 +71,21 @@ def _pairs(events: Sequence[_Event]) -> Iterator[tuple[_Event, _Event | None]]:
     waiting: dict[str, _Event] = {}
     for event in events:
         if event.kind not in _KINDS:
-            raise BadHistory(event.line, f"the :type is one of {', '.join(_KINDS)}, got {event.kind:.40}")
+            raise BadHistory(event.line, f":type must be one of {', '.join(_KINDS)}, got {event.kind:.40}")
         if event.kind == ":invoke":
             if event.process in waiting:
-                raise BadHistory(event.line, f"the last operation of process {event.process} has no completion yet")
+                raise BadHistory(
+                    event.line, f"process {event.process} invokes an operation before its previous one has completed"
+                )
             waiting[event.process] = event
         elif event.process in waiting:
             asked = waiting.pop(event.process)
             if event.function != asked.function:
-                differ = f"completes {event.function:.40}, but invoked {asked.function:.40} in line {asked.line}"
+                differ = f"completes {event.function:.40}, but it invoked {asked.function:.40} on line {asked.line}"
                 raise BadHistory(event.line, f"process {event.process} {differ}")
             answers[asked.place] = event
         else:
-            raise BadHistory(event.line, f"process {event.process} completes an operation that it did not invoke")
+            raise BadHistory(event.line, f"process {event.process} completes an operation that it never invoked")
     yield from ((event, answers.get(event.place)) for event in events if event.kind == ":invoke")
 
 
@@ -93,12 +95,12 @@ def _operation(asked: _Event, answer: _Event | None, *, keyed: bool) -> Operatio
     process = f"process {asked.process}"
     if function == ":cas":
         if not isinstance(value, list) or len(value) != _PAIR:
-            raise BadHistory(asked.line, f"the value of :cas is [expected new], got {shown(value):.60}")
+            raise BadHistory(asked.line, f"the value of :cas must be [expected new], got {shown(value):.60}")
         expected, new = map(_found, value)
         succeeded = None if returned is None else True
         return Operation(process, "cas", key, (expected, new), succeeded, called=asked.place, returned=returned)
     if function not in _READS + _WRITES:
-        raise BadHistory(asked.line, f"a register has :read, :write and :cas, got {function:.60}")
+        raise BadHistory(asked.line, f":f must be :read, :write, or :cas, got {function:.60}")
     if answer is not None and function in _READS:
         value = _parts(answer, keyed=keyed)[2]
     return read_or_write(
@@ -112,7 +114,9 @@ def _parts(event: _Event, *, keyed: bool) -> tuple[str, str, Form]:
         case ":txn", [[str(function), key, value]]:
             return function, shown(key), value
         case ":txn", _:
-            raise BadHistory(event.line, "a transaction of several operations is for Elle")
+            raise BadHistory(
+                event.line, "transactions with multiple operations aren't supported; use Elle to check them"
+            )
         case _, [key, value] if keyed:
             return event.function, shown(key), value
     return event.function, REGISTER, event.value

@@ -27,8 +27,7 @@ SOME: Final = _Some()  # in a list result, the key exists but its value wasn't r
 
 
 class Effect(NamedTuple):
-    """What an operation observed and changed. All of `finds` and none of `misses` were true before, and `sets` after.
-    """
+    """What an operation observed and changed. All of `finds` and none of `misses` were true before, and `sets` after."""
 
     finds: tuple[Fact, ...] = ()
     misses: tuple[Fact, ...] = ()
@@ -112,7 +111,7 @@ def _read(operation: Operation) -> Effect:
 def _cas(operation: Operation) -> Effect:
     pair = operation.argument
     if not isinstance(pair, Sequence) or isinstance(pair, str) or len(pair) != 2:
-        raise ValueError(f"the argument of cas is a pair, the expected and the new value: {operation}")
+        raise ValueError(f"the argument of cas must be a pair (expected, new): {operation}")
     expected, new = pair
     facts = ((operation.key, expected),)
     if operation.returned is None or operation.output:
@@ -134,4 +133,4 @@ def _list(operation: Operation, keys: Collection[str]) -> Effect:
 
 
 def _unknown(operation: Operation, model: str) -> ValueError:
-    return ValueError(f"a {model} has no function {operation.function!r}")
+    return ValueError(f"unknown function {operation.function!r} for a {model}")

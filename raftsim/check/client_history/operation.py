@@ -35,7 +35,7 @@ class Operation:
     def __str__(self) -> str:
         asked = f"{self.key!r}" if self.argument is None else f"{self.key!r}, {self.argument!r}"
         if self.returned is None:
-            return f"{self.process}: {self.function}({asked}), asked at {self.called:.6f} s, unknown"
+            return f"{self.process}: {self.function}({asked}), called at {self.called:.6f} s, outcome unknown"
         got = "" if self.output is None and self.function in _SILENT else f" = {shown(self.output)}"
         return f"{self.process}: {self.function}({asked}){got}, {self.called:.6f} to {self.returned:.6f} s"
 
@@ -54,5 +54,5 @@ def checked(history: Iterable[Operation]) -> list[Operation]:
     operations = list(history)
     for operation in operations:
         if operation.returned is not None and operation.returned < operation.called:
-            raise ValueError(f"it returned before it was called: {operation}")
+            raise ValueError(f"operation returned before it was called: {operation}")
     return operations

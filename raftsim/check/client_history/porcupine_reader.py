@@ -17,7 +17,7 @@ def read_porcupine(text: str) -> History:
             fields = json.loads(line)
             asked, answer = fields["Input"], fields["Output"]
             if asked["Op"] not in ("read", "write"):
-                raise BadHistory(number, f"a register has the Op read and write, got {asked['Op']!r:.40}")
+                raise BadHistory(number, f"Op must be 'read' or 'write', got {asked['Op']!r:.40}")
             wrote = asked["Op"] == "write"
             value = (asked if wrote else answer)["Value"]
             called = int(fields["Call"])
@@ -27,9 +27,9 @@ def read_porcupine(text: str) -> History:
         except BadHistory:
             raise
         except KeyError as error:
-            raise BadHistory(number, f"not an operation of Porcupine: {error} is missing") from None
+            raise BadHistory(number, f"invalid Porcupine operation: {error} is missing") from None
         except (ValueError, TypeError, RecursionError) as error:
-            raise BadHistory(number, f"not an operation of Porcupine: {error!s:.80}") from None
+            raise BadHistory(number, f"invalid Porcupine operation: {error!s:.80}") from None
         if returned is not None and returned < called:
             raise BadHistory(number, f"Return {returned} is before Call {called}")
         shown = None if value is None else json.dumps(value, ensure_ascii=False, sort_keys=True)

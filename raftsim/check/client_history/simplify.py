@@ -18,7 +18,7 @@ from raftsim.check.client_history.models import Fact
 
 class _Unread:
     def __repr__(self) -> str:
-        return "a value that nobody read"
+        return "a value that was never read"
 
 
 UNREAD: Final = _Unread()  # replaces every unique value that no operation found or missed

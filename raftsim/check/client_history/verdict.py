@@ -34,13 +34,17 @@ class Counterexample:
     def __str__(self) -> str:
         keys = f"key {self.keys[0]!r}" if len(self.keys) == 1 else f"keys {', '.join(map(repr, self.keys))}"
         lines = [
-            f"The history of {keys} is not linearizable as soon as its operation {len(self.prefix)} is there:",
+            f"The history of {keys} stops being linearizable at operation {len(self.prefix)}:",
             f"  {self.last}",
         ]
         if self.states is not None:
-            lines.append("No order of what came before allows it. Just before, there could have been:")
+            lines.append("No ordering of the earlier operations allows this result. Possible values just before it:")
             lines += _listed([self._state(state) for state in self.states])
-        lines.append("Under way at that time:" if self.pending else "Nothing else was under way at that time.")
+        lines.append(
+            "Operations in progress at the time:"
+            if self.pending
+            else "No other operations were in progress at the time."
+        )
         lines += _listed([str(operation) for operation in self.pending])
         return "\n".join(lines)
 
@@ -71,7 +75,7 @@ class Judgement:
             return f"not linearizable. {self.counterexample}"
         if self.verdict == UNKNOWN:
             keys = "; ".join(", ".join(part) for part in self.undecided)
-            return f"unknown: too much was under way at once to decide {self.operations} operations, on {keys}"
+            return f"unknown: too much concurrency to check {self.operations} operations (undecided keys: {keys})"
         stages = ", ".join(f"{count} by {stage}" for stage, count in self.decided_by.items())
         return f"linearizable: {self.operations} operations, parts decided: {stages or 'none'}"
 
