@@ -17,25 +17,25 @@ def ddmin(items: Sequence[T], fails: Callable[[Sequence[T]], bool]) -> list[T]:
     The full input must fail. The result is minimal only if `fails` is deterministic. An exception from `fails` aborts
     the search.
     """
-    kept = list(items)
-    size = max(1, len(kept) // 2)
-    while kept:
-        kept, less = _without_parts(kept, size, fails)
-        if size == 1 and not less:
+    remaining = list(items)
+    size = max(1, len(remaining) // 2)
+    while remaining:
+        remaining, reduced = _without_parts(remaining, size, fails)
+        if size == 1 and not reduced:
             break
-        size = max(1, min(size // 2, len(kept) // 2))
-    return kept
+        size = max(1, min(size // 2, len(remaining) // 2))
+    return remaining
 
 
-def _without_parts(kept: list[T], size: int, fails: Callable[[Sequence[T]], bool]) -> tuple[list[T], bool]:
+def _without_parts(remaining: list[T], size: int, fails: Callable[[Sequence[T]], bool]) -> tuple[list[T], bool]:
     """Remove every unneeded chunk of `size` items. Start from the end, because late items are often irrelevant."""
-    less = False
-    end = len(kept)
+    reduced = False
+    end = len(remaining)
     while end > 0:
-        begin = max(0, end - size)
-        rest = kept[:begin] + kept[end:]
-        if fails(rest):
-            kept = rest
-            less = True
-        end = begin
-    return kept, less
+        start = max(0, end - size)
+        candidate = remaining[:start] + remaining[end:]
+        if fails(candidate):
+            remaining = candidate
+            reduced = True
+        end = start
+    return remaining, reduced

@@ -39,17 +39,22 @@ class BoundedQueues(Invariant):
         if not write.first_index:
             return None
         queues = self._queues[node.name]
-        grown = _take(queues, write.first_index, write.entries)
+        added_bytes = _take(queues, write.first_index, write.entries)
         _commit(queues, node.commit)  # a follower's COMMIT event may precede the write
-        held = queues.bytes
-        most = self._limits.uncommitted_bytes
-        if not grown or node.role != LEADER or isinf(most):
+        uncommitted_bytes = queues.bytes
+        limit = self._limits.uncommitted_bytes
+        if not added_bytes or node.role != LEADER or isinf(limit):
             return None
-        if held > most:
-            return f"leader {node.name} has accepted {held} bytes of uncommitted entries, but the limit is {most}"
-        largest = self._limits.command_bytes
-        if grown > largest and any(len(entry.data) > largest for entry in write.entries if type(entry.data) is bytes):
-            return f"leader {node.name} accepted a command larger than {largest} bytes"
+        if uncommitted_bytes > limit:
+            return (
+                f"leader {node.name} has accepted {uncommitted_bytes} bytes of uncommitted entries, but the limit is "
+                f"{limit}"
+            )
+        max_command_bytes = self._limits.command_bytes
+        if added_bytes > max_command_bytes and any(
+            len(entry.data) > max_command_bytes for entry in write.entries if type(entry.data) is bytes
+        ):
+            return f"leader {node.name} accepted a command larger than {max_command_bytes} bytes"
         return HELD
 
     def on_commit(self, node: ExpectedServer, commit: Any) -> str | None:
@@ -59,11 +64,11 @@ class BoundedQueues(Invariant):
     def on_request(self, node: ExpectedServer, _: Any) -> str | None:
         queues = self._queues[node.name]
         queues.requests += 1
-        most = self._limits.pending_requests
+        limit = self._limits.pending_requests
         # The new request may exceed the limit by one, in which case it's rejected immediately.
-        if queues.requests - 1 > most:
-            return f"{node.name} has more than {most} pending requests"
-        return None if isinf(most) else HELD
+        if queues.requests - 1 > limit:
+            return f"{node.name} has more than {limit} pending requests"
+        return None if isinf(limit) else HELD
 
     def on_outcome(self, node: ExpectedServer, _: Any) -> str | None:
         self._queues[node.name].requests -= 1
@@ -80,10 +85,10 @@ def _take(queues: Queues, first_index: int, entries: Any) -> int:
     """Add `entries` to the uncommitted queue, and return their size in bytes."""
     while queues.entries and queues.entries[-1][0] >= first_index:
         queues.bytes -= queues.entries.pop()[1]
-    grown = 0
-    for place, entry in enumerate(entries):
+    added_bytes = 0
+    for offset, entry in enumerate(entries):
         size = len(entry.data) if type(entry.data) is bytes else 0
-        queues.entries.append((first_index + place, size))
-        grown += size
-    queues.bytes += grown
-    return grown
+        queues.entries.append((first_index + offset, size))
+        added_bytes += size
+    queues.bytes += added_bytes
+    return added_bytes

@@ -35,9 +35,9 @@ class ReferenceLog:
 
     def config_at(self, index: int) -> tuple[int, Any]:
         """Return the latest configuration at or before `index` as (its index, configuration), or (0, None) if none."""
-        for at, config in self.configs[::-1]:
-            if at <= index:
-                return at, config
+        for config_index, config in self.configs[::-1]:
+            if config_index <= index:
+                return config_index, config
         return 0, None
 
     def agrees(self, other: ReferenceLog, index: int) -> bool:
@@ -85,11 +85,11 @@ def changed(log: ReferenceLog, first_index: int, entries: Sequence[Any]) -> Chan
     """Return the change that writes `entries` to `log`, starting at `first_index`."""
     change = Change(first_index)
     previous = (log.hash_at(first_index - 1) or 0) if first_index else 0
-    for place, entry in enumerate(entries):
+    for offset, entry in enumerate(entries):
         term, data = entry.term, entry.data
         previous = hash((previous, term, entry.kind, data))
         change.terms.append(term)
         change.hashes.append(previous)
         if type(data) is not bytes:
-            change.configs.append((first_index + place, data))
+            change.configs.append((first_index + offset, data))
     return change

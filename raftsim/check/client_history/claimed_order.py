@@ -25,25 +25,25 @@ def claimed_order(history: Sequence[Operation], effects: Sequence[Effect]) -> li
         elif operation.index and effects[number].sets is not None:
             events.append((operation.called, 0, number))
     floor = 0
-    places: dict[int, tuple[int, bool, float, int]] = {}
+    sort_keys: dict[int, tuple[int, bool, float, int]] = {}
     for _, is_return, number in sorted(events):
         operation = history[number]
         if is_return:
-            floor = max(floor, places[number][0])
+            floor = max(floor, sort_keys[number][0])
         else:
-            reads = effects[number].sets is None
-            place = max(operation.index, floor) if reads else operation.index
-            places[number] = (place, reads, operation.called, number)
-    return sorted(places, key=places.__getitem__)
+            is_read = effects[number].sets is None
+            index = max(operation.index, floor) if is_read else operation.index
+            sort_keys[number] = (index, is_read, operation.called, number)
+    return sorted(sort_keys, key=sort_keys.__getitem__)
 
 
 def refutation(
     history: Sequence[Operation], effects: Sequence[Effect], initial: Value, order: Sequence[int]
 ) -> str | None:
     """Explain why `order`, a list of operation numbers, isn't a valid linearization. Return None if it's valid."""
-    wanted = {number for number, operation in enumerate(history) if operation.returned is not None}
-    given = set(order)
-    if len(given) != len(order) or not wanted <= given <= set(range(len(history))):
+    completed = {number for number, operation in enumerate(history) if operation.returned is not None}
+    listed = set(order)
+    if len(listed) != len(order) or not completed <= listed <= set(range(len(history))):
         return "the order doesn't include every completed operation exactly once"
     state: dict[Any, Value] = {}
     last: Operation | None = None  # the most recently called operation so far

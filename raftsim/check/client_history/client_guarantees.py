@@ -92,8 +92,8 @@ class Freshness:
             newer = self._over(fact, floor)
         if newer is None:
             return None
-        sentence = f"[{operation}] read {shown(fact[1])}, which was already stale after [{newer}]"
-        return Violation(_broken(operation, newer, self._model), operation.returned, operation.process, sentence)
+        message = f"[{operation}] read {shown(fact[1])}, which was already stale after [{newer}]"
+        return Violation(_broken(operation, newer, self._model), operation.returned, operation.process, message)
 
     def _over(self, fact: Fact, floor: list[Seen]) -> Operation | None:
         """Return the operation in `floor` that had already made `fact` obsolete, or None."""
@@ -113,12 +113,12 @@ def freshness(history: Iterable[Operation], model: Model) -> list[Violation]:
         events.append((operation.called, 0, number, operation))
         if operation.returned is not None:
             events.append((operation.returned, 1, number, operation))
-    judge = Freshness(model)
+    checker = Freshness(model)
     violations = []
     for _, is_return, _, operation in sorted(events, key=lambda event: event[:3]):
         if not is_return:
-            judge.called(operation)
-        elif violation := judge.returned(operation):
+            checker.called(operation)
+        elif violation := checker.returned(operation):
             violations.append(violation)
     return violations
 
@@ -166,13 +166,13 @@ def lost_writes(history: Iterable[Operation], final: Mapping[str, Value], at: fl
     violations = []
     for key, writes in sorted(_writes(checked(history), model).items()):
         value = final.get(key)
-        last = [write for write in writes if write.value == value]
-        if not last and value is not None:
+        final_writes = [write for write in writes if write.value == value]
+        if not final_writes and value is not None:
             violations.append(Violation(DURABILITY, at, "", f"{key!r} holds {shown(value)}, which was never written"))
             continue
         for write in writes:
-            lasting = write.known is not None and write.value not in {None, value}
-            if lasting and not any(other.may_follow(write) for other in last):
+            must_persist = write.known is not None and write.value not in {None, value}
+            if must_persist and not any(other.may_follow(write) for other in final_writes):
                 violations.append(_lost(key, value, write, at))
     return violations
 
@@ -190,8 +190,8 @@ def _writes(history: list[Operation], model: Model) -> dict[str, list[_Write]]:
             if operation.returned is not None:
                 for fact in effect.finds:
                     reads[fact] = min(operation.returned, reads.get(fact, operation.returned))
-    for key, of_key in writes.items():
-        for write in of_key:
+    for key, key_writes in writes.items():
+        for write in key_writes:
             read = reads.get((key, write.value))
             if write.value is not None and read is not None and (write.known is None or read < write.known):
                 write.known = read
@@ -201,11 +201,11 @@ def _writes(history: list[Operation], model: Model) -> dict[str, list[_Write]]:
 
 def _lost(key: str, value: Value, write: _Write, at: float) -> Violation:
     index = f" at index {write.index}" if write.index else ""
-    sentence = (
+    message = (
         f"the write of {shown(write.value)} was {write.how} at {write.known:.6f} s{index} but lost by {at:.6f} s: "
         f"{key!r} holds {shown(value)}"
     )
-    return Violation(DURABILITY, at, write.operation.process, sentence)
+    return Violation(DURABILITY, at, write.operation.process, message)
 
 
 def exactly_once(history: Iterable[Operation], model: Model) -> list[Violation]:
@@ -214,37 +214,39 @@ def exactly_once(history: Iterable[Operation], model: Model) -> list[Violation]:
     Pass the operations in the order they returned. This applies only to values that are written exactly once, and to
     operations that report the index of the value they wrote or read. It takes O(1) time per operation.
     """
-    places: dict[Fact, tuple[int, Operation]] = {}
-    facts: dict[int, tuple[Fact, Operation]] = {}
-    takers: dict[Fact, Operation] = {}  # the check-and-set that replaced a value
-    broken: list[tuple[Operation, str]] = []  # each with the start of its message
+    index_by_fact: dict[Fact, tuple[int, Operation]] = {}
+    fact_by_index: dict[int, tuple[Fact, Operation]] = {}
+    replaced_by: dict[Fact, Operation] = {}  # the check-and-set that replaced a value
+    failures: list[tuple[Operation, str]] = []  # each with the start of its message
     for operation in history:
         if operation.returned is None or model.keys(operation) != (operation.key,):
             continue
         effect = model.effect(operation, (operation.key,))
         fact = effect.sets or next(iter(effect.finds), None)
         if effect.sets and effect.finds and effect.finds[0][1] is not None:
-            first = takers.setdefault(effect.finds[0], operation)
+            first = replaced_by.setdefault(effect.finds[0], operation)
             if first is not operation:
-                broken.append((operation, f"{_named(effect.finds[0])} was replaced twice, by [{first}] and by"))
+                failures.append((operation, f"{_named(effect.finds[0])} was replaced twice, by [{first}] and by"))
         if fact is None or fact[1] is None or not operation.index:
             continue
-        index, first = places.setdefault(fact, (operation.index, operation))
+        index, first = index_by_fact.setdefault(fact, (operation.index, operation))
         if index != operation.index:
-            broken.append((operation, f"{_named(fact)} is at index {index} according to [{first}], which contradicts"))
-        other, first = facts.setdefault(operation.index, (fact, operation))
+            failures.append(
+                (operation, f"{_named(fact)} is at index {index} according to [{first}], which contradicts")
+            )
+        other, first = fact_by_index.setdefault(operation.index, (fact, operation))
         if other != fact:
-            broken.append(
+            failures.append(
                 (operation, f"index {operation.index} holds {_named(other)} according to [{first}], which contradicts")
             )
-    return [_repeated(operation, beginning) for operation, beginning in broken]
+    return [_repeated(operation, prefix) for operation, prefix in failures]
 
 
 def _named(fact: Fact) -> str:
     return f"value {shown(fact[1])} of key {fact[0]!r}"
 
 
-def _repeated(operation: Operation, beginning: str) -> Violation:
+def _repeated(operation: Operation, prefix: str) -> Violation:
     assert operation.returned is not None
-    place = f" at index {operation.index}" if operation.index else ""
-    return Violation(EXACTLY_ONCE, operation.returned, operation.process, f"{beginning} [{operation}{place}]")
+    index = f" at index {operation.index}" if operation.index else ""
+    return Violation(EXACTLY_ONCE, operation.returned, operation.process, f"{prefix} [{operation}{index}]")

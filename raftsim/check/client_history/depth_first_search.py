@@ -42,23 +42,23 @@ class Search:
         while self._stack:
             if len(self._seen) >= max_nodes:
                 return None
-            place = self._stack.pop()
-            if place[0] == len(self._steps):
+            node = self._stack.pop()
+            if node[0] == len(self._steps):
                 return True
-            for after in self._successors(place):
+            for after in self._successors(node):
                 if after not in self._seen:
                     self._seen.add(after)
                     self._stack.append(after)
         return False
 
-    def _successors(self, place: Place) -> list[Place]:
+    def _successors(self, node: Place) -> list[Place]:
         """Return the nodes that are reachable by linearizing one more operation.
 
         The operation that returns earliest comes last, so that it's popped and tried first.
         """
-        base, done, used, state = place
+        base, done, used, state = node
         candidates, horizon = self._candidates(base, done)
-        later = []
+        writes = []
         for position in candidates:
             step = self._steps[position]
             after = step.after(state)
@@ -68,12 +68,12 @@ class Search:
             if step.sets is None:
                 return [_place(base, bits, used, after)]  # a read-only step can go now without ruling out any order
             if self._may_leave(state, step, position, base, bits):
-                later.append((step.returned, _place(base, bits, used, after)))
-        later.sort(key=lambda pair: pair[0], reverse=True)
-        return [*self._by_open(place, horizon), *(after for _, after in later)]
+                writes.append((step.returned, _place(base, bits, used, after)))
+        writes.sort(key=lambda pair: pair[0], reverse=True)
+        return [*self._by_open(node, horizon), *(after for _, after in writes)]
 
-    def _by_open(self, place: Place, horizon: float) -> Iterator[Place]:
-        base, done, used, state = place
+    def _by_open(self, node: Place, horizon: float) -> Iterator[Place]:
+        base, done, used, state = node
         for number, step in enumerate(self._open):
             if step.called > horizon:
                 break
@@ -101,8 +101,8 @@ class Search:
         """Return whether `step` can overwrite its key, meaning that no remaining operation reads the current value."""
         assert step.sets is not None
         slot = step.sets[0]
-        to_come = self._finders.get((slot, state[slot]), ())
-        return all(other < base or other == position or done >> (other - base) & 1 for other in to_come)
+        readers = self._finders.get((slot, state[slot]), ())
+        return all(other < base or other == position or done >> (other - base) & 1 for other in readers)
 
 
 def _place(base: int, done: int, used: int, state: State) -> Place:

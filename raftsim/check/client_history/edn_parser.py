@@ -78,10 +78,10 @@ class _Reader:
 
     def _collection(self, token: str, depth: int) -> Form:
         items = []
-        opened = self.line
+        start_line = self.line
         while (next_token := self.token()) != _CLOSED_BY[token]:
             if next_token == "":
-                raise BadHistory(opened, f'"{token}" is never closed')
+                raise BadHistory(start_line, f'"{token}" is never closed')
             item = self.form(next_token, depth + 1)
             if item is not None:
                 items.append(item)

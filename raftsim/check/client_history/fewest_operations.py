@@ -21,15 +21,15 @@ def fewest(counterexample: Counterexample, model: Model) -> list[Operation]:
     effects = {id(operation): model.effect(operation, counterexample.keys) for operation in counterexample.prefix}
     written = {effects[id(operation)].sets for operation in others}
 
-    def shows(part: Sequence[Operation]) -> bool:
-        kept = [effects[id(operation)] for operation in (*part, counterexample.last)]
-        if any(effect.misses for effect in kept):
+    def is_violation(part: Sequence[Operation]) -> bool:
+        remaining = [effects[id(operation)] for operation in (*part, counterexample.last)]
+        if any(effect.misses for effect in remaining):
             needed = written
         else:
-            needed = written & {fact for effect in kept for fact in effect.finds}
-        kept_writes = {effect.sets for effect in kept}
-        if not needed <= kept_writes | {None}:
+            needed = written & {fact for effect in remaining for fact in effect.finds}
+        remaining_writes = {effect.sets for effect in remaining}
+        if not needed <= remaining_writes | {None}:
             return False
         return linearizable([*part, counterexample.last], model).verdict == VIOLATED
 
-    return [*ddmin(others, shows), counterexample.last]
+    return [*ddmin(others, is_violation), counterexample.last]

@@ -48,9 +48,9 @@ def read_jepsen(text: str) -> History:
     events = [event for event in events if not event.process.startswith(":")]  # skip the nemesis
     keyed = all(_has_key(event) for event in events)
     operations = [
-        _operation(asked, answer, keyed=keyed)
-        for asked, answer in _pairs(events)
-        if answer is None or answer.kind != ":fail"
+        _operation(invocation, completion, keyed=keyed)
+        for invocation, completion in _pairs(events)
+        if completion is None or completion.kind != ":fail"
     ]
     return History(operations, {event.place: event.time_s for event in events})
 
@@ -67,7 +67,7 @@ def _event(line: int, place: int, form: Form) -> _Event:
 
 def _pairs(events: Sequence[_Event]) -> Iterator[tuple[_Event, _Event | None]]:
     """Yield each invocation with its completion, in invocation order."""
-    answers: dict[int, _Event] = {}
+    completions: dict[int, _Event] = {}
     waiting: dict[str, _Event] = {}
     for event in events:
         if event.kind not in _KINDS:
@@ -79,32 +79,35 @@ def _pairs(events: Sequence[_Event]) -> Iterator[tuple[_Event, _Event | None]]:
                 )
             waiting[event.process] = event
         elif event.process in waiting:
-            asked = waiting.pop(event.process)
-            if event.function != asked.function:
-                differ = f"completes {event.function:.40}, but it invoked {asked.function:.40} on line {asked.line}"
-                raise BadHistory(event.line, f"process {event.process} {differ}")
-            answers[asked.place] = event
+            invocation = waiting.pop(event.process)
+            if event.function != invocation.function:
+                mismatch = (
+                    f"completes {event.function:.40}, but it invoked {invocation.function:.40} on line "
+                    f"{invocation.line}"
+                )
+                raise BadHistory(event.line, f"process {event.process} {mismatch}")
+            completions[invocation.place] = event
         else:
             raise BadHistory(event.line, f"process {event.process} completes an operation that it never invoked")
-    yield from ((event, answers.get(event.place)) for event in events if event.kind == ":invoke")
+    yield from ((event, completions.get(event.place)) for event in events if event.kind == ":invoke")
 
 
-def _operation(asked: _Event, answer: _Event | None, *, keyed: bool) -> Operation:
-    function, key, value = _parts(asked, keyed=keyed)
-    returned = answer.place if answer is not None and answer.kind == ":ok" else None
-    process = f"process {asked.process}"
+def _operation(invocation: _Event, completion: _Event | None, *, keyed: bool) -> Operation:
+    function, key, value = _parts(invocation, keyed=keyed)
+    returned = completion.place if completion is not None and completion.kind == ":ok" else None
+    process = f"process {invocation.process}"
     if function == ":cas":
         if not isinstance(value, list) or len(value) != _PAIR:
-            raise BadHistory(asked.line, f"the value of :cas must be [expected new], got {shown(value):.60}")
+            raise BadHistory(invocation.line, f"the value of :cas must be [expected new], got {shown(value):.60}")
         expected, new = map(_found, value)
         succeeded = None if returned is None else True
-        return Operation(process, "cas", key, (expected, new), succeeded, called=asked.place, returned=returned)
+        return Operation(process, "cas", key, (expected, new), succeeded, called=invocation.place, returned=returned)
     if function not in _READS + _WRITES:
-        raise BadHistory(asked.line, f":f must be :read, :write, or :cas, got {function:.60}")
-    if answer is not None and function in _READS:
-        value = _parts(answer, keyed=keyed)[2]
+        raise BadHistory(invocation.line, f":f must be :read, :write, or :cas, got {function:.60}")
+    if completion is not None and function in _READS:
+        value = _parts(completion, keyed=keyed)[2]
     return read_or_write(
-        process, key, wrote=function in _WRITES, value=_found(value), called=asked.place, returned=returned
+        process, key, wrote=function in _WRITES, value=_found(value), called=invocation.place, returned=returned
     )
 
 

@@ -55,19 +55,19 @@ def linearizable(
     parts = Parts(operations, model)
     if order is None:
         order = claimed_order.claimed_order(operations, parts.effects)
-    refuted = claimed_order.refutation(operations, parts.effects, model.initial, order) if order is not None else ""
-    if refuted is None:
+    order_error = claimed_order.refutation(operations, parts.effects, model.initial, order) if order is not None else ""
+    if order_error is None:
         return Judgement(OK, len(operations), {WITNESS: 1})
-    return _Trial(parts, budget or Budget(), refuted).judge()
+    return _Trial(parts, budget or Budget(), order_error).judge()
 
 
 class _Trial:
     """The check of a single history that has no valid claimed order."""
 
-    def __init__(self, parts: Parts, budget: Budget, refuted: str) -> None:
+    def __init__(self, parts: Parts, budget: Budget, order_error: str) -> None:
         self._parts = parts
         self._budget = budget
-        self._refuted = refuted
+        self._refuted = order_error
         self._decided_by: Counter[str] = Counter()
 
     def judge(self) -> Judgement:
@@ -75,13 +75,15 @@ class _Trial:
         tied = self._parts.tied()
         undecided: list[tuple[str, ...]] = []
         for group in (self._parts.single(), tied):
-            violated, given_up = self._decide({keys: tidy(self._parts.part(keys)) for keys in group})
+            violated, over_budget = self._decide({keys: tidy(self._parts.part(keys)) for keys in group})
             if violated:
                 evidence = Evidence(self._parts, violated, self._known_illegal)
                 return self._judgement(VIOLATED, counterexample=evidence.counterexample())
-            undecided += given_up
-        in_ties = {(key,) for keys in tied for key in keys}  # the verdict for a group of tied keys covers each of them
-        undecided = [keys for keys in undecided if keys not in in_ties]
+            undecided += over_budget
+        tied_keys = {
+            (key,) for keys in tied for key in keys
+        }  # the verdict for a group of tied keys covers each of them
+        undecided = [keys for keys in undecided if keys not in tied_keys]
         return self._judgement(UNKNOWN, tuple(undecided)) if undecided else self._judgement(OK)
 
     def _decide(self, parts: dict[tuple[str, ...], Partition]) -> tuple[tuple[str, ...] | None, list[tuple[str, ...]]]:

@@ -33,11 +33,11 @@ class Operation:
     index: int = 0
 
     def __str__(self) -> str:
-        asked = f"{self.key!r}" if self.argument is None else f"{self.key!r}, {self.argument!r}"
+        arguments = f"{self.key!r}" if self.argument is None else f"{self.key!r}, {self.argument!r}"
         if self.returned is None:
-            return f"{self.process}: {self.function}({asked}), called at {self.called:.6f} s, outcome unknown"
-        got = "" if self.output is None and self.function in _SILENT else f" = {shown(self.output)}"
-        return f"{self.process}: {self.function}({asked}){got}, {self.called:.6f} to {self.returned:.6f} s"
+            return f"{self.process}: {self.function}({arguments}), called at {self.called:.6f} s, outcome unknown"
+        result = "" if self.output is None and self.function in _SILENT else f" = {shown(self.output)}"
+        return f"{self.process}: {self.function}({arguments}){result}, {self.called:.6f} to {self.returned:.6f} s"
 
 
 def shown(value: Any) -> str:

@@ -15,15 +15,15 @@ def read_porcupine(text: str) -> History:
             continue
         try:
             fields = json.loads(line)
-            asked, answer = fields["Input"], fields["Output"]
-            if asked["Op"] not in ("read", "write"):
-                raise BadHistory(number, f"Op must be 'read' or 'write', got {asked['Op']!r:.40}")
-            wrote = asked["Op"] == "write"
-            value = (asked if wrote else answer)["Value"]
+            request, response = fields["Input"], fields["Output"]
+            if request["Op"] not in ("read", "write"):
+                raise BadHistory(number, f"Op must be 'read' or 'write', got {request['Op']!r:.40}")
+            wrote = request["Op"] == "write"
+            value = (request if wrote else response)["Value"]
             called = int(fields["Call"])
-            returned = None if answer["Unknown"] else int(fields["Return"])
+            returned = None if response["Unknown"] else int(fields["Return"])
             process = f"client {int(fields['ClientId'])}"
-            key = str(asked["Key"])
+            key = str(request["Key"])
         except BadHistory:
             raise
         except KeyError as error:
@@ -32,7 +32,7 @@ def read_porcupine(text: str) -> History:
             raise BadHistory(number, f"invalid Porcupine operation: {error!s:.80}") from None
         if returned is not None and returned < called:
             raise BadHistory(number, f"Return {returned} is before Call {called}")
-        shown = None if value is None else json.dumps(value, ensure_ascii=False, sort_keys=True)
-        operations.append(read_or_write(process, key, wrote=wrote, value=shown, called=called, returned=returned))
+        encoded = None if value is None else json.dumps(value, ensure_ascii=False, sort_keys=True)
+        operations.append(read_or_write(process, key, wrote=wrote, value=encoded, called=called, returned=returned))
     times = {time for operation in operations for time in (operation.called, operation.returned) if time is not None}
     return History(operations, {time: time / 1e9 for time in times})

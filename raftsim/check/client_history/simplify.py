@@ -81,17 +81,17 @@ def _with_returns(steps: list[Step], unique: set[Fact]) -> list[Step]:
 def _without_unseen(steps: list[Step], unique: set[Fact]) -> list[Step]:
     """Omit the open steps whose values no other step depends on."""
     missed = {slot for step in steps for slot, _ in step.misses}
-    doubtful = {
+    removable = {
         step.sets: step
         for step in steps
         if step.open and step.sets is not None and step.sets in unique and step.sets[0] not in missed
     }
-    needed = [fact for step in steps if step.sets not in doubtful for fact in step.finds]
+    needed = [fact for step in steps if step.sets not in removable for fact in step.finds]
     while needed:
-        step = doubtful.pop(needed.pop(), None)
+        step = removable.pop(needed.pop(), None)
         if step is not None:
             needed.extend(step.finds)
-    return [step for step in steps if not (step.open and (step.sets is None or step.sets in doubtful))]
+    return [step for step in steps if not (step.open and (step.sets is None or step.sets in removable))]
 
 
 def finders(part: Partition) -> dict[Fact, list[Step]]:

@@ -114,33 +114,33 @@ class Sweep:
     def _return(self, step: Step) -> bool:
         """Extend every configuration until `step` has taken effect. Return False if that's impossible."""
         bit = self._bits.pop(step.number)
-        _, done = self._follow(bit)
+        _, reached = self._follow(bit)
         self._free.append(bit)
         (self._readers if step.sets is None else self._writers).pop(bit)
         for fact in step.finds:
             if fact in self._pending:
                 self._pending[fact] &= ~bit
         self._configurations = Configurations()
-        for state, forced, optional in done:
+        for state, forced, optional in reached:
             self._configurations.add((state, forced & ~bit, optional))
-        return len(done) > 0
+        return len(reached) > 0
 
     def _follow(self, bit: int) -> tuple[Configurations, list[Configuration]]:
         """Return the configurations reachable up to operation `bit`, and those in which it has just taken effect."""
         seen = Configurations()
-        done = []
+        reached = []
         todo = list(self._configurations)
         for configuration in todo:
             seen.add(configuration)
         while todo:
             configuration = todo.pop()
             if configuration[1] & bit:
-                done.append(configuration)
+                reached.append(configuration)
             else:
                 todo.extend(after for after in self._successors(configuration) if seen.add(after))
                 if len(seen) > self._limits.configurations or self._steps > self._limits.steps:
                     raise GaveUp
-        return seen, done
+        return seen, reached
 
     def _successors(self, configuration: Configuration) -> Iterable[Configuration]:
         state, forced, optional = configuration
@@ -208,10 +208,10 @@ class Configurations:
             return True
         if any(mask & ~optional == 0 for mask in masks):
             return False
-        kept = [mask for mask in masks if optional & ~mask]
-        self._count += 1 + len(kept) - len(masks)
-        kept.append(optional)
-        self._optional[state, forced] = kept
+        remaining = [mask for mask in masks if optional & ~mask]
+        self._count += 1 + len(remaining) - len(masks)
+        remaining.append(optional)
+        self._optional[state, forced] = remaining
         return True
 
     def states(self) -> frozenset[State]:

@@ -81,5 +81,5 @@ class Judgement:
 
 
 def _listed(lines: list[str]) -> list[str]:
-    rest = len(lines) - _SHOWN
-    return [f"  {line}" for line in lines[:_SHOWN]] + ([f"  and {rest} more"] if rest > 0 else [])
+    omitted = len(lines) - _SHOWN
+    return [f"  {line}" for line in lines[:_SHOWN]] + ([f"  and {omitted} more"] if omitted > 0 else [])
