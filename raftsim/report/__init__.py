@@ -1,12 +1,12 @@
-"""Reports on runs: a self-contained HTML page, and the same content as JSON.
+"""Run reports, written as a self-contained HTML page and as JSON with the same content.
 
-- `report_model.py`: the content of a report
-- `read_trace.py`: builds that content from a trace, using the other `read_*.py` modules and `requests.py`
-- `requests.py`, `variable_history.py`, `client_results.py`, `client_waits.py`: what the clients saw
-- `scenario_steps.py`: the scenario's steps with their output
-- `story.py`: the run in a few sentences
-- `report_page.py` and `sweep_page.py`: the pages, assembled from `sections.py`, `*_section.py`, and `*_diagram.py`
-- `report_files.py`: writes the page and the JSON to disk
-- `embedded_player.py` and `recording.py`: the web UI and the traces inside a report
-- `html.py`, `html_document.py`, `widgets.py`, `formatting.py`: building blocks
+- `report_model.py` defines the content of a report.
+- `read_trace.py` builds that content from a trace, using the other `read_*.py` modules and `requests.py`.
+- `requests.py`, `variable_history.py`, `client_results.py`, and `client_waits.py` analyze what the clients saw.
+- `scenario_steps.py` pairs the scenario's steps with their output.
+- `story.py` summarizes the run in a few sentences.
+- `report_page.py` and `sweep_page.py` assemble the pages from `sections.py`, `*_section.py`, and `*_diagram.py`.
+- `report_files.py` writes the HTML and JSON files.
+- `embedded_player.py` and `recording.py` embed the web UI and the traces in a report.
+- `html.py`, `html_document.py`, `widgets.py`, and `formatting.py` are shared building blocks.
 """

@@ -1,4 +1,4 @@
-"""Builds the client part of a report from the histories that the clients recorded themselves."""
+"""Build a report's client results from the histories that the clients recorded."""
 
 from __future__ import annotations
 
@@ -12,13 +12,14 @@ from raftsim.report.client_waits import OK, UNKNOWN, Asked, latencies, longest_w
 from raftsim.report.formatting import count
 from raftsim.report.report_model import Clients
 
-MAX_ILLEGAL: Final = 30  # operations; the last ones are shown
+MAX_ILLEGAL: Final = 30  # show at most this many operations, counting from the end
 
 
 def clients(histories: Mapping[str, Iterable[Operation]], judgement: Judgement | None, end_s: float) -> Clients | None:
-    """`histories`: the operations of each group of clients. None if there was no client.
+    """Return the client results, or None if there were no clients.
 
-    `judgement`: the verdict on linearizability, or None if the run ended before the check.
+    `histories` holds the operations of each client group. `judgement` is the result of the linearizability check, or
+    None if the run ended before the check.
     """
     calls = calls_of(histories)
     if not calls:
@@ -29,7 +30,7 @@ def clients(histories: Mapping[str, Iterable[Operation]], judgement: Judgement |
 
 
 def calls_of(histories: Mapping[str, Iterable[Operation]]) -> dict[str, list[Asked]]:
-    """The calls of each client."""
+    """Group the calls by client."""
     calls: dict[str, list[Asked]] = {}
     for history in histories.values():
         for operation in history:
@@ -42,7 +43,10 @@ def calls_of(histories: Mapping[str, Iterable[Operation]]) -> dict[str, list[Ask
 def judged(
     judgement: Judgement, times: Mapping[float, float] | None
 ) -> tuple[str, str, tuple[report_model.Operation, ...]]:
-    """Verdict, reason, and the smallest illegal part of the history. `times`: maps its clock to seconds."""
+    """Return the verdict, the reason, and a minimal illegal subset of the history.
+
+    If given, `times` maps the history's timestamps to seconds.
+    """
     if judgement.counterexample is None:
         return judgement.verdict, count(judgement.operations, "operation"), ()
     illegal = fewest(judgement.counterexample, Map())

@@ -1,4 +1,4 @@
-"""Computes how long clients waited, and the latencies of their requests."""
+"""Compute client wait times and request latencies."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from raftsim.report.report_model import Client, Latency, Standstill
 OK: Final = "ok"
 REFUSED: Final = "refused"
 UNKNOWN: Final = "unknown"
-MAX_CLIENTS: Final = 12  # in a report: the clients with the longest waits
+MAX_CLIENTS: Final = 12  # a report lists only the clients with the longest waits
 READS: Final = frozenset({"read", "get", "list"})
-AT_ONCE_S: Final = 0.5  # a client that asks again this soon after a failure has been waiting since then
+AT_ONCE_S: Final = 0.5  # a client that retries this soon after a failure is treated as still waiting
 
 
 @dataclass(slots=True)
 class Asked:
-    """One request. `returned_s` is None if it never ended."""
+    """The timing and outcome of one request. `returned_s` is None if it never finished."""
 
     function: str
     called_s: float
@@ -29,13 +29,13 @@ class Asked:
 
 
 def longest_waits(clients: Mapping[str, Sequence[Asked]], end_s: float) -> tuple[Client, ...]:
-    """The clients with the longest waits. The requests of each client must be in order."""
+    """Return the clients with the longest waits. Each client's requests must be in order."""
     waits = [_client(name, history, end_s) for name, history in clients.items()]
     return tuple(sorted(waits, key=lambda client: -client.longest_s)[:MAX_CLIENTS])
 
 
 def latencies(clients: Mapping[str, Sequence[Asked]]) -> tuple[Latency, ...]:
-    """Latencies by function."""
+    """Return the latencies of successful requests, grouped by function."""
     took: defaultdict[str, list[float]] = defaultdict(list)
     for history in clients.values():
         for asked in history:
@@ -48,7 +48,7 @@ def latencies(clients: Mapping[str, Sequence[Asked]]) -> tuple[Latency, ...]:
 
 
 def standstill(clients: Mapping[str, Sequence[Asked]], end_s: float) -> Standstill | None:
-    """The longest time without a successful write while a client waited for one."""
+    """Return the longest period in which a client was waiting to write and no write succeeded."""
 
     def ended_s(asked: Asked) -> float:
         return end_s if asked.returned_s is None else asked.returned_s
@@ -63,7 +63,7 @@ def standstill(clients: Mapping[str, Sequence[Asked]], end_s: float) -> Standsti
             place += 1
         if place == len(writes):
             break
-        began_s = max(since_s, writes[place].called_s)  # the success before, or the first request since then
+        began_s = max(since_s, writes[place].called_s)  # the previous success, or the first request after it
         until_s = max(map(ended_s, writes[place:])) if success_s is None else success_s
         waits.append(Standstill(began_s, until_s - began_s, success_s is not None))
         since_s = until_s
@@ -71,10 +71,10 @@ def standstill(clients: Mapping[str, Sequence[Asked]], end_s: float) -> Standsti
 
 
 def _client(name: str, history: Sequence[Asked], end_s: float) -> Client:
-    """The longest time for which a client waited for a success."""
+    """Summarize a client's outcomes and its longest wait for a successful response."""
     waits: list[tuple[float, float, bool]] = []
     since: float | None = None
-    last = 0.0  # end of the last request
+    last = 0.0  # when the previous request ended
     for asked in history:
         if since is not None and asked.called_s - last > AT_ONCE_S:
             waits.append((last - since, since, False))
@@ -101,5 +101,5 @@ def _client(name: str, history: Sequence[Asked], end_s: float) -> Client:
 
 
 def _rank(times: Sequence[float], share: float) -> float:
-    """The smallest value that is at least as large as this share of all values (nearest rank)."""
+    """Return the given quantile of `times`, using the nearest-rank method."""
     return sorted(times)[ceil(share * len(times)) - 1]

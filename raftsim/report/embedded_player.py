@@ -1,4 +1,4 @@
-"""Embeds the web UI in a report, along with the traces of the report's runs."""
+"""Embed the web UI in a report, along with the traces of the report's runs."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ TOO_LONG: Final = "This run is too long to be played here. With -trace=FILE it i
 
 
 def link(number: int, recording: Recording | None) -> Html:
-    """A link that plays a run. The script makes it visible."""
+    """Return a link that plays a run. It stays hidden until the script reveals it."""
     if recording is None:
         return tag("p", TOO_LONG, class_="aside")
     words = tag("a", "Play this run, event by event", href=f"#play={number}")
@@ -28,8 +28,9 @@ def link(number: int, recording: Recording | None) -> Html:
 
 
 def player(runs: Mapping[int, Run], plan: Sequence[PlanRun] = ()) -> tuple[Html, list[str], list[str]]:
-    """The elements for the end of the body, and the texts of all styles and scripts in them. Each run must have a
-    recording.
+    """Return the elements to append to the body, along with the source of their styles and scripts.
+
+    Every run must have a recording.
     """
     page = bundle()
     play = (files("raftsim.report") / "play.js").read_text(encoding="utf-8")

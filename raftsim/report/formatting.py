@@ -1,4 +1,4 @@
-"""Formats times, durations, counts, and lists for people."""
+"""Format times, durations, counts, and lists for display."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ from collections.abc import Iterable
 
 from raftsim.report.report_model import Span
 
-_GAP = "\N{NO-BREAK SPACE}"  # between a number and its unit
+_GAP = "\N{NO-BREAK SPACE}"  # separates a number from its unit
 
 
 def clock(time_s: float) -> str:
-    """The time of an event since the start of the run."""
+    """Format an event's time, measured from the start of the run."""
     return f"{time_s:.3f}{_GAP}s"
 
 

@@ -1,4 +1,4 @@
-"""Draws a client history: operation row per client, and a box from each operation's call to its return."""
+"""Draw a client history, with one row per client and a box from each operation's call to its return."""
 
 from __future__ import annotations
 
@@ -13,13 +13,11 @@ LEFT: Final = 96
 STEP: Final = 76
 ROW: Final = 40
 LETTER: Final = 6.4
-MAX_LABEL: Final = 30  # letters
+MAX_LABEL: Final = 30  # in characters
 
 
 def history_diagram(operations: Sequence[Operation]) -> Html:
-    """The last of `operations` is the one that contradicts the others. Boxes show the order of times, not their
-    distance.
-    """
+    """Draw `operations`, the last of which contradicts the others. The time axis shows order, not duration."""
     ends = {inf if operation.returned_s is None else operation.returned_s for operation in operations}
     times = sorted({operation.called_s for operation in operations} | ends)
     places = {time_s: LEFT + STEP * number for number, time_s in enumerate(times)}

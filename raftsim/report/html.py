@@ -1,4 +1,4 @@
-"""Builds HTML and SVG. All text is escaped."""
+"""Build HTML and SVG. All text is escaped."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import re
 from html import escape
 from typing import Final
 
-# Control characters, surrogates, and characters that change the direction of text.
+# Control characters, surrogates, and characters that change the text direction.
 _UNFIT: Final = re.compile(
     r"[\x00-\x08\x0b-\x1f\x7f-\x9f\ud800-\udfff\u200e\u200f\u202a-\u202e\u2066-\u2069\ufffe\uffff]"
 )
@@ -14,7 +14,7 @@ _VOID: Final = {"link", "meta"}
 
 
 class Html(str):
-    """Text that is HTML and needs no escaping."""
+    """A string that is already HTML and must not be escaped."""
 
     __slots__ = ()
 
@@ -28,12 +28,15 @@ def text(value: str) -> Html:
 
 
 def join(*children: Child) -> Html:
-    """Concatenate the children and skip None."""
+    """Concatenate the children, skipping any that are None."""
     return Html("".join(text(child) for child in children if child is not None))
 
 
 def tag(name: str, /, *children: Child, **attributes: str | float | None) -> Html:
-    """An element. Attributes that are None are left out. `class_` becomes `class`, and any other `_` becomes `-`."""
+    """Build an element, omitting attributes that are None.
+
+    In attribute names, `class_` becomes `class`, and any other `_` becomes `-`.
+    """
     written = "".join(
         f' {key.rstrip("_").replace("_", "-")}="{text(_plain(value))}"'
         for key, value in attributes.items()
@@ -43,5 +46,6 @@ def tag(name: str, /, *children: Child, **attributes: str | float | None) -> Htm
 
 
 def _plain(value: str | float) -> str:
-    """Numbers are coordinates of a drawing and are rounded to a tenth of a pixel."""
-    return str(value) if isinstance(value, str) else f"{value:.1f}".removesuffix(".0")  # str() escapes Html, too
+    """Format an attribute value. Numbers are drawing coordinates, so they're rounded to a tenth of a pixel."""
+    # str() ensures that Html values are also escaped.
+    return str(value) if isinstance(value, str) else f"{value:.1f}".removesuffix(".0")

@@ -1,4 +1,4 @@
-"""The HTML document around every report: the head, the style, and a policy that blocks all external content."""
+"""The HTML shell for every report: the head, the stylesheet, and a security policy that blocks external content."""
 
 from __future__ import annotations
 
@@ -11,7 +11,8 @@ from urllib.parse import quote
 
 from raftsim.report.html import Child, Html, tag
 
-SIGNS: Final = {"pass": "\N{CHECK MARK}", "violated": "\N{MULTIPLICATION X}"}  # any other verdict has a question mark
+# Any other verdict is shown as a question mark.
+SIGNS: Final = {"pass": "\N{CHECK MARK}", "violated": "\N{MULTIPLICATION X}"}
 KINDS: Final = {"pass": "good", "violated": "bad"}
 COLOURS: Final = {"good": "#2f6b4f", "bad": "#b3261e", "open": "#8a5a00"}
 
@@ -21,12 +22,16 @@ def sign(verdict: str) -> str:
 
 
 def kind(verdict: str) -> str:
-    """The CSS class of a verdict."""
+    """Return the CSS class for a verdict."""
     return KINDS.get(verdict, "open")
 
 
 def frame(title: str, verdict: str, *body: Child, styles: Sequence[str] = (), scripts: Sequence[str] = ()) -> str:
-    """A whole document. `styles` and `scripts`: the texts of all these elements in `body`, for the policy."""
+    """Build a complete document.
+
+    `styles` and `scripts` must contain the source of every style and script element in `body`, so that the content
+    security policy allows them.
+    """
     style = (files("raftsim.report") / "style.css").read_text(encoding="utf-8")
     policy = (
         f"default-src 'none'; style-src {_named(style, *styles)}; script-src {_named(*scripts)}; img-src data:; "
@@ -46,7 +51,7 @@ def frame(title: str, verdict: str, *body: Child, styles: Sequence[str] = (), sc
 
 
 def _named(*texts: str) -> str:
-    """The digests by which the policy allows inline styles and scripts."""
+    """Return the hash sources that allow these inline styles or scripts in a content security policy."""
     digests = (b64encode(sha256(text.encode()).digest()).decode() for text in texts)
     return " ".join(f"'sha256-{digest}'" for digest in digests) or "'none'"
 

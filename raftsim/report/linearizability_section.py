@@ -1,4 +1,4 @@
-"""Describes the result of the linearizability check for reports, the web UI, and the terminal."""
+"""Describe the result of the linearizability check for reports, the web UI, and the terminal."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from raftsim.report.html import Html, join, tag
 from raftsim.report.report_model import Clients, Operation
 from raftsim.report.widgets import scroll, table
 
-NOBODY: Final = "nobody"  # the verdict without clients
+NOBODY: Final = "nobody"  # the verdict when there were no clients
 _SEEN = {"ok": "\N{CHECK MARK}", "violated": "\N{MULTIPLICATION X}", "unknown": "?", NOBODY: "\N{EN DASH}"}
 _TEMPLATES: Final = {
     "get": "{0.client} reads {0.key}: {0.value}",
@@ -23,7 +23,7 @@ _OTHER: Final = "{0.client} asks for {0.function} {0.key}: {0.value}"
 
 
 def seen(clients: Clients | None) -> Html:
-    """The verdict on linearizability, and the smallest part of the history that is illegal."""
+    """Render the linearizability verdict and a minimal illegal subset of the history."""
     sign = _SEEN[_verdict(clients)]
     return join(tag("p", f"{sign} {_says(clients)}"), *_illegal(clients.illegal if clients else ()))
 
@@ -46,14 +46,14 @@ def _illegal(operations: Sequence[Operation]) -> tuple[Html, ...]:
 
 
 def _verdict(clients: Clients | None) -> str:
-    """ok, violated, unknown or NOBODY. Unknown also stands for a history that was not checked."""
+    """Return "ok", "violated", "unknown", or NO_CLIENTS. A history that wasn't checked is "unknown"."""
     if clients is None:
         return NOBODY
     return clients.verdict if clients.verdict in ("ok", "violated") else "unknown"
 
 
 def _says(clients: Clients | None) -> str:
-    """The verdict in a sentence."""
+    """Describe the verdict in a sentence."""
     if clients is None:
         return "No client asked for anything."
     alone = len(clients.illegal) == 1
@@ -66,13 +66,13 @@ def _says(clients: Clients | None) -> str:
 
 
 def _describe(operation: Operation) -> str:
-    """An operation in a sentence."""
+    """Describe an operation in a sentence."""
     text = _TEMPLATES.get(operation.function, _OTHER).format(operation)
     return f"{text}, and has no answer yet" if operation.returned_s is None else text
 
 
 def plain_verdict(clients: Clients | None) -> dict[str, Any]:
-    """The verdict and its operations in sentences, as plain data."""
+    """Return the verdict and descriptions of the illegal operations, as plain data."""
     operations = [
         {"says": _describe(operation), "called_s": operation.called_s, "returned_s": operation.returned_s}
         for operation in (clients.illegal if clients else ())

@@ -1,4 +1,4 @@
-"""The report's section on a maintenance plan: the verdict, and the fault tolerance after each step."""
+"""Render the report's maintenance plan section: the verdict, and the fault tolerance after each step."""
 
 from __future__ import annotations
 
@@ -11,9 +11,10 @@ from raftsim.report.widgets import table
 
 @dataclass(frozen=True, slots=True)
 class PlanStep:
-    """`step`: as the operator types it. `status`: a few words, such as `1 may fail`. `detail`: sentences.
+    """One step of a plan.
 
-    `time_s`: the moment right after the step; None if the run ended before it.
+    `step` is the step as the operator types it. `status` is a short summary of the remaining fault tolerance, and
+    `detail` explains it in full sentences. `time_s` is the time right after the step, or None if the run ended first.
     """
 
     step: str
@@ -25,7 +26,7 @@ class PlanStep:
 
 @dataclass(frozen=True, slots=True)
 class PlanRun:
-    """One run of the report. `title`: the label of the link to it."""
+    """One run in a plan's report. `title` is the text of the link to the run."""
 
     title: str
     verdict: str
@@ -34,7 +35,7 @@ class PlanRun:
 
 
 def plan_section(plan: PlanRun) -> Html:
-    """The verdict as the heading of the report, and a table of the steps."""
+    """Render the verdict as the report's heading, followed by a table of the steps."""
     rows = ((step.step, _status(step), step.detail) for step in plan.steps)
     return tag(
         "div",

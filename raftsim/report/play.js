@@ -1,7 +1,9 @@
 /**
- * Plays a run inside a report. With `#play=1` in the URL, the page of `raftsim ui` replaces the report and plays the
- * first run. A change of the fragment reloads the file, so that only one of both pages exists at a time. The report of a
- * planned maintenance and a lecture begin with playing it.
+ * Play a run inside a report.
+ *
+ * With `#play=1` in the URL, the web UI replaces the report and plays the first run. Changing the fragment reloads the
+ * file, so the report and the web UI never exist at the same time. Reports for maintenance plans and lectures open
+ * directly in the player.
  */
 
 const wanted = () => new URLSearchParams(location.hash.slice(1)).get("play");
@@ -12,12 +14,12 @@ const number = wanted();
 const trace = document.getElementById(`trace-${number}`);
 addEventListener("hashchange", ({ newURL }) => {
   if (wanted() === number) return;
-  history.replaceState(null, "", newURL); // without the moment that the page may have added meanwhile
+  history.replaceState(null, "", newURL); // drop any playback position that the web UI has added
   location.reload();
 });
 if (trace) {
   const page = /** @type {HTMLTemplateElement} */ (document.getElementById("page")).content;
-  const back = /** @type {HTMLAnchorElement} */ (page.getElementById("again")); // replaces the link to the tour
+  const back = /** @type {HTMLAnchorElement} */ (page.getElementById("again")); // replaces the tour link
   back.href = trace.dataset.plan ? "#all" : `#run-${number}`;
   back.textContent = "The report";
   for (const id of ["open", "lecture", "decide"]) page.getElementById(id)?.toggleAttribute("hidden");

@@ -1,4 +1,4 @@
-"""Reads the cluster's configurations over time from a trace."""
+"""Extract the cluster's configuration history from a trace."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from raftsim.trace.events import COMMIT, CONFIG
 from raftsim.trace.file import Record
 from raftsim.trace.server_names import Names
 
-Key = tuple[int, str]  # two leaders may give different configurations the same index
+Key = tuple[int, str]  # two leaders may write different configurations at the same index
 
 
 class Configurations:
@@ -31,7 +31,7 @@ class Configurations:
                 self._found[key] = replace(self._found[key], committed_s=record.time)
 
     def result(self, names: Names) -> tuple[Configuration, ...]:
-        """`names` must know all servers."""
+        """Return the configurations with server IDs replaced by names. `names` must include every server."""
         return tuple(
             replace(
                 config,

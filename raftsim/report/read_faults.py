@@ -1,4 +1,4 @@
-"""Reads the server, link, disk, and clock faults in a trace, with their durations."""
+"""Extract the server, link, disk, and clock faults from a trace, along with their durations."""
 
 from __future__ import annotations
 
@@ -20,17 +20,17 @@ LINK: Final = "link"
 DISK: Final = "disk"
 CLOCK: Final = "clock"
 SLOW: Final = "slow"
-RIGHT = 1e-9  # smaller errors of a clock's rate are ignored
+RIGHT = 1e-9  # smaller deviations in clock rate are ignored
 
 
 class Faults:
-    """`spans`: the faults. One that ends when it begins is a single event."""
+    """Collects faults in `spans`. A span that starts and ends at the same time is a one-off event."""
 
     def __init__(self) -> None:
         self.spans: list[Span] = []
-        self._open: dict[tuple[str, str, str], float] = {}  # (server, what, detail) -> begin
+        self._open: dict[tuple[str, str, str], float] = {}  # (server, what, detail) -> start time
         self._cuts: dict[tuple[str, str], float] = {}
-        self._bad: dict[tuple[str, str], float] = {}  # links with changed settings -> begin
+        self._bad: dict[tuple[str, str], float] = {}  # degraded link -> start time
         self._links: defaultdict[tuple[str, str, float, float | None], list[str]] = defaultdict(list)
         self._servers: dict[str, None] = {}
 
@@ -46,7 +46,7 @@ class Faults:
                 self._begin(node, DOWN, f"({record.fields})", now)
             case events.CRASH:
                 self._end(node, FROZEN, now)
-                if not any(key[:2] == (node, DOWN) for key in self._open):  # a halted server is down already
+                if not any(key[:2] == (node, DOWN) for key in self._open):  # a halted server is already down
                     self._begin(node, DOWN, "", now)
             case events.PAUSE:
                 self._begin(node, FROZEN, "", now)
@@ -68,7 +68,7 @@ class Faults:
         self.spans.sort(key=lambda span: (span.from_s, span.server))
 
     def _fault(self, words: Sequence[str], now: float) -> None:
-        """Note a `fault` event. Crashes, restarts and the like are events of the server itself."""
+        """Record a `fault` event. Crashes, restarts, and the like are handled through the server's own events."""
         match words:
             case "cut", src, dst:
                 self._cuts.setdefault((src, dst), now)
@@ -102,12 +102,12 @@ class Faults:
         self._open.setdefault((server, what, detail), now)
 
     def _end(self, server: str, what: str, now: float | None) -> None:
-        """End all faults of this kind on a server."""
+        """End all of a server's faults of this kind."""
         for key in [key for key in self._open if key[:2] == (server, what)]:
             self.spans.append(Span(*key, from_s=self._open.pop(key), to_s=now))
 
     def _mend(self, src: str, dst: str, now: float | None) -> None:
-        """End a fault of a link. Faults of several links of one server that begin and end together become one span."""
+        """End a link fault. Faults on a server's links that start and end together are merged into one span."""
         since = self._bad.pop((src, dst), None)
         if since is not None:
             self._links[src, "is bad", since, now].append(dst)
@@ -116,7 +116,7 @@ class Faults:
         self.spans.append(Span(server, what, detail, now, now))
 
     def _heal(self, now: float | None) -> None:
-        """End all cuts. If a server was cut off from most others, only that server gets a span."""
+        """End all link cuts. If a server was isolated from most of its peers, only that server gets a span."""
         begun: defaultdict[float, list[tuple[str, str]]] = defaultdict(list)
         for pair, since in self._cuts.items():
             begun[since].append(pair)

@@ -1,4 +1,4 @@
-"""Counts how often a trace exercised each invariant, and finds the causes of a violation."""
+"""Count how often a trace exercised each invariant, and find the causes of a violation."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ MAX_CAUSES = 40
 
 
 class Evidence:
-    """`violation`: the first one of the run, if any."""
+    """Collects invariant results from a trace. `violation` is the run's first violation, if any."""
 
     def __init__(self, violation: Found | None) -> None:
         self._first = violation
-        self._looks: Counter[str] = Counter()  # by method of the checkers
+        self._looks: Counter[str] = Counter()  # keyed by checker method name
         self._chain = Chain()
         self._shown = 0
         self._event = 0
@@ -39,7 +39,11 @@ class Evidence:
                 self._event = record.seq
 
     def result(self, path: str, names: Names, judged: Container[str]) -> tuple[Invariant, ...]:
-        """`path`: the trace, read again for the causes. `judged`: the invariants that had something to check."""
+        """Return the result for each invariant.
+
+        The trace at `path` is read again to look up causes. `judged` holds the names of the invariants that were
+        exercised.
+        """
         first = self._first
         violation = None
         if first is not None:

@@ -1,4 +1,4 @@
-"""Reads each server's roles over time, and the elections, from a trace."""
+"""Extract each server's role history and the elections from a trace."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ class _Server:
     role: str = ""
     term: int = 0
     since: float = 0.0
-    stood: float = 0.0  # begin of its present campaign
-    votes: list[str] = field(default_factory=list)  # ids of its voters in this term
+    stood: float = 0.0  # when its current campaign started
+    votes: list[str] = field(default_factory=list)  # IDs of the servers that voted for it this term
 
 
 class Roles:
-    """`spans` leaves out the times at which a server was down."""
+    """Collects roles in `spans`, which omits the periods when a server was down."""
 
     def __init__(self) -> None:
         self.spans: list[Span] = []
@@ -55,7 +55,7 @@ class Roles:
         self.spans.sort(key=lambda span: span.from_s)
 
     def elections(self, names: Names) -> tuple[Election, ...]:
-        """`names` must know all servers."""
+        """Return the elections with server IDs replaced by names. `names` must include every server."""
         return tuple(replace(won, votes=(won.leader, *map(names, votes))) for won, votes in self._won)
 
     def _change(self, name: str, role: str, term: int, now: float) -> None:

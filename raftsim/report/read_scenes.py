@@ -1,4 +1,4 @@
-"""Selects a trace's scenes: the short intervals with more than heartbeats and routine replication."""
+"""Select a trace's scenes: short intervals with activity beyond heartbeats and routine replication."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ from raftsim.trace.highlights import INCIDENTS
 from raftsim.trace.sentences import message_text, phrase
 from raftsim.trace.server_names import Names
 
-BEFORE: Final = 6  # messages shown before the first event of a scene
-AFTER: Final = 6  # messages shown after its last event, for each server
-MAX_MESSAGES: Final = 12  # for each server, in one scene
-REST_S: Final = 0.02  # after a pause this long, the next event may begin a new scene
-ENOUGH: Final = 24  # a scene ends at such a pause if its messages, and REST for each pause, add up to this
+BEFORE: Final = 6  # messages to show before a scene's first event
+AFTER: Final = 6  # messages per server to show after a scene's last event
+MAX_MESSAGES: Final = 12  # per server, per scene
+REST_S: Final = 0.02  # after a gap this long, the next event may start a new scene
+ENOUGH: Final = 24  # a scene ends at a gap once its messages, plus GAP_WEIGHT per gap, add up to this
 REST: Final = 4
-MAX_FIRST: Final = 6  # scenes that are kept from the start
-MAX_LAST: Final = 8  # and from the end
+MAX_FIRST: Final = 6  # scenes to keep from the start of the run
+MAX_LAST: Final = 8  # scenes to keep from the end of the run
 MAX_FLYING: Final = 10_000
 _DRAWN: Final = {"Vote", "VoteReply", "Append", "AppendReply", "Install", "InstallReply", "TimeoutNow"}
 
@@ -39,7 +39,7 @@ class _Scene:
     from_s: float
     to_s: float
     marks: list[Mark] = field(default_factory=list)
-    left: int = 0  # messages until the scene ends
+    left: int = 0  # messages remaining until the scene ends
     left_out: int = 0
     rests: int = 0
 
@@ -54,7 +54,7 @@ class Scenes:
         self._flying: OrderedDict[int, _Message] = OrderedDict()
         self._servers: set[str] = set()
         self._roles: dict[str, str] = {}
-        self._beats: dict[str, int] = {}  # server -> delivery of its last heartbeat
+        self._beats: dict[str, int] = {}  # server -> the event that delivered its last heartbeat
         self._config: object = None
 
     def note(self, record: Record) -> None:
@@ -86,13 +86,13 @@ class Scenes:
                 self._turn(record)
 
     def finish(self, names: Names) -> tuple[tuple[Scene, ...], int]:
-        """The scenes, and the number of scenes left out. `names` must know all servers."""
+        """Return the selected scenes and the number of omitted ones. `names` must include every server."""
         self._close()
         kept = [*self._first, *self._last]
         return tuple(_told(scene, names) for scene in kept), self._count - len(kept)
 
     def _turn(self, record: Record) -> None:
-        """Begin a scene at an interesting event, or extend the present one."""
+        """Start a scene at a notable event, or extend the current scene."""
         if self._scene is not None and record.time > self._scene.to_s + REST_S:
             self._scene.rests += 1
             if len(self._scene.messages) + self._scene.rests * REST >= ENOUGH:
@@ -153,7 +153,7 @@ class Scenes:
         else:
             self._last.append(self._scene)
         self._scene = None
-        self._recent.clear()  # a message belongs to one scene only
+        self._recent.clear()  # a message belongs to only one scene
 
 
 def _told(scene: _Scene, names: Names) -> Scene:
@@ -180,7 +180,7 @@ def _message(sent: _Message, names: Names) -> Message:
 
 
 def _label(fields: Mapping[str, Any]) -> tuple[str, str]:
-    """The kind of a message, and a short label for it."""
+    """Return a message's kind and a short label for it."""
     match fields["type"]:
         case "Vote":
             return "vote", "pre-vote?" if fields["pre"] else "vote?"

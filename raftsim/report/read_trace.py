@@ -1,4 +1,4 @@
-"""Reads a trace into the content of a report."""
+"""Build the content of a report from a trace."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ from raftsim.trace.server_names import Names
 
 
 def read_trace(path: str, violation: Found | None, decode: Decode) -> tuple[Trace, Clients | None]:
-    """Read the trace `path`. Also returns the client part. Raises BadTrace.
+    """Read the trace at `path`, and return the report's trace data and client results. Raises BadTrace.
 
-    `violation`: the first violation of the run. `decode` splits a command into its parts.
+    `violation` is the run's first violation. `decode` splits a command into its parts.
     """
     roles = Roles()
     faults = Faults()
@@ -42,7 +42,8 @@ def read_trace(path: str, violation: Found | None, decode: Decode) -> tuple[Trac
     roles.finish()
     faults.finish()
     shown, left_out = scenes.finish(names)
-    later = names.ids.keys() | {span.server for span in (*roles.spans, *faults.spans)}  # some exchange no message
+    # Some servers never send or receive a message, so also look for them in the spans.
+    later = names.ids.keys() | {span.server for span in (*roles.spans, *faults.spans)}
     trace_model = Trace(
         servers=(*trace.header.servers, *sorted(later - trace.header.servers.keys())),
         end_s=end_s,
@@ -60,7 +61,7 @@ def read_trace(path: str, violation: Found | None, decode: Decode) -> tuple[Trac
 
 
 class _TrafficCounter:
-    """Counts messages, entries, syncs and commits."""
+    """Counts messages, entries, syncs, and commits."""
 
     def __init__(self) -> None:
         self._sent: Counter[str] = Counter()
@@ -79,7 +80,7 @@ class _TrafficCounter:
             self._committed = max(self._committed, record.fields["index"])
 
     def result(self) -> Traffic:
-        """Message types and reasons, the most frequent first."""
+        """Return the totals, with message types and loss reasons sorted by descending frequency."""
         sent = dict(self._sent.most_common())
         lost = dict(self._lost.most_common())
         return Traffic(sent, lost, self._entries, self._syncs, self._committed)

@@ -1,4 +1,4 @@
-"""Compresses a trace so that a report can embed it."""
+"""Compress a trace for embedding in a report."""
 
 from __future__ import annotations
 
@@ -10,11 +10,14 @@ from typing import Final
 from raftsim.report.report_model import Recording
 from raftsim.trace.excerpt import excerpt
 
-MOST_BYTES: Final = 1_000_000  # keeps the page below 2 MB
+MOST_BYTES: Final = 1_000_000  # keeps the report under 2 MB
 
 
 def recording(path: str) -> Recording | None:
-    """The whole trace `path`, or an excerpt. None if the excerpt is too large as well. Raises BadTrace and OSError."""
+    """Compress the trace at `path`, falling back to an excerpt if it's too large.
+
+    Returns None if the excerpt is also too large. Raises BadTrace or OSError.
+    """
     with gzip.open(path) if path.endswith(".gz") else open(path, "rb") as file:
         whole = _packed(file)
     if whole is not None:
@@ -24,7 +27,7 @@ def recording(path: str) -> Recording | None:
 
 
 def _packed(lines: Iterable[bytes]) -> bytes | None:
-    """None if the result is too large."""
+    """Compress the lines, or return None if the result is too large."""
     packed = BytesIO()
     with gzip.GzipFile("", "wb", 9, packed, mtime=0) as file:
         for line in lines:

@@ -1,4 +1,4 @@
-"""Writes a report to disk: an HTML page, and a JSON file with the same data."""
+"""Write a report to disk as an HTML page and a JSON file with the same data."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from raftsim.report.report_model import Run, document
 
 
 def write_report(file: str, runs: Sequence[Run]) -> None:
-    """Write the page of these runs, and their data beside it. Raises Failure."""
+    """Write the HTML report for these runs, with their JSON data next to it. Raises Failure."""
     from raftsim.report.report_page import page
 
     save_report(file, page(runs), document(runs))
 
 
 def save_report(file: str, page: str, data: Mapping[str, Any]) -> None:
-    """Write `page` to `file`, and `data` to a .json file of the same name. Raises Failure."""
+    """Write `page` to `file`, and write `data` to a .json file with the same base name. Raises Failure."""
     path = Path(file)
     try:
         path.write_text(page, encoding="utf-8")

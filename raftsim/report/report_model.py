@@ -1,6 +1,6 @@
-"""The content of a report. `report.json` is its JSON form, and the HTML page shows nothing else.
+"""The data model of a report. `report.json` serializes it, and the HTML page shows the same data.
 
-Times are seconds since the start of the run. `to_s` is None if something lasted until the end.
+Times are in seconds since the start of the run. `to_s` is None for anything that lasted until the end.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ _INTERNAL = {"internal": True}  # marks a field that report.json omits
 
 @dataclass(frozen=True, slots=True)
 class Told:
-    """One line of a step's output. `wrong`: the line gives the reason why the run did not pass.
+    """One line of a step's output. `wrong` is true if the line explains why the run didn't pass.
 
     `verb` is the keyword of the step that the line announces, and `role` is the new role that it reports, if any.
     """
@@ -31,7 +31,11 @@ class Told:
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """`time_s`: when the step began; None if the run ended before. `note`: the comment above it in the file."""
+    """A scenario step.
+
+    `time_s` is when the step started, or None if the run ended first. `note` is the comment above the step in the
+    scenario file.
+    """
 
     line: int
     note: str
@@ -42,7 +46,10 @@ class Step:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Facts:
-    """Facts that need no trace. `word` is the verdict as the terminal shows it, `summary` its line of counts."""
+    """The details of a run that are available without a trace.
+
+    `word` is the verdict as shown in the terminal, and `summary` is the terminal's line of statistics.
+    """
 
     name: str
     file: str
@@ -67,9 +74,9 @@ class Facts:
 
 @dataclass(frozen=True, slots=True)
 class Span:
-    """A role or a fault of a server over time. `what` is one word, `detail` the rest.
+    """A period during which a server had a role or a fault. `what` is the kind, and `detail` describes the specifics.
 
-    The internal fields hold the facts behind `detail`, so that no code has to parse it.
+    The internal fields hold the data behind `detail`, so that no code has to parse it.
     """
 
     server: str
@@ -77,14 +84,17 @@ class Span:
     detail: str
     from_s: float
     to_s: float | None
-    term: int | None = field(default=None, metadata=_INTERNAL)  # of a leader or a candidate
-    cut_from: tuple[str, ...] = field(default=(), metadata=_INTERNAL)  # the peers, in one direction or both
-    cut_both_ways: bool = field(default=False, metadata=_INTERNAL)  # from at least one of them
+    term: int | None = field(default=None, metadata=_INTERNAL)  # set for a leader or a candidate
+    cut_from: tuple[str, ...] = field(default=(), metadata=_INTERNAL)  # peers with a cut link in either direction
+    cut_both_ways: bool = field(default=False, metadata=_INTERNAL)  # true if that applies to at least one peer
 
 
 @dataclass(frozen=True, slots=True)
 class Election:
-    """`stood_s`: when the winner started its campaign. `votes`: the voters whose replies it had received."""
+    """A successful election.
+
+    `stood_s` is when the winner started its campaign. `votes` lists the voters whose replies the winner had received.
+    """
 
     time_s: float
     term: int
@@ -96,7 +106,11 @@ class Election:
 
 @dataclass(frozen=True, slots=True)
 class Client:
-    """`longest_s`: the longest time without a success, from the first request that failed. `since_s`: its begin."""
+    """One client's outcomes.
+
+    `longest_s` is its longest wait for a success, measured from the first failed request. `since_s` is when that wait
+    started.
+    """
 
     name: str
     ok: int
@@ -109,7 +123,7 @@ class Client:
 
 @dataclass(frozen=True, slots=True)
 class Latency:
-    """Latencies of the successful requests."""
+    """Latency statistics for the successful requests of one function."""
 
     function: str
     count: int
@@ -120,7 +134,7 @@ class Latency:
 
 @dataclass(frozen=True, slots=True)
 class Standstill:
-    """The longest time without a successful write while a client waited for one."""
+    """The longest period in which a client was waiting to write and no write succeeded."""
 
     since_s: float
     lasted_s: float
@@ -129,7 +143,7 @@ class Standstill:
 
 @dataclass(frozen=True, slots=True)
 class Traffic:
-    """`sent`: messages by type. `lost`: messages by reason. `syncs`: completed disk syncs."""
+    """Traffic totals. `sent` counts messages by type, `lost` counts them by reason, and `syncs` counts disk syncs."""
 
     sent: Mapping[str, int]
     lost: Mapping[str, int]
@@ -140,7 +154,7 @@ class Traffic:
 
 @dataclass(frozen=True, slots=True)
 class Violation:
-    """`causes` lead from the event back to the first cause."""
+    """An invariant violation. `causes` leads from the violating event back to its root cause."""
 
     time_s: float
     event: int
@@ -157,7 +171,7 @@ class Cause:
 
 @dataclass(frozen=True, slots=True)
 class Invariant:
-    """`looks`: the number of checks; 0 if no event concerned this invariant."""
+    """The result for one invariant. `looks` is the number of checks, or 0 if no event exercised the invariant."""
 
     name: str
     says: str
@@ -167,10 +181,11 @@ class Invariant:
 
 @dataclass(frozen=True, slots=True)
 class Clients:
-    """`verdict` on linearizability: ok, violated, unknown, or "" if there was no check, with the `reason`.
+    """The client results.
 
-    `illegal`: the shortest history that is not linearizable. Its last operation contradicts the others. `standstill` is
-    None if no client wrote.
+    `verdict` is the result of the linearizability check: "ok", "violated", "unknown", or "" if the check didn't run.
+    `reason` explains the verdict. `illegal` is the shortest non-linearizable history, whose last operation contradicts
+    the others. `standstill` is None if no client wrote anything.
     """
 
     verdict: str
@@ -193,7 +208,7 @@ class Operation:
 
 @dataclass(frozen=True, slots=True)
 class Configuration:
-    """`committed_s`: None if it was never committed."""
+    """A cluster configuration. `committed_s` is None if it was never committed."""
 
     index: int
     time_s: float
@@ -205,9 +220,11 @@ class Configuration:
 
 @dataclass(frozen=True, slots=True)
 class Message:
-    """`lost`: the reason if the message was lost, at `arrived_s`. That is None for a message still in flight.
+    """A message in a scene.
 
-    `label`: a word or two for the diagram. `text`: a part of a sentence.
+    If the message was lost, `lost` is the reason and `arrived_s` is the time of the loss. `arrived_s` is None for a
+    message that is still in flight. `label` is a word or two for the diagram, and `text` is a noun phrase for use in a
+    sentence.
     """
 
     kind: str
@@ -233,7 +250,7 @@ class Mark:
 
 @dataclass(frozen=True, slots=True)
 class Scene:
-    """A short interval with many events. `left_out`: the number of heartbeats and other messages that are not drawn."""
+    """A short interval with many events. `left_out` counts the heartbeats and other messages that aren't drawn."""
 
     from_s: float
     to_s: float
@@ -244,7 +261,7 @@ class Scene:
 
 @dataclass(frozen=True, slots=True)
 class Trace:
-    """The part of a report that needs a trace."""
+    """The part of a report that requires a trace."""
 
     servers: tuple[str, ...]
     end_s: float
@@ -261,9 +278,9 @@ class Trace:
 
 @dataclass(frozen=True, slots=True)
 class Recording:
-    """A compressed trace. If it is not `whole`, it has only the messages near interesting events.
+    """A compressed trace. If `whole` is false, it includes only the messages near notable events.
 
-    `lecture`: the title of a run with captions, else empty.
+    `lecture` is the run's title if it has captions, and "" otherwise.
     """
 
     packed: bytes
@@ -273,10 +290,12 @@ class Recording:
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """`trace` is None for a run on real processes, whose events are not all recorded.
+    """One run in a report.
 
-    `clients`: from their own records, or else from the trace; None without clients. `recording`: None without a trace,
-    or if the trace is too large for a page.
+    - `clients` comes from the clients' own records if available, or else from the trace. It's None if there were no
+      clients.
+    - `trace` is None for a live run, because not all of its events are recorded.
+    - `recording` is None if there's no trace or the trace is too large to embed.
     """
 
     facts: Facts
@@ -286,7 +305,7 @@ class Run:
 
 
 def document(runs: Sequence[Run]) -> dict[str, Any]:
-    """The runs as plain data, without recordings. `raftsim run -trace` writes those."""
+    """Convert the runs to plain data. Recordings are omitted, because `raftsim run -trace` writes those."""
     plain_runs = [
         {"facts": _plain(run.facts), "clients": _plain(run.clients), "trace": _plain(run.trace)} for run in runs
     ]
@@ -294,12 +313,12 @@ def document(runs: Sequence[Run]) -> dict[str, Any]:
 
 
 def json_keys(part: Any) -> list[str]:
-    """Return the names of the fields that report.json has for this dataclass."""
+    """Return the names of this dataclass's fields that appear in report.json."""
     return [declared.name for declared in fields(part) if declared.metadata != _INTERNAL]
 
 
 def _plain(value: Any) -> Any:
-    """Convert dataclasses to dicts, recursively and without their internal fields."""
+    """Recursively convert dataclasses to dicts, omitting their internal fields."""
     if is_dataclass(value):
         return {key: _plain(getattr(value, key)) for key in json_keys(value)}
     if isinstance(value, tuple | list):

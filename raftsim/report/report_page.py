@@ -1,4 +1,4 @@
-"""The HTML page for one or more runs, in a single file. Its script is only needed to play a run."""
+"""Render the single-file HTML report for one or more runs. JavaScript is needed only to play a run."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from raftsim.report.report_model import Facts, Run, Told
 from raftsim.report.run_diagram import strip
 from raftsim.report.story import more, steps_told, story, summary
 
-MANY: Final = 20  # with more runs, the messages of passed ones are not drawn
+MANY: Final = 20  # with more runs than this, passing runs don't get message diagrams
 MEANS: Final = {
     "invalid": "This run proves nothing: a step could not be taken.",
     "unknown": "Whether this run is right could not be decided.",
@@ -29,7 +29,7 @@ MEANS: Final = {
 
 
 def page(runs: Sequence[Run], plan: Sequence[PlanRun] = ()) -> str:
-    """`runs` must not be empty. `plan`: the same runs as parts of a planned maintenance."""
+    """Render the report. `runs` must not be empty. For a maintenance plan, `plan` describes the same runs."""
     alone = len(runs) == 1 and not plan
     worst = next((run.facts for run in runs if run.facts.verdict != "pass"), runs[0].facts)
     articles = []
@@ -76,7 +76,11 @@ def _index(runs: Sequence[Run], plan: Sequence[PlanRun]) -> Html:
 
 
 def _run(run: Run, number: int, *, alone: bool, drawn: bool) -> Html:
-    """Headings are one level lower below an index of runs. `drawn`: show the messages, and allow playing the run."""
+    """Render one run.
+
+    Unless it's the only run, its headings are one level lower, below the index. `drawn` enables the message diagrams
+    and the link to the player.
+    """
     id = f"run-{number}"
     head, part = ("h1", "h2") if alone else ("h2", "h3")
     links = [] if alone else [tag("li", tag("a", "All runs", href="#all"))]
@@ -85,13 +89,14 @@ def _run(run: Run, number: int, *, alone: bool, drawn: bool) -> Html:
         anchor = f"{id}-{title.lower().replace(' ', '-')}"
         links.append(tag("li", tag("a", title, href=f"#{anchor}")))
         sections.append(tag("section", tag(part, title, id=anchor), *content))
-    nav = tag("nav", tag("ul", *links), aria_label=f"{run.facts.name}, {id.replace('-', ' ')}")  # names can repeat
+    # Scenario names aren't always unique.
+    nav = tag("nav", tag("ul", *links), aria_label=f"{run.facts.name}, {id.replace('-', ' ')}")
     play = link(number, run.recording) if drawn and run.trace is not None else None
     return tag("article", _verdict(run, head), *_story(run), play, nav, *sections, id=id)
 
 
 def _parts(run: Run, *, drawn: bool) -> Iterator[tuple[str, Iterable[Html | None]]]:
-    """The titles and contents of the sections, from the scenario to the counters."""
+    """Yield the title and content of each section, from the scenario to the statistics."""
     facts = run.facts
     clients = run.clients
     trace = run.trace
@@ -117,7 +122,7 @@ def _parts(run: Run, *, drawn: bool) -> Iterator[tuple[str, Iterable[Html | None
 
 
 def _verdict(run: Run, head: str) -> Html:
-    """The result, and what broke for how long."""
+    """Render the verdict and a summary of the downtime."""
     facts = run.facts
     mark = tag("span", sign(facts.verdict), class_="sign", aria_hidden="true")
     broke = summary(run.trace, run.clients.standstill if run.clients else None)
@@ -132,7 +137,7 @@ def _verdict(run: Run, head: str) -> Html:
 
 
 def _story(run: Run) -> Iterator[Html]:
-    """The story in a few sentences, and a picture of the whole run."""
+    """Render the event summary and a timeline of the entire run."""
     sentences, left_out = steps_told(run.facts) if run.trace is None else story(run.trace)
     rest = tag("li", more(left_out), class_="aside") if left_out else None
     if sentences:

@@ -1,4 +1,4 @@
-"""The client part of a report, from the requests in a trace."""
+"""Build a report's client results from the requests in a trace."""
 
 from __future__ import annotations
 
@@ -20,8 +20,10 @@ _FUNCTIONS: Final = {"Query": "read", "Command": "write"}
 
 
 class Requests:
-    """Collects the requests of clients. A trace does not name clients, but each has one open request at a time. So
-    there are as many clients as requests were open at once.
+    """Collects client requests from a trace.
+
+    A trace doesn't identify clients, but each client has only one request outstanding at a time. The number of clients
+    is therefore taken to be the peak number of concurrent requests.
     """
 
     def __init__(self) -> None:
@@ -29,12 +31,13 @@ class Requests:
         self._new_clients = itertools.count(1)
         self._free: list[int] = []
         self._waiting: dict[tuple[str, int], tuple[int, Call]] = {}
-        self._applied: dict[int, Record] = {}  # the first apply of each index
-        self._has_all_entries = True  # after a recovery, an index can get a second entry
+        self._applied: dict[int, Record] = {}  # the first APPLY event for each index
+        self._has_all_entries = True  # after a recovery, an index can be reused for a different entry
 
     def note(self, record: Record) -> None:
         if record.kind == REQUEST:
-            if record.cause is None and record.fields[1]["type"] in _FUNCTIONS:  # else relayed, or of an operator
+            # Skip relayed requests and operator requests.
+            if record.cause is None and record.fields[1]["type"] in _FUNCTIONS:
                 self._ask(record)
         elif record.kind == OUTCOME:
             self._end((record.node, record.fields[0]), record)
@@ -45,9 +48,10 @@ class Requests:
             self._has_all_entries &= self._applied.setdefault(record.fields[0], record).fields == record.fields
 
     def result(self, end_s: float, decode: Decode, *, complete: bool = False) -> Clients | None:
-        """`decode` splits a command into its parts, for the linearizability check. None if there was no request.
+        """Return the client results, or None if there were no requests.
 
-        `complete`: the trace has all events since the cluster began.
+        `decode` splits a command into its parts for the linearizability check. `complete` means that the trace has
+        every event since the cluster was bootstrapped.
         """
         if not self._calls:
             return None
@@ -77,7 +81,7 @@ class Requests:
             heappush(self._free, number)
 
     def _judge(self, decode: Decode, *, complete: bool) -> Judgement | str:
-        """Check the history, or return the reason why that is not possible."""
+        """Check the history, or return the reason it can't be checked."""
         if len(self._calls) > MAX_JUDGED:
             return f"not judged: more than {MAX_JUDGED:,} operations"
         try:

@@ -1,4 +1,4 @@
-"""Draws the whole run: one lane per server, with its roles and faults."""
+"""Draw a timeline of the entire run, with one lane per server showing its roles and faults."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ LEFT: Final = 56
 RIGHT: Final = 14
 TOP: Final = 30
 LANE: Final = 46
-MAX_SPANS: Final = 2000  # roles, and as many faults
-LETTER: Final = 6.6  # estimated width in pixels
+MAX_SPANS: Final = 2000  # applies separately to roles and to faults
+LETTER: Final = 6.6  # estimated character width, in pixels
 ROLES: Final = {"pre-candidate": "candidate", "candidate": "candidate", "leader": "leader"}
 
 
 def strip(facts: Facts, trace: Trace) -> Html:
-    """Tables next to the picture contain the same data."""
+    """Draw the timeline. The report's tables present the same data as text."""
     scale = _Scale(trace.end_s)
     bottom = TOP + LANE * len(trace.servers)
     lanes = {name: TOP + LANE * number for number, name in enumerate(trace.servers)}
@@ -51,7 +51,7 @@ class _Scale:
         return LEFT + (WIDTH - LEFT - RIGHT) * share
 
     def ticks(self) -> Iterator[float]:
-        """About ten round times."""
+        """Yield about ten tick positions, at round numbers."""
         rough = self.end_s / 10
         power = 10.0 ** floor(log10(rough))
         step = next(factor * power for factor in (1, 2, 5, 10) if factor * power >= rough)
@@ -60,7 +60,7 @@ class _Scale:
 
 
 def _longest(spans: Sequence[Span], end_s: float) -> Sequence[Span]:
-    """In order of time. If there are too many, only the longest."""
+    """Return the spans in time order, keeping only the longest if there are too many."""
     if len(spans) <= MAX_SPANS:
         return spans
     chosen = sorted(spans, key=lambda span: (end_s if span.to_s is None else span.to_s) - span.from_s)[-MAX_SPANS:]
@@ -75,7 +75,7 @@ def _axis(scale: _Scale, bottom: float) -> Iterator[Html]:
 
 
 def _steps(facts: Facts, scale: _Scale, bottom: float) -> Iterator[Html]:
-    """The numbers of the steps, as in the schedule. Numbers that would overlap become a range, such as 3-7."""
+    """Draw the step numbers, matching the list of steps. Overlapping numbers are merged into a range, such as 3-7."""
     groups: list[tuple[float, int, int]] = []
     for number, step in enumerate(facts.steps, 1):
         if step.time_s is None:
@@ -142,6 +142,6 @@ def _box(x: float, y: float, width: float, height: float, role: str) -> dict[str
 
 
 def _fitting(words: tuple[str, ...], left: float, width: float, y: float, kind: str) -> Html | None:
-    """The longest of `words` that fits."""
+    """Draw the longest of `labels` that fits in `width`."""
     longest = next((word for word in words if len(word) * LETTER + 8 <= width), None)
     return None if longest is None else tag("text", longest, x=left + 5, y=y, class_=kind)

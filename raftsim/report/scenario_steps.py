@@ -1,4 +1,4 @@
-"""Pairs each step's text in a scenario file with its time and its output."""
+"""Pair each step in a scenario file with its start time and output."""
 
 from __future__ import annotations
 
@@ -10,10 +10,11 @@ from raftsim.report.report_model import Step, Told
 def scenario_steps(
     text: str, lines: Iterable[int], taken: Mapping[int, float], account: Iterable[tuple[int, Told]]
 ) -> list[Step]:
-    """`lines`: the first line of each step in `text`. `taken`: the time of each step, by line.
+    """Return the steps of the scenario in `text`.
 
-    `account`: the output, with the line that it belongs to. Output of a line outside of all steps, such as a final
-    expectation, gets a step of its own.
+    `lines` has the first line number of each step, and `start_times` maps those line numbers to times. `outputs` pairs
+    each line of output with the line number that produced it. Output that doesn't belong to any step, such as the
+    result of a final expectation, is listed as a separate step.
     """
     source = text.splitlines()
     output_by_line: dict[int, list[Told]] = {line: [] for line in lines}
@@ -28,7 +29,7 @@ def scenario_steps(
 
 
 def _end(source: Sequence[str], line: int) -> int:
-    """The last line of the block that begins at `line`: all following lines with a deeper indentation."""
+    """Return the last line of the block that starts at `line`. The block includes the more deeply indented lines."""
     indent = _indent(source[line - 1])
     end = line
     while end < len(source) and (not source[end].strip() or _indent(source[end]) > indent):
@@ -37,14 +38,14 @@ def _end(source: Sequence[str], line: int) -> int:
 
 
 def _source(source: Sequence[str], line: int) -> tuple[str, str]:
-    """The comment above a block, and its text."""
+    """Return the comment above a block, and the block's text."""
     indent = _indent(source[line - 1])
     above = line - 1
     while above > 0 and source[above - 1].strip().startswith("#") and _indent(source[above - 1]) == indent:
         above -= 1
     note = " ".join(each.strip().lstrip("# ") for each in source[above : line - 1])
     if source[line - 1].startswith("- ", indent):
-        indent += 2  # without the dash of a list item
+        indent += 2  # strip the list item's dash
     return note, "\n".join(each[indent:] for each in source[line - 1 : _end(source, line)]).rstrip()
 
 

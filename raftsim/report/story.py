@@ -1,4 +1,4 @@
-"""Tells a run in a few sentences: the faults, the times without a leader, and the broken invariants."""
+"""Summarize a run in a few sentences: its faults, its periods without a leader, and any violated invariants."""
 
 from __future__ import annotations
 
@@ -13,18 +13,18 @@ from raftsim.report.read_faults import CLOCK, CUT, DISK, DOWN, FROZEN, LINK
 from raftsim.report.read_roles import LEADER
 from raftsim.report.report_model import Facts, Span, Standstill, Told, Trace
 
-MAX_TOLD: Final = 6  # sentences
-HARMLESS: Final = frozenset(  # steps that break nothing
+MAX_TOLD: Final = 6  # sentences per summary
+HARMLESS: Final = frozenset(  # steps that don't disrupt the cluster
     {"until", "put", "get", "check", "pick", "run", "save", "say", "ask", "note", "expect"}
 )
-NOTICED_S: Final = 0.01  # a shorter wait for a write is its usual time
+NOTICED_S: Final = 0.01  # a shorter wait is just normal write latency
 
-_Weighed = tuple[float, Told]  # the duration of what the sentence tells: short things are left out first
+_Weighed = tuple[float, Told]  # a sentence and the duration that it describes; the shortest are omitted first
 
 
 @dataclass(frozen=True, slots=True)
 class _Gap:
-    """A time without a leader that can commit. `heir`: the next leader, or "" if it lasted until the end."""
+    """A period with no leader able to commit. `next_leader` is "" if the gap lasted until the end of the run."""
 
     from_s: float
     to_s: float
@@ -32,7 +32,7 @@ class _Gap:
 
 
 def summary(trace: Trace | None, standstill: Standstill | None) -> str:
-    """The time without a leader, and the time without a successful write."""
+    """Summarize how long the cluster had no leader and how long writes were stalled."""
     text = "; ".join([*_leadership(trace), *_writes(standstill)])
     return f"{text[0].upper()}{text[1:]}." if text else ""
 
@@ -56,7 +56,7 @@ def _writes(standstill: Standstill | None) -> Iterator[str]:
 
 
 def story(trace: Trace) -> tuple[list[Told], int]:
-    """The sentences about what lasted longest, in order of time, and the number of sentences that are left out."""
+    """Return sentences about the longest-lasting events, in time order, and the number of omitted sentences."""
     sentences = [*_first_leader(trace), *_faults(trace), *_leaderless(trace), *_violations(trace)]
     chosen = sorted(sentences, key=lambda weighed: -weighed[0])[:MAX_TOLD]
     in_order = sorted((sentence for _, sentence in chosen), key=lambda sentence: sentence.time_s)
@@ -64,13 +64,13 @@ def story(trace: Trace) -> tuple[list[Told], int]:
 
 
 def steps_told(facts: Facts) -> tuple[list[Told], int]:
-    """The same for real processes, whose events are not recorded: steps that changed the cluster, and its leaders."""
+    """Summarize a live run, whose events aren't recorded, from its disruptive steps and its leader changes."""
     lines = [line for step in facts.steps for line in step.told if not line.wrong and _matters(line)]
     return lines[:MAX_TOLD], len(lines[MAX_TOLD:])
 
 
 def _matters(line: Told) -> bool:
-    """Return whether a line belongs in the story. Harmless steps and roles other than leader don't."""
+    """Return whether a line belongs in the summary. Harmless steps and roles other than leader don't."""
     if line.role:
         return line.role == LEADER
     return line.verb not in HARMLESS
@@ -98,7 +98,7 @@ def _leaderless(trace: Trace) -> Iterator[_Weighed]:
 
 
 def _faults(trace: Trace) -> Iterator[_Weighed]:
-    """Equal faults of several servers at the same time share a sentence."""
+    """Describe the faults. Identical, simultaneous faults on several servers share one sentence."""
 
     def period(span: Span) -> tuple[float, float, str, str]:
         return span.from_s, inf if span.to_s is None else span.to_s, span.what, span.detail
@@ -130,7 +130,7 @@ def _fault(who: str, fault: Span, servers: int) -> str:
 
 
 def _named(servers: Sequence[str], trace: Trace, time_s: float) -> str:
-    """The names of servers, and which of them leads at this time."""
+    """List the servers, pointing out which one is the leader at `time_s`."""
     leaders = {
         span.server for span in trace.roles if span.what == LEADER and span.from_s <= time_s <= _end(span, trace)
     }
@@ -141,7 +141,7 @@ def _named(servers: Sequence[str], trace: Trace, time_s: float) -> str:
 
 
 def _gaps(trace: Trace) -> Iterator[_Gap]:
-    """The times without a leader that can commit, after the first election."""
+    """Yield the periods after the first election in which no leader could commit."""
     leaders = sorted(period for span in trace.roles if span.what == LEADER for period in _working(span, trace))
     until = leaders[0][1] if leaders else inf
     for from_s, to_s, name in leaders:
@@ -153,7 +153,7 @@ def _gaps(trace: Trace) -> Iterator[_Gap]:
 
 
 def _working(leader: Span, trace: Trace) -> Iterator[tuple[float, float, str]]:
-    """The parts of a leader's time in which it runs and reaches a majority."""
+    """Yield the periods in which a leader was running and could reach a majority."""
     from_s = leader.from_s
     end_s = _end(leader, trace)
     for fault in sorted(trace.faults, key=lambda span: span.from_s):
@@ -171,7 +171,7 @@ def _working(leader: Span, trace: Trace) -> Iterator[tuple[float, float, str]]:
 
 
 def _stops(fault: Span, trace: Trace) -> bool:
-    """Whether a leader with this fault commits nothing."""
+    """Return whether this fault prevents a leader from committing."""
     if fault.what != CUT:
         return fault.what in (DOWN, FROZEN)
     lost_peers = sum(name in fault.cut_from for name in trace.servers)

@@ -1,4 +1,4 @@
-"""The HTML report of a sweep: its distinct failures, and the rare events that never occurred."""
+"""Render a sweep's HTML report, which lists its distinct failures and the rare events that never occurred."""
 
 from __future__ import annotations
 
@@ -11,12 +11,13 @@ from raftsim.report.formatting import count
 from raftsim.report.html import Html, tag
 from raftsim.report.html_document import frame, kind, sign
 
-VERDICTS: Final = {"failed": ("violated", "FAIL"), "vacuous": ("vacuous", "VACUOUS")}  # as for a run, and their text
+# Maps a sweep verdict to the equivalent run verdict and its label.
+VERDICTS: Final = {"failed": ("violated", "FAIL"), "vacuous": ("vacuous", "VACUOUS")}
 
 
 def index(sweep: Mapping[str, Any], reports: Mapping[int, str]) -> str:
-    """`sweep` is the output of `raftsim sweep -json`. `reports` has the files of reports, by seed."""
-    failures = sweep["failures"]  # the worst first
+    """Render the report. `sweep` is the output of `raftsim sweep -json`, and `reports` maps seeds to report files."""
+    failures = sweep["failures"]  # sorted worst first
     verdict, word = _verdict(sweep)
     head = tag(
         "header",
@@ -35,7 +36,7 @@ def index(sweep: Mapping[str, Any], reports: Mapping[int, str]) -> str:
 
 
 def _verdict(sweep: Mapping[str, Any]) -> tuple[str, str]:
-    """Return the style and the word for the result of the whole sweep."""
+    """Return the style and label for the sweep's overall result."""
     if sweep["failures"]:
         return VERDICTS[sweep["failures"][0]["verdict"]]
     if _rest(sweep):
@@ -60,7 +61,7 @@ def _counts(sweep: Mapping[str, Any]) -> str:
 
 
 def _rest(sweep: Mapping[str, Any]) -> int:
-    """The number of seeds that were not run."""
+    """Return the number of seeds that weren't run."""
     first, last = sweep["seeds"]
     return int(last - first + 1 - sweep["done"])
 

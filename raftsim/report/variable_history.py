@@ -1,9 +1,10 @@
-"""Converts the requests of a trace into a history of variables for the linearizability check.
+"""Convert a trace's requests to a history of variable operations for the linearizability check.
 
-A trace may begin in the middle of a cluster's life, and the trace of a busy server may lack requests. A write without
-a request is still known if it was applied or a client read it. It becomes an operation without a return, which may
-take effect at any time. So missing requests can hide a violation, but never cause one. A complete trace has every
-apply: there a version that no entry wrote is a phantom.
+A trace may start while the cluster is already running, and a busy server's trace may be missing requests. A write whose
+request is missing is still known if it was applied or a client read its value. It becomes an open operation, which may
+take effect at any time. Missing requests can therefore hide a violation, but can never cause one.
+
+A complete trace records every applied entry, so in that case, a version that no entry wrote is a phantom.
 """
 
 from __future__ import annotations
@@ -21,22 +22,22 @@ from raftsim.trace.export.histories import SESSION, Decode, items_in
 from raftsim.trace.file import Record
 
 UNSEEN: Final = "somebody unseen"
-BEFORE: Final = 0  # before the first event, where unseen operations may have begun
+BEFORE: Final = 0  # a time before the first event, when unrecorded operations may have started
 
-# kinds of log entries
+# Log entry kinds
 _COMMAND: Final = 1
 _RESTORE: Final = 3
 
-Version = tuple[str, int]  # a variable, and the index of the entry that wrote it
+Version = tuple[str, int]  # a variable and the index of the entry that wrote it
 
 
 class NotJudged(ValueError):
-    """The history contains operations that the check does not support. The message names them."""
+    """The history contains operations that the checker doesn't support. The message identifies them."""
 
 
 @dataclass(slots=True)
 class Call:
-    """A request of a client. `answer`: its outcome, or the crash of the server."""
+    """A client request. `response` is its outcome, or the server's crash."""
 
     client: str
     asked: Record
@@ -44,7 +45,7 @@ class Call:
 
     @property
     def command(self) -> str:
-        """In hexadecimal; empty for a query."""
+        """The command in hexadecimal, or "" for a query."""
         return str(self.asked.fields[1].get("data", ""))
 
     @property
@@ -55,9 +56,7 @@ class Call:
 
     @property
     def told(self) -> tuple[int, Mapping[str, Any]] | None:
-        """The event of the answer, and the result. None if the result is unknown, for example after the session
-        expired.
-        """
+        """The response's event number and value, or None if the result is unknown, such as after a session expires."""
         if self.answer is None or self.ended != OK:
             return None
         value = self.answer.fields[1]["value"]
@@ -67,8 +66,10 @@ class Call:
 
 
 class _Change(NamedTuple):
-    """`expected`: the entry that must have written the present value, 0 if the variable must not exist, None for any
-    value.
+    """A write or delete.
+
+    `expected` is the index of the entry that must have written the current value. It's 0 if the variable must not
+    exist, and None if the change is unconditional.
     """
 
     key: str
@@ -77,9 +78,10 @@ class _Change(NamedTuple):
 
 
 def variable_history(calls: Sequence[Call], applied: Iterable[Record], decode: Decode, whole: bool) -> list[Operation]:
-    """Operations for a `Map`, with event numbers as times. `decode` splits a command into its parts.
+    """Return the history as `Map` operations, using event numbers as times. Raises NotCheckable.
 
-    `applied`: the first apply of each entry; `whole`: of all entries since the cluster began. Raises NotJudged.
+    `decode` splits a command into its parts. `applied` has the first APPLY event for each entry, and `complete` means
+    that it covers every entry since the cluster was bootstrapped.
     """
     changes = {call.command: _change(call.asked, call.command, decode) for call in calls if call.command}
     written: dict[Version, str | None] = {}
@@ -107,7 +109,7 @@ def variable_history(calls: Sequence[Call], applied: Iterable[Record], decode: D
 
 
 def _change(record: Record, data: str, decode: Decode) -> _Change | None:
-    """None for a command that does not concern variables."""
+    """Decode a command as a change, or return None if it doesn't affect variables."""
     try:
         command = inner(bytes.fromhex(data))
         parts = decode(command) if command else None
@@ -124,7 +126,7 @@ def _change(record: Record, data: str, decode: Decode) -> _Change | None:
 
 
 def _known(calls: Iterable[Call], changes: Iterable[_Change | None]) -> Iterator[tuple[Version, str]]:
-    """The values that clients read, and the versions on which their changes depended."""
+    """Yield the values that clients read, and the versions that their changes depended on."""
     for call in calls:
         match call.told:
             case _, {"variable": {"Namespace": space, "Path": path, "ModifyIndex": int(index), "Items": dict(items)}}:
@@ -135,7 +137,7 @@ def _known(calls: Iterable[Call], changes: Iterable[_Change | None]) -> Iterator
 
 
 def _group_by_operation(calls: Iterable[Call]) -> Iterable[list[Call]]:
-    """Group the calls by operation. Repeated commands of a session are one operation, since they are applied once."""
+    """Group the calls by operation. Retries of a session command are one operation, because it's applied only once."""
     groups: dict[str | int, list[Call]] = {}
     for number, call in enumerate(calls):
         groups.setdefault(call.command if call.command.startswith(SESSION) else number, []).append(call)
@@ -143,7 +145,7 @@ def _group_by_operation(calls: Iterable[Call]) -> Iterable[list[Call]]:
 
 
 def _read(call: Call) -> list[Operation]:
-    """A read of one variable. Empty for other queries, for stale reads, and without an answer."""
+    """Convert a read of one variable to an operation. Skip other queries, stale reads, and reads with no response."""
     match call.asked.fields[1], call.told:
         case {"query": ["get", str(space), str(path)], "stale": False}, (answered, answer):
             return [_saw(call, f"{space}/{path}", answered, answer)]
@@ -151,7 +153,7 @@ def _read(call: Call) -> list[Operation]:
 
 
 def _changed(tries: Sequence[Call], change: _Change, written: Mapping[Version, str | None]) -> list[Operation]:
-    """A write as an operation. Empty if it had no effect and its answer says nothing about the value."""
+    """Convert a write to an operation. Skip it if it had no effect and its response reveals nothing about the value."""
     if all(call.ended == REFUSED for call in tries):
         return []
     asked = tries[0]
@@ -162,7 +164,7 @@ def _changed(tries: Sequence[Call], change: _Change, written: Mapping[Version, s
         operation.argument = (expected, change.value)
     answers = [call.told for call in tries if call.told is not None]
     if answers:
-        answered, answer = answers[-1]  # the client had given up on the earlier answers
+        answered, answer = answers[-1]  # the client had given up on the earlier attempts
         if answer.get("result") == "conflict":
             return [_saw(asked, change.key, answered, answer)]
         if answer.get("result") == "locked":
@@ -173,7 +175,7 @@ def _changed(tries: Sequence[Call], change: _Change, written: Mapping[Version, s
 
 
 def _operation(client: str, change: _Change, asked: int) -> Operation:
-    """An unconditional change without a return."""
+    """Build an open operation for an unconditional change."""
     return Operation(client, "delete" if change.value is None else "put", change.key, change.value, None, asked)
 
 
@@ -183,5 +185,5 @@ def _saw(call: Call, key: str, answered: int, answer: Mapping[str, Any]) -> Oper
 
 
 def _text(items: Mapping[str, Any]) -> str:
-    """The value of a variable with a single item, or else all items."""
+    """Format a variable as the value of its only item, or as JSON if it has several items."""
     return str(*items.values()) if len(items) == 1 else compact(items)

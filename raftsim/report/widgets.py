@@ -1,4 +1,4 @@
-"""The building blocks that report sections share: tables, scrolling frames, legends, and timed lines."""
+"""Building blocks shared by report sections: tables, scrollable containers, legends, and timestamped lines."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from raftsim.report.html import Child, Html, tag
 from raftsim.report.report_model import Told
 
 MAX_ROWS: Final = 500  # longer tables are truncated
-MAX_OPEN: Final = 15  # longer tables are folded
+MAX_OPEN: Final = 15  # longer tables are collapsed
 
 
 def table(caption: str, heads: Iterable[str], rows: Iterable[Iterable[Child]], *, fold: bool = True) -> Html:
-    """The first cell of a row is its header. Wide tables scroll by themselves."""
+    """Render a table, using the first cell of each row as its header. Wide tables scroll horizontally."""
     cells = [tuple(row) for row in rows]
     if len(cells) > MAX_ROWS:
         caption += f" (the first {MAX_ROWS} of {len(cells):,})"
@@ -29,17 +29,17 @@ def table(caption: str, heads: Iterable[str], rows: Iterable[Iterable[Child]], *
 
 
 def scroll(wide: Html, label: str) -> Html:
-    """A frame that scrolls horizontally, also by keyboard, so that the page does not have to."""
+    """Wrap wide content in a keyboard-accessible scrolling container, so that the page doesn't scroll sideways."""
     return tag("div", wide, class_="scroll", tabindex="0", role="group", aria_label=label)
 
 
 def legend(kinds: Iterable[tuple[str, str]]) -> Html:
-    """The meaning of colours."""
+    """Render a color legend."""
     return tag("ul", *(tag("li", word, class_=f"key {kind}") for kind, word in kinds), class_="legend")
 
 
 def told(line: Told) -> Html:
-    """One line of a step's output."""
+    """Render one line of a step's output."""
     if line.wrong:
         return tag("li", f"\N{MULTIPLICATION X} {line.text}", class_="wrong")
     return tag("li", tag("span", clock(line.time_s), class_="when"), " ", line.text)
