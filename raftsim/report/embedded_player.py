@@ -15,15 +15,15 @@ from raftsim.report.plan_section import PlanRun
 from raftsim.report.report_model import Recording, Run
 from raftsim.web.bundle import bundle
 
-LONG: Final = "It is a long run: away from elections, faults and changes its messages are left out."
-TOO_LONG: Final = "This run is too long to be played here. With -trace=FILE it is kept, and raftsim ui plays it."
+LONG: Final = "This run is long, so it includes only the messages near elections, faults, and membership changes."
+TOO_LONG: Final = "This run is too long to embed. Save it with -trace=FILE, then view it with 'raftsim ui'."
 
 
 def link(number: int, recording: Recording | None) -> Html:
     """Return a link that plays a run. It stays hidden until the script reveals it."""
     if recording is None:
         return tag("p", TOO_LONG, class_="aside")
-    words = tag("a", "Play this run, event by event", href=f"#play={number}")
+    words = tag("a", "Play this run event by event", href=f"#play={number}")
     return tag("p", words, None if recording.whole else tag("small", LONG), class_="play", hidden="")
 
 

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from raftsim.report.report_model import Span
 
 _GAP = "\N{NO-BREAK SPACE}"  # separates a number from its unit
+_LABELS = {"frozen": "paused", "cut off": "isolated"}  # the keys are public values in report.json
 
 
 def clock(time_s: float) -> str:
@@ -21,8 +22,21 @@ def lasted(duration_s: float) -> str:
 
 
 def lasting(span: Span) -> str:
-    """A role or a fault with its server."""
-    return " ".join(filter(None, (span.server, span.what, span.detail)))
+    """Describe a role or a fault, starting with the server's name."""
+    return f"{span.server}: {span_text(span)}"
+
+
+def span_label(span: Span) -> str:
+    """Return the display name of a role or a kind of fault."""
+    return _LABELS.get(span.what, span.what)
+
+
+def span_text(span: Span) -> str:
+    """Describe a role or a fault, without the server's name."""
+    if span.cut_from and not span.cut_both_ways:
+        return span.detail
+    separator = " " if span.term is None else " in "
+    return separator.join(filter(None, (span_label(span), span.detail)))
 
 
 def count(number: int, noun: str) -> str:

@@ -34,7 +34,7 @@ def history_diagram(operations: Sequence[Operation]) -> Html:
         height=ROW * len(rows) + 8,
         class_="history",
         role="img",
-        aria_label="The same operations, each from its question to its answer",
+        aria_label="The same operations, each drawn from its call to its return",
     )
 
 

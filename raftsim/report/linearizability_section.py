@@ -19,7 +19,7 @@ _TEMPLATES: Final = {
     "cas": "{0.client} changes {0.key}: {0.value}",
     "delete": "{0.client} deletes {0.key}",
 }
-_OTHER: Final = "{0.client} asks for {0.function} {0.key}: {0.value}"
+_OTHER: Final = "{0.client} calls {0.function} on {0.key}: {0.value}"
 
 
 def seen(clients: Clients | None) -> Html:
@@ -37,12 +37,14 @@ def _illegal(operations: Sequence[Operation]) -> tuple[Html, ...]:
             operation.value,
             operation.client,
             clock(operation.called_s),
-            "no answer" if operation.returned_s is None else clock(operation.returned_s),
+            "no response" if operation.returned_s is None else clock(operation.returned_s),
         )
         for operation in operations
     )
-    heads = ("Operation", "Value", "Client", "Asked", "Answered")
-    return scroll(history_diagram(operations), "The history as a picture"), table("The last one cannot be", heads, rows)
+    heads = ("Operation", "Value", "Client", "Called", "Returned")
+    return scroll(history_diagram(operations), "History diagram"), table(
+        "The last operation is impossible", heads, rows
+    )
 
 
 def _verdict(clients: Clients | None) -> str:
@@ -55,20 +57,20 @@ def _verdict(clients: Clients | None) -> str:
 def _says(clients: Clients | None) -> str:
     """Describe the verdict in a sentence."""
     if clients is None:
-        return "No client asked for anything."
+        return "No clients sent any requests."
     alone = len(clients.illegal) == 1
-    what = "Nobody did what would explain this:" if alone else f"No order explains these {clients.reason}:"
+    what = "No write explains this result:" if alone else f"No ordering explains these {clients.reason}:"
     return {
-        "ok": f"Linearizable: clients could not tell the cluster from one machine ({clients.reason}).",
+        "ok": f"Linearizable: to clients, the cluster behaved like a single server ({clients.reason}).",
         "violated": f"Not linearizable. {what}",
-        "unknown": "Undecided: too much was under way at once.",
+        "unknown": "Undecided: there were too many concurrent operations to check.",
     }.get(clients.verdict, f"{clients.reason[:1].upper()}{clients.reason[1:]}.")
 
 
 def _describe(operation: Operation) -> str:
     """Describe an operation in a sentence."""
     text = _TEMPLATES.get(operation.function, _OTHER).format(operation)
-    return f"{text}, and has no answer yet" if operation.returned_s is None else text
+    return f"{text} (no response yet)" if operation.returned_s is None else text
 
 
 def plain_verdict(clients: Clients | None) -> dict[str, Any]:

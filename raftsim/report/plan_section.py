@@ -40,7 +40,7 @@ def plan_section(plan: PlanRun) -> Html:
     return tag(
         "div",
         tag("h1", plan.verdict),
-        table(plan.title, ("Step", "Afterwards", "In words"), rows, fold=False),
+        table(plan.title, ("Step", "Result", "Details"), rows, fold=False),
     )
 
 

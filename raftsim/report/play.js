@@ -6,14 +6,14 @@
  * directly in the player.
  */
 
-const wanted = () => new URLSearchParams(location.hash.slice(1)).get("play");
+const requestedRun = () => new URLSearchParams(location.hash.slice(1)).get("play");
 
 if (!location.hash && document.querySelector("#trace-1:is([data-plan], [data-lecture])"))
   history.replaceState(null, "", "#play=1");
-const number = wanted();
+const number = requestedRun();
 const trace = document.getElementById(`trace-${number}`);
 addEventListener("hashchange", ({ newURL }) => {
-  if (wanted() === number) return;
+  if (requestedRun() === number) return;
   history.replaceState(null, "", newURL); // drop any playback position that the web UI has added
   location.reload();
 });
@@ -21,7 +21,7 @@ if (trace) {
   const page = /** @type {HTMLTemplateElement} */ (document.getElementById("page")).content;
   const back = /** @type {HTMLAnchorElement} */ (page.getElementById("again")); // replaces the tour link
   back.href = trace.dataset.plan ? "#all" : `#run-${number}`;
-  back.textContent = "The report";
+  back.textContent = "View report";
   for (const id of ["open", "lecture", "decide"]) page.getElementById(id)?.toggleAttribute("hidden");
   trace.id = "trace";
   document.querySelector("style")?.remove();

@@ -53,7 +53,7 @@ class Faults:
             case events.RESUME:
                 self._end(node, FROZEN, now)
             case events.WIPE:
-                self._moment(node, DISK, "is empty: all is lost", now)
+                self._moment(node, DISK, "is wiped", now)
             case events.FAULT:
                 self._fault(record.fields, now)
 
@@ -79,17 +79,17 @@ class Faults:
                 if model != "None":
                     self._bad[src, dst] = now
             case "clog", src, dst, for_s:
-                self._links[src, "lets nothing through", now, now + float(for_s)].append(dst)
+                self._links[src, "is stalled", now, now + float(for_s)].append(dst)
             case "clock", server, rate, jump:
                 self._end(server, CLOCK, now)
                 if float(jump):
                     self._moment(server, CLOCK, f"jumps {float(jump):g} s ahead", now)
                 if abs(float(rate) - 1) > RIGHT:
-                    self._begin(server, CLOCK, f"runs {float(rate):g} times as fast", now)
+                    self._begin(server, CLOCK, f"runs at {float(rate):g}x speed", now)
             case "slow apply", server, apply_s:
                 self._end(server, SLOW, now)
                 if float(apply_s):
-                    self._begin(server, SLOW, f"to apply, {float(apply_s):g} s an entry", now)
+                    self._begin(server, SLOW, f"to apply entries ({float(apply_s):g} s each)", now)
             case "disk", server, "mend":
                 self._end(server, DISK, now)
             case "disk", server, "stall", for_s if isfinite(float(for_s)):
@@ -110,7 +110,7 @@ class Faults:
         """End a link fault. Faults on a server's links that start and end together are merged into one span."""
         since = self._bad.pop((src, dst), None)
         if since is not None:
-            self._links[src, "is bad", since, now].append(dst)
+            self._links[src, "is degraded", since, now].append(dst)
 
     def _moment(self, server: str, what: str, detail: str, now: float) -> None:
         self.spans.append(Span(server, what, detail, now, now))
@@ -137,7 +137,7 @@ def _cut_span(name: str, pairs: Sequence[tuple[str, str]], from_s: float, to_s: 
     outgoing = {dst for src, dst in pairs if src == name}
     incoming = {src for src, dst in pairs if dst == name}
     both_ways = outgoing & incoming
-    parts = (("from", both_ways), ("cannot reach", outgoing - incoming), ("cannot hear", incoming - outgoing))
+    parts = (("from", both_ways), ("can't reach", outgoing - incoming), ("can't receive from", incoming - outgoing))
     detail = "; ".join(f"{word} {', '.join(sorted(peers))}" for word, peers in parts if peers)
     cut_from = tuple(sorted(outgoing | incoming))
     return Span(name, CUT, detail, from_s, to_s, cut_from=cut_from, cut_both_ways=bool(both_ways))

@@ -77,7 +77,7 @@ class Scenes:
             case events.COMMIT:
                 if self._scene is not None and record.fields["role"] == "leader":
                     index = record.fields["index"]
-                    self._mark(record, "commit", f"commits up to {index}")
+                    self._mark(record, "commit", f"commits up to entry {index}")
             case events.START:
                 self._servers.add(record.node)
                 if record.time > 0:
@@ -114,7 +114,7 @@ class Scenes:
         self._roles[record.node] = role
         if role != before:
             self._turn(record)
-            again = f"follows again in term {record.fields['term']}"
+            again = f"becomes a follower in term {record.fields['term']}"
             self._mark(record, role, again if role == "follower" else phrase("role", role, record.fields, Names({})))
 
     def _send(self, record: Record) -> None:
@@ -191,9 +191,9 @@ def _label(fields: Mapping[str, Any]) -> tuple[str, str]:
             count = len(fields["entries"])
             return "append", f"entry {first}" if count == 1 else f"entries {first}-{first + count - 1}"
         case "AppendReply":
-            return "append", f"has {fields['index']}" if fields["ok"] else f"not {fields['index']}"
+            return "append", f"ack {fields['index']}" if fields["ok"] else f"reject {fields['index']}"
         case "Install":
             return "snapshot", f"snapshot {fields['meta']['index']}"
         case "InstallReply":
-            return "snapshot", "has it" if fields["done"] else "go on"
-    return "transfer", "stand now"
+            return "snapshot", "installed" if fields["done"] else "next chunk"
+    return "transfer", "TimeoutNow"

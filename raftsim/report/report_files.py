@@ -25,4 +25,4 @@ def save_report(file: str, page: str, data: Mapping[str, Any]) -> None:
         path.write_text(page, encoding="utf-8")
         path.with_suffix(".json").write_text(json.dumps(data, ensure_ascii=True, indent=1) + "\n", encoding="utf-8")
     except OSError as error:
-        raise Failure(f"-report: {error.filename} cannot be written: {error.strerror}", code=BAD_INPUT) from None
+        raise Failure(f"-report: can't write {error.filename}: {error.strerror}", code=BAD_INPUT) from None

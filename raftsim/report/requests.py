@@ -83,8 +83,8 @@ class Requests:
     def _judge(self, decode: Decode, *, complete: bool) -> Judgement | str:
         """Check the history, or return the reason it can't be checked."""
         if len(self._calls) > MAX_JUDGED:
-            return f"not judged: more than {MAX_JUDGED:,} operations"
+            return f"not checked: more than {MAX_JUDGED:,} operations"
         try:
             return linearizable(variable_history(self._calls, self._applied.values(), decode, complete), Map())
         except NotJudged as error:
-            return f"not judged: {error}"
+            return f"not checked: {error}"

@@ -26,7 +26,7 @@ def strip(facts: Facts, trace: Trace) -> Html:
     bottom = TOP + LANE * len(trace.servers)
     lanes = {name: TOP + LANE * number for number, name in enumerate(trace.servers)}
     broken = [invariant for invariant in trace.invariants if invariant.violation]
-    label = f"The run from 0 to {lasted(trace.end_s)}: roles and faults of {', '.join(trace.servers)}"
+    label = f"Timeline from 0 to {lasted(trace.end_s)}, showing the roles and faults of {', '.join(trace.servers)}"
     return tag(
         "svg",
         *_axis(scale, bottom),
@@ -104,9 +104,9 @@ def _role(span: Span, scale: _Scale, top: float) -> Html | None:
     right = scale(span.to_s)
     width = max(3.0, right - left)
     role = ROLES[span.what]
-    what = "leader" if role == "leader" else "asks for votes"
+
     term = "" if span.term is None else str(span.term)
-    words = (f"{what}, {span.detail}", what, span.detail, term)
+    words = (f"{role}, {span.detail}", role, span.detail, term)
     return join(
         tag("rect", tag("title", lasting(span)), **_box(left, top + 3, width, 18, role)),
         _fitting(words, left, width, top + 16, f"on-{role}"),
@@ -120,7 +120,7 @@ def _fault_box(span: Span, scale: _Scale, top: float) -> Html:
     if span.from_s == span.to_s:
         return tag("path", title, d=f"M{left:.1f} {top + 24}l4 9h-8z", class_="fault moment")
     width = max(3.0, right - left)
-    words = (f"{span.what} {span.detail}", span.what)
+    words = (span_text(span), span_label(span))
     return join(
         tag("rect", title, **_box(left, top + 24, width, 15, "fault")),
         _fitting(words, left, width, top + 35, "on-fault"),

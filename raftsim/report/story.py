@@ -8,7 +8,7 @@ from itertools import groupby
 from math import inf
 from typing import Final
 
-from raftsim.report.formatting import count, lasted
+from raftsim.report.formatting import count, lasted, span_text
 from raftsim.report.read_faults import CLOCK, CUT, DISK, DOWN, FROZEN, LINK
 from raftsim.report.read_roles import LEADER
 from raftsim.report.report_model import Facts, Span, Standstill, Told, Trace
@@ -44,15 +44,15 @@ def _leadership(trace: Trace | None) -> Iterator[str]:
     if not trace.elections:
         yield "no leader was ever elected"
     elif gaps:
-        yield f"no leader for {lasted(sum(gaps))}{' in all' if len(gaps) > 1 else ''}"
+        yield f"no leader for {lasted(sum(gaps))}{' in total' if len(gaps) > 1 else ''}"
     else:
-        yield "after the first election there was always a leader"
+        yield "there was always a leader after the first election"
 
 
 def _writes(standstill: Standstill | None) -> Iterator[str]:
     if standstill and standstill.lasted_s >= NOTICED_S:
-        rest = "" if standstill.served_again else ", until the end"
-        yield f"writes stood still for {lasted(standstill.lasted_s)}{rest}"
+        rest = "" if standstill.served_again else ", until the end of the run"
+        yield f"writes stalled for {lasted(standstill.lasted_s)}{rest}"
 
 
 def story(trace: Trace) -> tuple[list[Told], int]:
@@ -79,20 +79,20 @@ def _matters(line: Told) -> bool:
 def _first_leader(trace: Trace) -> Iterator[_Weighed]:
     if trace.elections:
         first = trace.elections[0]
-        yield inf, Told(first.time_s, f"{first.leader} is elected, the first leader.")
+        yield inf, Told(first.time_s, f"{first.leader} is elected as the first leader.")
 
 
 def _violations(trace: Trace) -> Iterator[_Weighed]:
     for invariant in trace.invariants:
         if invariant.violation is not None:
-            yield inf, Told(invariant.violation.time_s, f"{invariant.name} is violated.", wrong=True)
+            yield inf, Told(invariant.violation.time_s, f"The '{invariant.name}' invariant is violated.", wrong=True)
 
 
 def _leaderless(trace: Trace) -> Iterator[_Weighed]:
     elected = {(election.time_s, election.leader) for election in trace.elections}
     for gap in _gaps(trace):
-        how = "is elected" if (gap.to_s, gap.heir) in elected else "can lead again"
-        end = f"until {gap.heir} {how}" if gap.heir else "until the end"
+        how = "is elected" if (gap.to_s, gap.heir) in elected else "resumes as leader"
+        end = f"until {gap.heir} {how}" if gap.heir else "until the end of the run"
         duration_s = gap.to_s - gap.from_s
         yield duration_s, Told(gap.from_s, f"No leader for {lasted(duration_s)}, {end}.")
 
@@ -109,7 +109,7 @@ def _faults(trace: Trace) -> Iterator[_Weighed]:
         if to_s == from_s:
             end = ""
         elif to_s == inf:
-            end = " until the end"
+            end = " until the end of the run"
         else:
             end = f" for {lasted(duration_s)}"
         who = _named([span.server for span in spans], trace, from_s)
@@ -125,8 +125,8 @@ def _fault(who: str, fault: Span, servers: int) -> str:
     if what == LINK:
         return f"The link from {who} {detail}"
     if what in (DISK, CLOCK):
-        return f"The {what} of {who} {detail}"
-    return f"{who} {verb} {what} {detail}".rstrip()
+        return f"The {what} on {who} {detail}"
+    return f"{who} {verb} {span_text(fault)}"
 
 
 def _named(servers: Sequence[str], trace: Trace, time_s: float) -> str:
@@ -183,4 +183,4 @@ def _end(span: Span, trace: Trace) -> float:
 
 
 def more(left_out: int) -> str:
-    return f"{count(left_out, 'event')} more, told below."
+    return f"See below for {count(left_out, 'more event')}."

@@ -31,7 +31,7 @@ def index(sweep: Mapping[str, Any], reports: Mapping[int, str]) -> str:
         class_=f"verdict {kind(verdict)}",
     )
     rows = [_failure(failure, reports.get(failure["first_seed"])) for failure in failures]
-    what = tag("section", tag("h2", "What did not pass"), tag("ol", *rows, class_="failures")) if rows else None
+    what = tag("section", tag("h2", "Failures"), tag("ol", *rows, class_="failures")) if rows else None
     return frame(f"{word} {sweep['subject']}", verdict, tag("main", head, what, _seen(sweep)))
 
 
@@ -51,12 +51,12 @@ def _counts(sweep: Mapping[str, Any]) -> str:
     counts = [
         f"{sweep['passed']:,} of {count(sweep['done'], 'seed')} passed",
         f"{sweep['failed']:,} failed",
-        f"{sweep['vacuous']:,} prove nothing",
+        f"{sweep['vacuous']:,} vacuous",
     ]
     if sweep.get("blocked"):
         counts.append(f"{sweep['blocked']:,} unavoidably blocked")
     if rest:
-        counts.append(f"{rest:,} not done")
+        counts.append(f"{rest:,} not run")
     return ", ".join(counts) + "."
 
 
@@ -73,9 +73,9 @@ def _failure(failure: Mapping[str, Any], report: str | None) -> Html:
         "li",
         tag("h3", tag("span", f"{sign(verdict)} {word}", class_=kind(verdict)), f" {failure['judge']}"),
         tag("p", failure["text"], class_="reason"),
-        tag("p", f"{count(failure['count'], 'seed')}, the smallest is {seed}:", class_="aside"),
+        tag("p", f"{count(failure['count'], 'seed')} (lowest: {seed}):", class_="aside"),
         tag("code", failure["replay"], class_="replay"),
-        None if report is None else tag("p", tag("a", f"What happened with seed {seed}", href=quote(report))),
+        None if report is None else tag("p", tag("a", f"View the report for seed {seed}", href=quote(report))),
     )
 
 
@@ -84,8 +84,10 @@ def _seen(sweep: Mapping[str, Any]) -> Html:
     never = [tag("li", fact) for fact in sweep["never_seen"]]
     return tag(
         "section",
-        tag("h2", "What came about"),
-        widgets.table("Rare things, and in how many seeds", ("Seen", "Seeds", "The smallest"), seen, fold=False),
-        tag("h3", "Never seen, so not tested") if never else None,
+        tag("h2", "Coverage"),
+        widgets.table(
+            "Rare events, and how many seeds triggered them", ("Event", "Seeds", "Lowest seed"), seen, fold=False
+        ),
+        tag("h3", "Never triggered, so not tested") if never else None,
         tag("ul", *never) if never else None,
     )

@@ -21,7 +21,7 @@ from raftsim.trace.events import OUTCOME
 from raftsim.trace.export.histories import SESSION, Decode, items_in
 from raftsim.trace.file import Record
 
-UNSEEN: Final = "somebody unseen"
+UNSEEN: Final = "an unknown client"
 BEFORE: Final = 0  # a time before the first event, when unrecorded operations may have started
 
 # Log entry kinds
@@ -89,7 +89,7 @@ def variable_history(calls: Sequence[Call], applied: Iterable[Record], decode: D
     for record in applied:
         index, entry = record.fields
         if entry["kind"] == _RESTORE:
-            raise NotJudged(f"the whole state was replaced, at event {record.seq}")
+            raise NotJudged(f"a restore replaced the entire state at event {record.seq}")
         data = str(entry["data"]) if entry["kind"] == _COMMAND else ""
         change = changes[data] if data in changes else _change(record, data, decode)
         if change is not None:
@@ -114,7 +114,7 @@ def _change(record: Record, data: str, decode: Decode) -> _Change | None:
         command = inner(bytes.fromhex(data))
         parts = decode(command) if command else None
     except ValueError as error:
-        raise NotJudged(f"event {record.seq} is a command that the judge does not know: {error}") from None
+        raise NotJudged(f"event {record.seq} is a command that the checker doesn't recognize: {error}") from None
     match parts:
         case None:
             return None
@@ -122,7 +122,7 @@ def _change(record: Record, data: str, decode: Decode) -> _Change | None:
             return _Change(f"{space}/{path}", _text(items), expected)
         case ("delete", str(space), str(path), (int() | None) as expected):
             return _Change(f"{space}/{path}", None, expected)
-    raise NotJudged(f"event {record.seq} is about a lock, of which the judge knows nothing")
+    raise NotJudged(f"event {record.seq} is a lock operation, which the checker doesn't support")
 
 
 def _known(calls: Iterable[Call], changes: Iterable[_Change | None]) -> Iterator[tuple[Version, str]]:
@@ -133,7 +133,7 @@ def _known(calls: Iterable[Call], changes: Iterable[_Change | None]) -> Iterator
                 yield (f"{space}/{path}", index), _text(items)
     for change in changes:
         if change is not None and change.expected:
-            yield (change.key, change.expected), f"what entry {change.expected} wrote"
+            yield (change.key, change.expected), f"the value written by entry {change.expected}"
 
 
 def _group_by_operation(calls: Iterable[Call]) -> Iterable[list[Call]]:

@@ -17,14 +17,14 @@ def table(caption: str, heads: Iterable[str], rows: Iterable[Iterable[Child]], *
     """Render a table, using the first cell of each row as its header. Wide tables scroll horizontally."""
     cells = [tuple(row) for row in rows]
     if len(cells) > MAX_ROWS:
-        caption += f" (the first {MAX_ROWS} of {len(cells):,})"
+        caption += f" (first {MAX_ROWS} of {len(cells):,})"
     shown = cells[:MAX_ROWS]
     body = [tag("tr", tag("th", row[0], scope="row"), *(tag("td", cell) for cell in row[1:])) for row in shown]
     head = tag("thead", tag("tr", *(tag("th", head, scope="col") for head in heads)))
     whole = tag("table", tag("caption", caption), head, tag("tbody", *body))
     framed = scroll(whole, caption)
     if fold and len(shown) > MAX_OPEN:
-        return tag("details", tag("summary", f"{len(cells):,} of them: {caption}"), framed)
+        return tag("details", tag("summary", f"{caption} ({len(cells):,} rows)"), framed)
     return framed
 
 
