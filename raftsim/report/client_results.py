@@ -34,9 +34,9 @@ def calls_of(histories: Mapping[str, Iterable[Operation]]) -> dict[str, list[Ask
     calls: dict[str, list[Asked]] = {}
     for history in histories.values():
         for operation in history:
-            ended = UNKNOWN if operation.returned is None else OK
-            asked = Asked(operation.function, operation.called, operation.returned, ended)
-            calls.setdefault(operation.process, []).append(asked)
+            outcome = UNKNOWN if operation.returned is None else OK
+            call = Asked(operation.function, operation.called, operation.returned, outcome)
+            calls.setdefault(operation.process, []).append(call)
     return calls
 
 
@@ -50,8 +50,8 @@ def judged(
     if judgement.counterexample is None:
         return judgement.verdict, count(judgement.operations, "operation"), ()
     illegal = fewest(judgement.counterexample, Map())
-    shown = tuple(_shown(operation, times) for operation in illegal[-MAX_ILLEGAL:])
-    return judgement.verdict, count(len(illegal), "operation"), shown
+    displayed = tuple(_shown(operation, times) for operation in illegal[-MAX_ILLEGAL:])
+    return judgement.verdict, count(len(illegal), "operation"), displayed
 
 
 def _shown(operation: Operation, times: Mapping[float, float] | None) -> report_model.Operation:
@@ -61,8 +61,10 @@ def _shown(operation: Operation, times: Mapping[float, float] | None) -> report_
     if times is not None:
         called = times[called]
         returned = None if returned is None else times[returned]
-    said = " \N{RIGHTWARDS ARROW} ".join(map(_value_text, value)) if operation.function == "cas" else _value_text(value)
-    return report_model.Operation(operation.process, operation.function, operation.key, said, called, returned)
+    value_text = (
+        " \N{RIGHTWARDS ARROW} ".join(map(_value_text, value)) if operation.function == "cas" else _value_text(value)
+    )
+    return report_model.Operation(operation.process, operation.function, operation.key, value_text, called, returned)
 
 
 def _value_text(value: object) -> str:

@@ -36,36 +36,36 @@ def longest_waits(clients: Mapping[str, Sequence[Asked]], end_s: float) -> tuple
 
 def latencies(clients: Mapping[str, Sequence[Asked]]) -> tuple[Latency, ...]:
     """Return the latencies of successful requests, grouped by function."""
-    took: defaultdict[str, list[float]] = defaultdict(list)
+    durations: defaultdict[str, list[float]] = defaultdict(list)
     for history in clients.values():
-        for asked in history:
-            if asked.ended == OK and asked.returned_s is not None:
-                took[asked.function].append(asked.returned_s - asked.called_s)
+        for request in history:
+            if request.ended == OK and request.returned_s is not None:
+                durations[request.function].append(request.returned_s - request.called_s)
     return tuple(
         Latency(function, len(times), _rank(times, 0.5), _rank(times, 0.99), max(times))
-        for function, times in sorted(took.items())
+        for function, times in sorted(durations.items())
     )
 
 
 def standstill(clients: Mapping[str, Sequence[Asked]], end_s: float) -> Standstill | None:
     """Return the longest period in which a client was waiting to write and no write succeeded."""
 
-    def ended_s(asked: Asked) -> float:
-        return end_s if asked.returned_s is None else asked.returned_s
+    def ended_s(request: Asked) -> float:
+        return end_s if request.returned_s is None else request.returned_s
 
-    writes = [asked for history in clients.values() for asked in history if asked.function not in READS]
-    writes.sort(key=lambda asked: asked.called_s)
+    writes = [request for history in clients.values() for request in history if request.function not in READS]
+    writes.sort(key=lambda request: request.called_s)
     waits = []
-    place = 0
+    position = 0
     since_s = -inf
-    for success_s in (*sorted(ended_s(asked) for asked in writes if asked.ended == OK), None):
-        while place < len(writes) and ended_s(writes[place]) <= since_s:
-            place += 1
-        if place == len(writes):
+    for success_s in (*sorted(ended_s(request) for request in writes if request.ended == OK), None):
+        while position < len(writes) and ended_s(writes[position]) <= since_s:
+            position += 1
+        if position == len(writes):
             break
-        began_s = max(since_s, writes[place].called_s)  # the previous success, or the first request after it
-        until_s = max(map(ended_s, writes[place:])) if success_s is None else success_s
-        waits.append(Standstill(began_s, until_s - began_s, success_s is not None))
+        start_s = max(since_s, writes[position].called_s)  # the previous success, or the first request after it
+        until_s = max(map(ended_s, writes[position:])) if success_s is None else success_s
+        waits.append(Standstill(start_s, until_s - start_s, success_s is not None))
         since_s = until_s
     return max(waits, key=lambda wait: wait.lasted_s, default=None)
 
@@ -75,31 +75,31 @@ def _client(name: str, history: Sequence[Asked], end_s: float) -> Client:
     waits: list[tuple[float, float, bool]] = []
     since: float | None = None
     last = 0.0  # when the previous request ended
-    for asked in history:
-        if since is not None and asked.called_s - last > AT_ONCE_S:
+    for request in history:
+        if since is not None and request.called_s - last > AT_ONCE_S:
             waits.append((last - since, since, False))
             since = None
         if since is None:
-            since = asked.called_s
-        last = end_s if asked.returned_s is None else asked.returned_s
-        if asked.ended == OK:
+            since = request.called_s
+        last = end_s if request.returned_s is None else request.returned_s
+        if request.ended == OK:
             waits.append((last - since, since, True))
             since = None
     if since is not None:
         waits.append((last - since, since, False))
-    longest, began, served = max(waits, key=lambda wait: wait[0])
-    counts = {kind: sum(asked.ended == kind for asked in history) for kind in (OK, REFUSED, UNKNOWN)}
+    longest, start_s, served = max(waits, key=lambda wait: wait[0])
+    counts = {kind: sum(request.ended == kind for request in history) for kind in (OK, REFUSED, UNKNOWN)}
     return Client(
         name=name,
         ok=counts[OK],
         refused=counts[REFUSED],
         unknown=counts[UNKNOWN],
         longest_s=longest,
-        since_s=began,
+        since_s=start_s,
         served_again=served,
     )
 
 
-def _rank(times: Sequence[float], share: float) -> float:
+def _rank(times: Sequence[float], quantile: float) -> float:
     """Return the given quantile of `times`, using the nearest-rank method."""
-    return sorted(times)[ceil(share * len(times)) - 1]
+    return sorted(times)[ceil(quantile * len(times)) - 1]

@@ -23,8 +23,8 @@ def link(number: int, recording: Recording | None) -> Html:
     """Return a link that plays a run. It stays hidden until the script reveals it."""
     if recording is None:
         return tag("p", TOO_LONG, class_="aside")
-    words = tag("a", "Play this run event by event", href=f"#play={number}")
-    return tag("p", words, None if recording.whole else tag("small", LONG), class_="play", hidden="")
+    anchor = tag("a", "Play this run event by event", href=f"#play={number}")
+    return tag("p", anchor, None if recording.whole else tag("small", LONG), class_="play", hidden="")
 
 
 def player(runs: Mapping[int, Run], plan: Sequence[PlanRun] = ()) -> tuple[Html, list[str], list[str]]:
@@ -48,5 +48,5 @@ def player(runs: Mapping[int, Run], plan: Sequence[PlanRun] = ()) -> tuple[Html,
         for number, run in runs.items()
         if run.recording is not None
     )
-    whole = join(tag("template", *parts, id="page"), *traces, tag("script", Html(play), type="module"))
-    return whole, [page.style], [page.script, play]
+    elements = join(tag("template", *parts, id="page"), *traces, tag("script", Html(play), type="module"))
+    return elements, [page.style], [page.script, play]

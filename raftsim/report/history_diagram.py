@@ -20,12 +20,12 @@ def history_diagram(operations: Sequence[Operation]) -> Html:
     """Draw `operations`, the last of which contradicts the others. The time axis shows order, not duration."""
     ends = {inf if operation.returned_s is None else operation.returned_s for operation in operations}
     times = sorted({operation.called_s for operation in operations} | ends)
-    places = {time_s: LEFT + STEP * number for number, time_s in enumerate(times)}
+    positions = {time_s: LEFT + STEP * number for number, time_s in enumerate(times)}
     clients = dict.fromkeys(operation.client for operation in operations)
     rows = {client: ROW * number + 4 for number, client in enumerate(clients)}
     last = operations[-1]
-    boxes = [_box(operation, places, rows[operation.client], illegal=operation is last) for operation in operations]
-    width = max(places.values()) + STEP + MAX_LABEL * 2
+    boxes = [_box(operation, positions, rows[operation.client], illegal=operation is last) for operation in operations]
+    width = max(positions.values()) + STEP + MAX_LABEL * 2
     return tag(
         "svg",
         *(tag("text", client, x=LEFT - 10, y=top + 19, class_="server") for client, top in rows.items()),
@@ -38,9 +38,9 @@ def history_diagram(operations: Sequence[Operation]) -> Html:
     )
 
 
-def _box(operation: Operation, places: Mapping[float, float], top: float, *, illegal: bool) -> Html:
-    left = places[operation.called_s]
-    right = places[inf if operation.returned_s is None else operation.returned_s]
+def _box(operation: Operation, positions: Mapping[float, float], top: float, *, illegal: bool) -> Html:
+    left = positions[operation.called_s]
+    right = positions[inf if operation.returned_s is None else operation.returned_s]
     sign = "\N{MULTIPLICATION X} " if illegal else ""
     label = f"{sign}{operation.function} {operation.value}"
     if len(label) > MAX_LABEL:

@@ -37,12 +37,12 @@ def tag(name: str, /, *children: Child, **attributes: str | float | None) -> Htm
 
     In attribute names, `class_` becomes `class`, and any other `_` becomes `-`.
     """
-    written = "".join(
+    attribute_text = "".join(
         f' {key.rstrip("_").replace("_", "-")}="{text(_plain(value))}"'
         for key, value in attributes.items()
         if value is not None
     )
-    return Html(f"<{name}{written}>" if name in _VOID else f"<{name}{written}>{join(*children)}</{name}>")
+    return Html(f"<{name}{attribute_text}>" if name in _VOID else f"<{name}{attribute_text}>{join(*children)}</{name}>")
 
 
 def _plain(value: str | float) -> str:

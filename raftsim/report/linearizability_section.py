@@ -41,9 +41,9 @@ def _illegal(operations: Sequence[Operation]) -> tuple[Html, ...]:
         )
         for operation in operations
     )
-    heads = ("Operation", "Value", "Client", "Called", "Returned")
+    headers = ("Operation", "Value", "Client", "Called", "Returned")
     return scroll(history_diagram(operations), "History diagram"), table(
-        "The last operation is impossible", heads, rows
+        "The last operation is impossible", headers, rows
     )
 
 
@@ -58,11 +58,11 @@ def _says(clients: Clients | None) -> str:
     """Describe the verdict in a sentence."""
     if clients is None:
         return "No clients sent any requests."
-    alone = len(clients.illegal) == 1
-    what = "No write explains this result:" if alone else f"No ordering explains these {clients.reason}:"
+    is_single = len(clients.illegal) == 1
+    explanation = "No write explains this result:" if is_single else f"No ordering explains these {clients.reason}:"
     return {
         "ok": f"Linearizable: to clients, the cluster behaved like a single server ({clients.reason}).",
-        "violated": f"Not linearizable. {what}",
+        "violated": f"Not linearizable. {explanation}",
         "unknown": "Undecided: there were too many concurrent operations to check.",
     }.get(clients.verdict, f"{clients.reason[:1].upper()}{clients.reason[1:]}.")
 

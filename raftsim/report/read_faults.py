@@ -63,8 +63,8 @@ class Faults:
             self._mend(src, dst, None)
         for server, what in {key[:2]: None for key in self._open}:
             self._end(server, what, None)
-        for (src, how, from_s, to_s), others in self._links.items():
-            self.spans.append(Span(src, LINK, f"to {', '.join(sorted(others))} {how}", from_s, to_s))
+        for (src, description, from_s, to_s), peers in self._links.items():
+            self.spans.append(Span(src, LINK, f"to {', '.join(sorted(peers))} {description}", from_s, to_s))
         self.spans.sort(key=lambda span: (span.from_s, span.server))
 
     def _fault(self, words: Sequence[str], now: float) -> None:
@@ -117,13 +117,13 @@ class Faults:
 
     def _heal(self, now: float | None) -> None:
         """End all link cuts. If a server was isolated from most of its peers, only that server gets a span."""
-        begun: defaultdict[float, list[tuple[str, str]]] = defaultdict(list)
+        cuts_by_start: defaultdict[float, list[tuple[str, str]]] = defaultdict(list)
         for pair, since in self._cuts.items():
-            begun[since].append(pair)
-        for since, pairs in begun.items():
-            most = [name for name in self._servers if 2 * len(_peers(name, pairs)) > len(self._servers) - 1]
-            cut_off = most or sorted({src for src, _ in pairs})
-            for name in cut_off:
+            cuts_by_start[since].append(pair)
+        for since, pairs in cuts_by_start.items():
+            isolated = [name for name in self._servers if 2 * len(_peers(name, pairs)) > len(self._servers) - 1]
+            affected = isolated or sorted({src for src, _ in pairs})
+            for name in affected:
                 self.spans.append(_cut_span(name, pairs, since, now))
         self._cuts.clear()
 
@@ -138,6 +138,6 @@ def _cut_span(name: str, pairs: Sequence[tuple[str, str]], from_s: float, to_s: 
     incoming = {src for src, dst in pairs if dst == name}
     both_ways = outgoing & incoming
     parts = (("from", both_ways), ("can't reach", outgoing - incoming), ("can't receive from", incoming - outgoing))
-    detail = "; ".join(f"{word} {', '.join(sorted(peers))}" for word, peers in parts if peers)
+    detail = "; ".join(f"{prefix} {', '.join(sorted(peers))}" for prefix, peers in parts if peers)
     cut_from = tuple(sorted(outgoing | incoming))
     return Span(name, CUT, detail, from_s, to_s, cut_from=cut_from, cut_both_ways=bool(both_ways))

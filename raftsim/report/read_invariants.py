@@ -63,6 +63,6 @@ class Evidence:
         return sum(count for method, count in self._looks.items() if hasattr(invariant, method))
 
     def _causes(self, path: str, names: Names) -> tuple[Cause, ...]:
-        back = self._chain.back_from(self._event)[:MAX_CAUSES]
-        records = pick(path, set(back))
-        return tuple(Cause(records[seq].time, seq, sentence(records[seq], names)) for seq in back)
+        chain = self._chain.back_from(self._event)[:MAX_CAUSES]
+        records = pick(path, set(chain))
+        return tuple(Cause(records[seq].time, seq, sentence(records[seq], names)) for seq in chain)

@@ -56,7 +56,7 @@ class Roles:
 
     def elections(self, names: Names) -> tuple[Election, ...]:
         """Return the elections with server IDs replaced by names. `names` must include every server."""
-        return tuple(replace(won, votes=(won.leader, *map(names, votes))) for won, votes in self._won)
+        return tuple(replace(election, votes=(election.leader, *map(names, votes))) for election, votes in self._won)
 
     def _change(self, name: str, role: str, term: int, now: float) -> None:
         server = self._servers[name]

@@ -88,8 +88,8 @@ class Scenes:
     def finish(self, names: Names) -> tuple[tuple[Scene, ...], int]:
         """Return the selected scenes and the number of omitted ones. `names` must include every server."""
         self._close()
-        kept = [*self._first, *self._last]
-        return tuple(_told(scene, names) for scene in kept), self._count - len(kept)
+        selected = [*self._first, *self._last]
+        return tuple(_told(scene, names) for scene in selected), self._count - len(selected)
 
     def _turn(self, record: Record) -> None:
         """Start a scene at a notable event, or extend the current scene."""
@@ -114,14 +114,16 @@ class Scenes:
         self._roles[record.node] = role
         if role != before:
             self._turn(record)
-            again = f"becomes a follower in term {record.fields['term']}"
-            self._mark(record, role, again if role == "follower" else phrase("role", role, record.fields, Names({})))
+            stepped_down = f"becomes a follower in term {record.fields['term']}"
+            self._mark(
+                record, role, stepped_down if role == "follower" else phrase("role", role, record.fields, Names({}))
+            )
 
     def _send(self, record: Record) -> None:
         fields = record.fields
-        beat = fields["type"] == "Append" and not fields["entries"]
-        answers_beat = fields["type"] == "AppendReply" and record.cause == self._beats.get(record.node)
-        if beat or answers_beat or fields["type"] not in _DRAWN:
+        is_heartbeat = fields["type"] == "Append" and not fields["entries"]
+        is_heartbeat_reply = fields["type"] == "AppendReply" and record.cause == self._beats.get(record.node)
+        if is_heartbeat or is_heartbeat_reply or fields["type"] not in _DRAWN:
             if self._scene is not None:
                 self._scene.left_out += 1
             return

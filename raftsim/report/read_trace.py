@@ -30,22 +30,22 @@ def read_trace(path: str, violation: Found | None, decode: Decode) -> tuple[Trac
     evidence = Evidence(violation)
     requests = Requests()
     scenes = Scenes()
-    chapters = (roles, faults, traffic, configurations, evidence, requests, scenes)
+    collectors = (roles, faults, traffic, configurations, evidence, requests, scenes)
     end_s = 0.0
     with TraceReader(path) as trace:
         names = Names(trace.header.servers)
         for record in trace:
             names.learn(record)
-            for chapter in chapters:
-                chapter.note(record)
+            for collector in collectors:
+                collector.note(record)
             end_s = record.time
     roles.finish()
     faults.finish()
-    shown, left_out = scenes.finish(names)
+    selected_scenes, omitted = scenes.finish(names)
     # Some servers never send or receive a message, so also look for them in the spans.
-    later = names.ids.keys() | {span.server for span in (*roles.spans, *faults.spans)}
+    all_servers = names.ids.keys() | {span.server for span in (*roles.spans, *faults.spans)}
     trace_model = Trace(
-        servers=(*trace.header.servers, *sorted(later - trace.header.servers.keys())),
+        servers=(*trace.header.servers, *sorted(all_servers - trace.header.servers.keys())),
         end_s=end_s,
         events=trace.ending.events,
         roles=tuple(roles.spans),
@@ -54,8 +54,8 @@ def read_trace(path: str, violation: Found | None, decode: Decode) -> tuple[Trac
         traffic=traffic.result(),
         invariants=evidence.result(path, names, trace.ending.judged),
         configurations=configurations.result(names),
-        scenes=shown,
-        scenes_left_out=left_out,
+        scenes=selected_scenes,
+        scenes_left_out=omitted,
     )
     return trace_model, requests.result(end_s, decode)
 

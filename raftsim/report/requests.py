@@ -42,8 +42,8 @@ class Requests:
         elif record.kind == OUTCOME:
             self._end((record.node, record.fields[0]), record)
         elif record.kind == CRASH:
-            for place in [place for place in self._waiting if place[0] == record.node]:
-                self._end(place, record)
+            for request_key in [request_key for request_key in self._waiting if request_key[0] == record.node]:
+                self._end(request_key, record)
         elif record.kind == APPLY:
             self._has_all_entries &= self._applied.setdefault(record.fields[0], record).fields == record.fields
 
@@ -55,28 +55,28 @@ class Requests:
         """
         if not self._calls:
             return None
-        asked: dict[str, list[Asked]] = {}
+        by_client: dict[str, list[Asked]] = {}
         for call in self._calls:
             returned_s = None if call.answer is None else call.answer.time
             function = _FUNCTIONS[call.asked.fields[1]["type"]]
-            asked.setdefault(call.client, []).append(Asked(function, call.asked.time, returned_s, call.ended))
-        felt = longest_waits(asked, end_s), latencies(asked), standstill(asked, end_s)
+            by_client.setdefault(call.client, []).append(Asked(function, call.asked.time, returned_s, call.ended))
+        timings = longest_waits(by_client, end_s), latencies(by_client), standstill(by_client, end_s)
         judgement = self._judge(decode, complete=complete and self._has_all_entries)
         if isinstance(judgement, str):
-            return Clients("", judgement, (), *felt)
+            return Clients("", judgement, (), *timings)
         records = [record for call in self._calls for record in (call.asked, call.answer) if record is not None]
         times: dict[float, float] = {record.seq: record.time for record in records}
         times[BEFORE] = records[0].time
-        return Clients(*judged(judgement, times), *felt)
+        return Clients(*judged(judgement, times), *timings)
 
     def _ask(self, record: Record) -> None:
         number = heappop(self._free) if self._free else next(self._new_clients)
         self._calls.append(Call(f"client {number}", record))
         self._waiting[record.node, record.fields[0]] = number, self._calls[-1]
 
-    def _end(self, place: tuple[str, int], record: Record) -> None:
-        if place in self._waiting:
-            number, call = self._waiting.pop(place)
+    def _end(self, request_key: tuple[str, int], record: Record) -> None:
+        if request_key in self._waiting:
+            number, call = self._waiting.pop(request_key)
             call.answer = record
             heappush(self._free, number)
 

@@ -25,7 +25,7 @@ def strip(facts: Facts, trace: Trace) -> Html:
     scale = _Scale(trace.end_s)
     bottom = TOP + LANE * len(trace.servers)
     lanes = {name: TOP + LANE * number for number, name in enumerate(trace.servers)}
-    broken = [invariant for invariant in trace.invariants if invariant.violation]
+    violated = [invariant for invariant in trace.invariants if invariant.violation]
     label = f"Timeline from 0 to {lasted(trace.end_s)}, showing the roles and faults of {', '.join(trace.servers)}"
     return tag(
         "svg",
@@ -34,8 +34,8 @@ def strip(facts: Facts, trace: Trace) -> Html:
         *(_server(name, top) for name, top in lanes.items()),
         *(_role(span, scale, lanes[span.server]) for span in _longest(trace.roles, trace.end_s)),
         *(_fault_box(span, scale, lanes[span.server]) for span in _longest(trace.faults, trace.end_s)),
-        *(_broken(invariant, scale, bottom) for invariant in broken),
-        viewBox=f"0 0 {WIDTH} {bottom + 24 + 16 * len(broken)}",
+        *(_broken(invariant, scale, bottom) for invariant in violated),
+        viewBox=f"0 0 {WIDTH} {bottom + 24 + 16 * len(violated)}",
         class_="strip",
         role="img",
         aria_label=label,
@@ -47,8 +47,8 @@ class _Scale:
         self.end_s = max(end_s, 1e-3)
 
     def __call__(self, time_s: float | None) -> float:
-        share = 1.0 if time_s is None else min(1.0, time_s / self.end_s)
-        return LEFT + (WIDTH - LEFT - RIGHT) * share
+        fraction = 1.0 if time_s is None else min(1.0, time_s / self.end_s)
+        return LEFT + (WIDTH - LEFT - RIGHT) * fraction
 
     def ticks(self) -> Iterator[float]:
         """Yield about ten tick positions, at round numbers."""
@@ -106,10 +106,10 @@ def _role(span: Span, scale: _Scale, top: float) -> Html | None:
     role = ROLES[span.what]
 
     term = "" if span.term is None else str(span.term)
-    words = (f"{role}, {span.detail}", role, span.detail, term)
+    labels = (f"{role}, {span.detail}", role, span.detail, term)
     return join(
         tag("rect", tag("title", lasting(span)), **_box(left, top + 3, width, 18, role)),
-        _fitting(words, left, width, top + 16, f"on-{role}"),
+        _fitting(labels, left, width, top + 16, f"on-{role}"),
     )
 
 
@@ -120,10 +120,10 @@ def _fault_box(span: Span, scale: _Scale, top: float) -> Html:
     if span.from_s == span.to_s:
         return tag("path", title, d=f"M{left:.1f} {top + 24}l4 9h-8z", class_="fault moment")
     width = max(3.0, right - left)
-    words = (span_text(span), span_label(span))
+    labels = (span_text(span), span_label(span))
     return join(
         tag("rect", title, **_box(left, top + 24, width, 15, "fault")),
-        _fitting(words, left, width, top + 35, "on-fault"),
+        _fitting(labels, left, width, top + 35, "on-fault"),
     )
 
 
@@ -141,7 +141,7 @@ def _box(x: float, y: float, width: float, height: float, role: str) -> dict[str
     return {"x": x, "y": y, "width": width, "height": height, "rx": 2, "class_": role}
 
 
-def _fitting(words: tuple[str, ...], left: float, width: float, y: float, kind: str) -> Html | None:
+def _fitting(labels: tuple[str, ...], left: float, width: float, y: float, kind: str) -> Html | None:
     """Draw the longest of `labels` that fits in `width`."""
-    longest = next((word for word in words if len(word) * LETTER + 8 <= width), None)
+    longest = next((label for label in labels if len(label) * LETTER + 8 <= width), None)
     return None if longest is None else tag("text", longest, x=left + 5, y=y, class_=kind)

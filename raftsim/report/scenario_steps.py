@@ -8,7 +8,7 @@ from raftsim.report.report_model import Step, Told
 
 
 def scenario_steps(
-    text: str, lines: Iterable[int], taken: Mapping[int, float], account: Iterable[tuple[int, Told]]
+    text: str, lines: Iterable[int], start_times: Mapping[int, float], outputs: Iterable[tuple[int, Told]]
 ) -> list[Step]:
     """Return the steps of the scenario in `text`.
 
@@ -19,11 +19,11 @@ def scenario_steps(
     source = text.splitlines()
     output_by_line: dict[int, list[Told]] = {line: [] for line in lines}
     step_of = {within: line for line in output_by_line for within in range(line, _end(source, line) + 1)}
-    for line, output in account:
+    for line, output in outputs:
         if line:
             output_by_line.setdefault(step_of.get(line, line), []).append(output)
     return [
-        Step(line, *_source(source, line), taken.get(line, output[0].time_s if output else None), tuple(output))
+        Step(line, *_source(source, line), start_times.get(line, output[0].time_s if output else None), tuple(output))
         for line, output in output_by_line.items()
     ]
 
@@ -43,10 +43,10 @@ def _source(source: Sequence[str], line: int) -> tuple[str, str]:
     above = line - 1
     while above > 0 and source[above - 1].strip().startswith("#") and _indent(source[above - 1]) == indent:
         above -= 1
-    note = " ".join(each.strip().lstrip("# ") for each in source[above : line - 1])
+    note = " ".join(text.strip().lstrip("# ") for text in source[above : line - 1])
     if source[line - 1].startswith("- ", indent):
         indent += 2  # strip the list item's dash
-    return note, "\n".join(each[indent:] for each in source[line - 1 : _end(source, line)]).rstrip()
+    return note, "\n".join(text[indent:] for text in source[line - 1 : _end(source, line)]).rstrip()
 
 
 def _indent(line: str) -> int:

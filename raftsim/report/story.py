@@ -51,14 +51,14 @@ def _leadership(trace: Trace | None) -> Iterator[str]:
 
 def _writes(standstill: Standstill | None) -> Iterator[str]:
     if standstill and standstill.lasted_s >= NOTICED_S:
-        rest = "" if standstill.served_again else ", until the end of the run"
-        yield f"writes stalled for {lasted(standstill.lasted_s)}{rest}"
+        suffix = "" if standstill.served_again else ", until the end of the run"
+        yield f"writes stalled for {lasted(standstill.lasted_s)}{suffix}"
 
 
 def story(trace: Trace) -> tuple[list[Told], int]:
     """Return sentences about the longest-lasting events, in time order, and the number of omitted sentences."""
     sentences = [*_first_leader(trace), *_faults(trace), *_leaderless(trace), *_violations(trace)]
-    chosen = sorted(sentences, key=lambda weighed: -weighed[0])[:MAX_TOLD]
+    chosen = sorted(sentences, key=lambda weighted: -weighted[0])[:MAX_TOLD]
     in_order = sorted((sentence for _, sentence in chosen), key=lambda sentence: sentence.time_s)
     return in_order, len(sentences) - len(chosen)
 
@@ -91,8 +91,8 @@ def _violations(trace: Trace) -> Iterator[_Weighed]:
 def _leaderless(trace: Trace) -> Iterator[_Weighed]:
     elected = {(election.time_s, election.leader) for election in trace.elections}
     for gap in _gaps(trace):
-        how = "is elected" if (gap.to_s, gap.heir) in elected else "resumes as leader"
-        end = f"until {gap.heir} {how}" if gap.heir else "until the end of the run"
+        verb = "is elected" if (gap.to_s, gap.heir) in elected else "resumes as leader"
+        end = f"until {gap.heir} {verb}" if gap.heir else "until the end of the run"
         duration_s = gap.to_s - gap.from_s
         yield duration_s, Told(gap.from_s, f"No leader for {lasted(duration_s)}, {end}.")
 
@@ -112,21 +112,21 @@ def _faults(trace: Trace) -> Iterator[_Weighed]:
             end = " until the end of the run"
         else:
             end = f" for {lasted(duration_s)}"
-        who = _named([span.server for span in spans], trace, from_s)
-        yield duration_s, Told(from_s, f"{_fault(who, spans[0], len(spans))}{end}.")
+        subject = _named([span.server for span in spans], trace, from_s)
+        yield duration_s, Told(from_s, f"{_fault(subject, spans[0], len(spans))}{end}.")
 
 
-def _fault(who: str, fault: Span, servers: int) -> str:
+def _fault(subject: str, fault: Span, servers: int) -> str:
     what = fault.what
     detail = fault.detail
     verb = "is" if servers == 1 else "are"
     if what == CUT and not fault.cut_both_ways:
-        return f"{who} {detail}"
+        return f"{subject} {detail}"
     if what == LINK:
-        return f"The link from {who} {detail}"
+        return f"The link from {subject} {detail}"
     if what in (DISK, CLOCK):
-        return f"The {what} on {who} {detail}"
-    return f"{who} {verb} {span_text(fault)}"
+        return f"The {what} on {subject} {detail}"
+    return f"{subject} {verb} {span_text(fault)}"
 
 
 def _named(servers: Sequence[str], trace: Trace, time_s: float) -> str:
@@ -182,5 +182,5 @@ def _end(span: Span, trace: Trace) -> float:
     return trace.end_s if span.to_s is None else span.to_s
 
 
-def more(left_out: int) -> str:
-    return f"See below for {count(left_out, 'more event')}."
+def more(omitted: int) -> str:
+    return f"See below for {count(omitted, 'more event')}."

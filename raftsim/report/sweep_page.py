@@ -18,21 +18,21 @@ VERDICTS: Final = {"failed": ("violated", "FAIL"), "vacuous": ("vacuous", "VACUO
 def index(sweep: Mapping[str, Any], reports: Mapping[int, str]) -> str:
     """Render the report. `sweep` is the output of `raftsim sweep -json`, and `reports` maps seeds to report files."""
     failures = sweep["failures"]  # sorted worst first
-    verdict, word = _verdict(sweep)
+    verdict, label = _verdict(sweep)
     head = tag(
         "header",
         tag(
             "h1",
             tag("span", sign(verdict), class_="sign", aria_hidden="true"),
-            tag("span", word, class_="word"),
+            tag("span", label, class_="word"),
             f" {sweep['subject']}",
         ),
         tag("p", _counts(sweep)),
         class_=f"verdict {kind(verdict)}",
     )
     rows = [_failure(failure, reports.get(failure["first_seed"])) for failure in failures]
-    what = tag("section", tag("h2", "Failures"), tag("ol", *rows, class_="failures")) if rows else None
-    return frame(f"{word} {sweep['subject']}", verdict, tag("main", head, what, _seen(sweep)))
+    failure_section = tag("section", tag("h2", "Failures"), tag("ol", *rows, class_="failures")) if rows else None
+    return frame(f"{label} {sweep['subject']}", verdict, tag("main", head, failure_section, _seen(sweep)))
 
 
 def _verdict(sweep: Mapping[str, Any]) -> tuple[str, str]:
@@ -47,7 +47,7 @@ def _verdict(sweep: Mapping[str, Any]) -> tuple[str, str]:
 
 
 def _counts(sweep: Mapping[str, Any]) -> str:
-    rest = _rest(sweep)
+    unfinished = _rest(sweep)
     counts = [
         f"{sweep['passed']:,} of {count(sweep['done'], 'seed')} passed",
         f"{sweep['failed']:,} failed",
@@ -55,8 +55,8 @@ def _counts(sweep: Mapping[str, Any]) -> str:
     ]
     if sweep.get("blocked"):
         counts.append(f"{sweep['blocked']:,} unavoidably blocked")
-    if rest:
-        counts.append(f"{rest:,} not run")
+    if unfinished:
+        counts.append(f"{unfinished:,} not run")
     return ", ".join(counts) + "."
 
 
@@ -67,11 +67,11 @@ def _rest(sweep: Mapping[str, Any]) -> int:
 
 
 def _failure(failure: Mapping[str, Any], report: str | None) -> Html:
-    verdict, word = VERDICTS[failure["verdict"]]
+    verdict, label = VERDICTS[failure["verdict"]]
     seed = failure["first_seed"]
     return tag(
         "li",
-        tag("h3", tag("span", f"{sign(verdict)} {word}", class_=kind(verdict)), f" {failure['judge']}"),
+        tag("h3", tag("span", f"{sign(verdict)} {label}", class_=kind(verdict)), f" {failure['judge']}"),
         tag("p", failure["text"], class_="reason"),
         tag("p", f"{count(failure['count'], 'seed')} (lowest: {seed}):", class_="aside"),
         tag("code", failure["replay"], class_="replay"),
@@ -80,7 +80,7 @@ def _failure(failure: Mapping[str, Any], report: str | None) -> Html:
 
 
 def _seen(sweep: Mapping[str, Any]) -> Html:
-    seen = ((fact, f"{of['seeds']:,}", str(of["first_seed"])) for fact, of in sweep["seen"].items())
+    seen = ((fact, f"{totals['seeds']:,}", str(totals["first_seed"])) for fact, totals in sweep["seen"].items())
     never = [tag("li", fact) for fact in sweep["never_seen"]]
     return tag(
         "section",

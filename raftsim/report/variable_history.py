@@ -77,7 +77,9 @@ class _Change(NamedTuple):
     expected: int | None
 
 
-def variable_history(calls: Sequence[Call], applied: Iterable[Record], decode: Decode, whole: bool) -> list[Operation]:
+def variable_history(
+    calls: Sequence[Call], applied: Iterable[Record], decode: Decode, complete: bool
+) -> list[Operation]:
     """Return the history as `Map` operations, using event numbers as times. Raises NotCheckable.
 
     `decode` splits a command into its parts. `applied` has the first APPLY event for each entry, and `complete` means
@@ -99,12 +101,12 @@ def variable_history(calls: Sequence[Call], applied: Iterable[Record], decode: D
     for version, value in _known(calls, changes.values()):
         if version not in written:
             written[version] = value
-            if not whole:
+            if not complete:
                 unseen.append((version[0], value))
     operations = [_operation(UNSEEN, _Change(key, value, None), BEFORE) for key, value in unseen]
-    for tries in _group_by_operation(calls):
-        change = changes.get(tries[0].command)
-        operations += _read(tries[0]) if change is None else _changed(tries, change, written)
+    for attempts in _group_by_operation(calls):
+        change = changes.get(attempts[0].command)
+        operations += _read(attempts[0]) if change is None else _changed(attempts, change, written)
     return operations
 
 
@@ -118,10 +120,10 @@ def _change(record: Record, data: str, decode: Decode) -> _Change | None:
     match parts:
         case None:
             return None
-        case ("put", str(space), str(path), dict(items), (int() | None) as expected, _):
-            return _Change(f"{space}/{path}", _text(items), expected)
-        case ("delete", str(space), str(path), (int() | None) as expected):
-            return _Change(f"{space}/{path}", None, expected)
+        case ("put", str(namespace), str(path), dict(items), (int() | None) as expected, _):
+            return _Change(f"{namespace}/{path}", _text(items), expected)
+        case ("delete", str(namespace), str(path), (int() | None) as expected):
+            return _Change(f"{namespace}/{path}", None, expected)
     raise NotJudged(f"event {record.seq} is a lock operation, which the checker doesn't support")
 
 
@@ -129,8 +131,10 @@ def _known(calls: Iterable[Call], changes: Iterable[_Change | None]) -> Iterator
     """Yield the values that clients read, and the versions that their changes depended on."""
     for call in calls:
         match call.told:
-            case _, {"variable": {"Namespace": space, "Path": path, "ModifyIndex": int(index), "Items": dict(items)}}:
-                yield (f"{space}/{path}", index), _text(items)
+            case _, {
+                "variable": {"Namespace": namespace, "Path": path, "ModifyIndex": int(index), "Items": dict(items)}
+            }:
+                yield (f"{namespace}/{path}", index), _text(items)
     for change in changes:
         if change is not None and change.expected:
             yield (change.key, change.expected), f"the value written by entry {change.expected}"
@@ -147,41 +151,43 @@ def _group_by_operation(calls: Iterable[Call]) -> Iterable[list[Call]]:
 def _read(call: Call) -> list[Operation]:
     """Convert a read of one variable to an operation. Skip other queries, stale reads, and reads with no response."""
     match call.asked.fields[1], call.told:
-        case {"query": ["get", str(space), str(path)], "stale": False}, (answered, answer):
-            return [_saw(call, f"{space}/{path}", answered, answer)]
+        case {"query": ["get", str(namespace), str(path)], "stale": False}, (response_seq, result):
+            return [_saw(call, f"{namespace}/{path}", response_seq, result)]
     return []
 
 
-def _changed(tries: Sequence[Call], change: _Change, written: Mapping[Version, str | None]) -> list[Operation]:
+def _changed(attempts: Sequence[Call], change: _Change, written: Mapping[Version, str | None]) -> list[Operation]:
     """Convert a write to an operation. Skip it if it had no effect and its response reveals nothing about the value."""
-    if all(call.ended == REFUSED for call in tries):
+    if all(call.ended == REFUSED for call in attempts):
         return []
-    asked = tries[0]
-    operation = _operation(asked.client, change, asked.asked.seq)
+    first_attempt = attempts[0]
+    operation = _operation(first_attempt.client, change, first_attempt.asked.seq)
     if change.expected is not None:
         expected = written[change.key, change.expected] if change.expected else None
         operation.function = "cas"
         operation.argument = (expected, change.value)
-    answers = [call.told for call in tries if call.told is not None]
-    if answers:
-        answered, answer = answers[-1]  # the client had given up on the earlier attempts
-        if answer.get("result") == "conflict":
-            return [_saw(asked, change.key, answered, answer)]
-        if answer.get("result") == "locked":
+    results = [call.told for call in attempts if call.told is not None]
+    if results:
+        response_seq, result = results[-1]  # the client had given up on the earlier attempts
+        if result.get("result") == "conflict":
+            return [_saw(first_attempt, change.key, response_seq, result)]
+        if result.get("result") == "locked":
             return []
-        operation.returned = answered
+        operation.returned = response_seq
         operation.output = True if operation.function == "cas" else None
     return [operation]
 
 
-def _operation(client: str, change: _Change, asked: int) -> Operation:
+def _operation(client: str, change: _Change, called: int) -> Operation:
     """Build an open operation for an unconditional change."""
-    return Operation(client, "delete" if change.value is None else "put", change.key, change.value, None, asked)
+    return Operation(client, "delete" if change.value is None else "put", change.key, change.value, None, called)
 
 
-def _saw(call: Call, key: str, answered: int, answer: Mapping[str, Any]) -> Operation:
-    items = items_in(answer)
-    return Operation(call.client, "get", key, None, None if items is None else _text(items), call.asked.seq, answered)
+def _saw(call: Call, key: str, response_seq: int, result: Mapping[str, Any]) -> Operation:
+    items = items_in(result)
+    return Operation(
+        call.client, "get", key, None, None if items is None else _text(items), call.asked.seq, response_seq
+    )
 
 
 def _text(items: Mapping[str, Any]) -> str:

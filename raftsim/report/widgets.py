@@ -13,29 +13,29 @@ MAX_ROWS: Final = 500  # longer tables are truncated
 MAX_OPEN: Final = 15  # longer tables are collapsed
 
 
-def table(caption: str, heads: Iterable[str], rows: Iterable[Iterable[Child]], *, fold: bool = True) -> Html:
+def table(caption: str, headers: Iterable[str], rows: Iterable[Iterable[Child]], *, fold: bool = True) -> Html:
     """Render a table, using the first cell of each row as its header. Wide tables scroll horizontally."""
     cells = [tuple(row) for row in rows]
     if len(cells) > MAX_ROWS:
         caption += f" (first {MAX_ROWS} of {len(cells):,})"
     shown = cells[:MAX_ROWS]
     body = [tag("tr", tag("th", row[0], scope="row"), *(tag("td", cell) for cell in row[1:])) for row in shown]
-    head = tag("thead", tag("tr", *(tag("th", head, scope="col") for head in heads)))
-    whole = tag("table", tag("caption", caption), head, tag("tbody", *body))
-    framed = scroll(whole, caption)
+    head = tag("thead", tag("tr", *(tag("th", head, scope="col") for head in headers)))
+    element = tag("table", tag("caption", caption), head, tag("tbody", *body))
+    scrollable = scroll(element, caption)
     if fold and len(shown) > MAX_OPEN:
-        return tag("details", tag("summary", f"{caption} ({len(cells):,} rows)"), framed)
-    return framed
+        return tag("details", tag("summary", f"{caption} ({len(cells):,} rows)"), scrollable)
+    return scrollable
 
 
-def scroll(wide: Html, label: str) -> Html:
+def scroll(content: Html, label: str) -> Html:
     """Wrap wide content in a keyboard-accessible scrolling container, so that the page doesn't scroll sideways."""
-    return tag("div", wide, class_="scroll", tabindex="0", role="group", aria_label=label)
+    return tag("div", content, class_="scroll", tabindex="0", role="group", aria_label=label)
 
 
 def legend(kinds: Iterable[tuple[str, str]]) -> Html:
     """Render a color legend."""
-    return tag("ul", *(tag("li", word, class_=f"key {kind}") for kind, word in kinds), class_="legend")
+    return tag("ul", *(tag("li", label, class_=f"key {kind}") for kind, label in kinds), class_="legend")
 
 
 def told(line: Told) -> Html:
