@@ -1,6 +1,6 @@
-"""The report's section on messages: each scene as a diagram and as a list.
+"""Render the report's Messages section, which shows each scene as a diagram and as a list.
 
-A diagram has one lane per server. Time runs from left to right, and long gaps are folded.
+A diagram has one lane per server. Time runs from left to right, and long gaps are collapsed.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ LEFT: Final = 56
 RIGHT: Final = 72
 TOP: Final = 34
 LANE: Final = 58
-FOLD_S: Final = 0.02  # longer times without events are folded
-FOLD: Final = 64  # pixels
-LETTER: Final = 5.8  # estimated width in pixels
-LOST_AT: Final = 0.7  # part of its way at which a lost message ends
+FOLD_S: Final = 0.02  # longer gaps between events are collapsed
+FOLD: Final = 64  # width of a collapsed gap, in pixels
+LETTER: Final = 5.8  # estimated character width, in pixels
+LOST_AT: Final = 0.7  # fraction of its path that a lost message travels
 ROLES: Final = {"leader": "leader", "candidate": "candidate", "pre-candidate": "candidate"}
 
 KINDS: Final = (
@@ -56,7 +56,7 @@ def _scene(scene: Scene, trace: Trace, number: int) -> Html:
 
 
 def _happened(scene: Scene, trace: Trace) -> str:
-    """Faults that began, new leaders, and servers that became followers, each with the servers concerned."""
+    """Summarize a scene's new faults, new leaders, and step-downs, along with the servers involved."""
     faults = [(span.from_s, span.server, f"{span.what} {span.detail}".rstrip()) for span in trace.faults]
     turns = [(mark.time_s, mark.server, mark.text) for mark in scene.marks if mark.what in ("leader", "follower")]
     servers: dict[str, list[str]] = {}
@@ -89,7 +89,7 @@ def lanes(scene: Scene, trace: Trace, label: str) -> Html:
 
 
 class _Axis:
-    """Maps times to places. Longer gaps take more room, but less than in proportion."""
+    """Maps times to x coordinates. Longer gaps take more space, but the scale is logarithmic."""
 
     def __init__(self, scene: Scene) -> None:
         times = {scene.from_s, scene.to_s, *(mark.time_s for mark in scene.marks)}
@@ -99,7 +99,7 @@ class _Axis:
                 times.add(message.arrived_s)
         self._times = sorted(times)
         self._places = [float(LEFT + 12)]
-        self.folds: list[tuple[float, float]] = []  # centre and duration
+        self.folds: list[tuple[float, float]] = []  # center and duration of each collapsed gap
         for before, after in zip(self._times, self._times[1:], strict=False):
             gap = after - before
             if gap > FOLD_S:
@@ -108,7 +108,7 @@ class _Axis:
         self.width = self._places[-1] + RIGHT
 
     def __call__(self, time_s: float) -> float:
-        """Interpolates between two events. Times outside of the scene are at its ends."""
+        """Interpolate between the two nearest events. Times outside the scene are clamped to its ends."""
         after = bisect_right(self._times, time_s)
         if after == 0:
             return self._places[0]
@@ -143,7 +143,7 @@ def _broken(time_s: float, scene: Scene, axis: _Axis, height: float) -> Html | N
 
 
 def _span(span: Span, scene: Scene, axis: _Axis, top: float) -> Html | None:
-    """Draw the part of a role or a fault that lies in the scene."""
+    """Draw the part of a role or a fault that falls within the scene."""
     to_s = scene.to_s if span.to_s is None else span.to_s
     if to_s < scene.from_s or span.from_s > scene.to_s:
         return None
@@ -161,7 +161,7 @@ def _span(span: Span, scene: Scene, axis: _Axis, top: float) -> Html | None:
 
 
 def _messages(scene: Scene, axis: _Axis, tops: Mapping[str, float]) -> Iterator[Html]:
-    labelled: dict[tuple[str, bool], float] = {}  # (server, below its lane) -> end of the last label
+    labelled: dict[tuple[str, bool], float] = {}  # (server, is below its lane) -> where the last label ends
     for message in scene.messages:
         if message.src not in tops or message.dst not in tops:
             continue
@@ -181,13 +181,13 @@ def _messages(scene: Scene, axis: _Axis, tops: Mapping[str, float]) -> Iterator[
         elif message.arrived_s is not None and message.arrived_s <= scene.to_s:
             yield tag("circle", cx=x2, cy=y2, r=3, class_=f"end {message.kind}")
         down = y2 > y1
-        if x1 >= labelled.get((message.src, down), 0.0):  # a message to several servers gets one label
+        if x1 >= labelled.get((message.src, down), 0.0):  # a broadcast gets a single label
             labelled[message.src, down] = x1 + len(message.label) * LETTER
             yield tag("text", message.label, x=x1 + 9, y=y1 + (17 if down else -10), class_=f"label {message.kind}")
 
 
 def _marks(marks: Sequence[Mark], axis: _Axis, tops: Mapping[str, float]) -> Iterator[Html]:
-    """Draw role changes and commits as signs on the lanes."""
+    """Draw role changes and commits as markers on the lanes."""
     for mark in marks:
         x, y = axis(mark.time_s), tops[mark.server]
         title = tag("title", f"{mark.server} {mark.text}")

@@ -1,4 +1,4 @@
-"""The report's tabular sections: steps, faults, elections, figures, clients, invariants, and configurations."""
+"""Render the report's tabular sections: steps, faults, elections, statistics, clients, invariants, configurations."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from raftsim.report.report_model import (
 from raftsim.report.widgets import table, told
 from raftsim.trace.sentences import loss_text
 
-MAX_TOLD = 40  # lines of one step's output; the middle is left out
+MAX_TOLD = 40  # output lines per step; longer output is cut in the middle
 
 
 def schedule(facts: Facts) -> Html:
@@ -94,7 +94,7 @@ def figures(trace: Trace, clients: Clients | None) -> Html:
 
 
 def felt(clients: Clients) -> Html:
-    """Latencies of requests, and the longest waits of clients."""
+    """Render the request latencies and the longest client waits."""
 
     def waited(client: Client) -> str:
         end = "" if client.served_again else ", without success"
@@ -120,7 +120,7 @@ def felt(clients: Clients) -> Html:
 
 
 def invariants(trace: Trace) -> Html:
-    """All invariants. Violated ones come first, with their causes."""
+    """Render all invariants, starting with the violated ones and their causes."""
     in_order = sorted(trace.invariants, key=lambda invariant: invariant.violation is None)
     broken = sum(invariant.violation is not None for invariant in trace.invariants)
     checks = sum(invariant.looks for invariant in trace.invariants)
