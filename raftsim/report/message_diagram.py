@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from math import log10
 from typing import Final
 
-from raftsim.report.formatting import clock, count, lasted, lasting
+from raftsim.report.formatting import clock, count, lasted, lasting, span_label, span_text
 from raftsim.report.html import Html, join, tag
 from raftsim.report.report_model import Mark, Scene, Span, Told, Trace
 from raftsim.report.widgets import legend, scroll, told
@@ -27,37 +27,41 @@ LOST_AT: Final = 0.7  # fraction of its path that a lost message travels
 ROLES: Final = {"leader": "leader", "candidate": "candidate", "pre-candidate": "candidate"}
 
 KINDS: Final = (
-    ("vote", "vote asked and given"),
-    ("append", "entries and answers"),
+    ("vote", "vote requests and replies"),
+    ("append", "entries and acknowledgments"),
     ("snapshot", "snapshots"),
-    ("transfer", "leadership handed over"),
+    ("transfer", "leadership transfer"),
 )
 
 
 def messages(trace: Trace, *, drawn: bool) -> tuple[Html, ...]:
     if not drawn:
-        return (tag("p", "Too many runs to draw them all. Run this one alone to see its messages."),)
-    left_out = f" {count(trace.scenes_left_out, 'scene')} in the middle are left out." if trace.scenes_left_out else ""
-    how = f"Only where something happens; heartbeats are left out.{left_out} A lost message ends in a cross."
+        return (tag("p", "There are too many runs to draw them all. Run this scenario by itself to see its messages."),)
+    left_out = (
+        f" The report skips {count(trace.scenes_left_out, 'scene')} in the middle of the run."
+        if trace.scenes_left_out
+        else ""
+    )
+    how = f"These diagrams show only periods of activity and omit heartbeats.{left_out} A cross marks a lost message."
     scenes = (_scene(scene, trace, number) for number, scene in enumerate(trace.scenes, 1))
     return tag("p", how), legend(KINDS), *scenes
 
 
 def _scene(scene: Scene, trace: Trace, number: int) -> Html:
-    label = f"Messages of scene {number}"
+    label = f"Messages in scene {number}"
     caption = tag(
         "figcaption", tag("b", f"{clock(scene.from_s)} to {clock(scene.to_s)}"), f" {_happened(scene, trace)}"
     )
     said = [Told(message.sent_s, f"{message.src} sends {message.dst} {message.text}") for message in scene.messages]
     done = [Told(mark.time_s, f"{mark.server} {mark.text}") for mark in scene.marks]
     words = tag("ol", *map(told, sorted([*said, *done], key=lambda line: line.time_s)), class_="told")
-    folded = tag("details", tag("summary", f"{count(len(said), 'message')} in words"), words)
+    folded = tag("details", tag("summary", f"{count(len(said), 'message')} as text"), words)
     return tag("figure", caption, scroll(lanes(scene, trace, label), label), folded)
 
 
 def _happened(scene: Scene, trace: Trace) -> str:
     """Summarize a scene's new faults, new leaders, and step-downs, along with the servers involved."""
-    faults = [(span.from_s, span.server, f"{span.what} {span.detail}".rstrip()) for span in trace.faults]
+    faults = [(span.from_s, span.server, span_text(span)) for span in trace.faults]
     turns = [(mark.time_s, mark.server, mark.text) for mark in scene.marks if mark.what in ("leader", "follower")]
     servers: dict[str, list[str]] = {}
     for time_s, server, what in sorted([*faults, *turns]):
@@ -156,7 +160,7 @@ def _span(span: Span, scene: Scene, axis: _Axis, top: float) -> Html | None:
         return tag("path", title, d=f"M{left:.1f} {top + 5:.1f}l4 9h-8z", class_="fault moment")
     return join(
         tag("rect", title, x=left, y=top + 6, width=max(3.0, right - left), height=5, class_="fault"),
-        tag("text", span.what, x=right, y=top + 21, class_="note") if right - left > 40 else None,
+        tag("text", span_label(span), x=right, y=top + 21, class_="note") if right - left > 40 else None,
     )
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.report.formatting import clock, count, lasted, listed
+from raftsim.report.formatting import clock, count, lasted, listed, span_text
 from raftsim.report.html import Html, join, tag
 from raftsim.report.report_model import (
     Client,
@@ -32,7 +32,7 @@ def _step(step: Step) -> Html:
     note = tag("p", step.note, class_="aside") if step.note else None
     lines = [told(line) for line in step.told]
     if len(lines) > MAX_TOLD:
-        more = tag("li", f"\N{HORIZONTAL ELLIPSIS} {len(lines) - MAX_TOLD:,} lines more")
+        more = tag("li", f"\N{HORIZONTAL ELLIPSIS} {count(len(lines) - MAX_TOLD, 'more line')}")
         lines[MAX_TOLD // 2 : -MAX_TOLD // 2] = [more]
     account = tag("ul", *lines, class_="told") if lines else None
     return tag("li", when, tag("div", note, tag("pre", tag("code", step.source))), account)
@@ -40,38 +40,38 @@ def _step(step: Step) -> Html:
 
 def faults(trace: Trace) -> Html:
     if not trace.faults:
-        return tag("p", "The scenario did no harm to any server, link, disk or clock.")
+        return tag("p", "The scenario didn't inject any server, link, disk, or clock faults.")
     rows = (
         (
             span.server,
-            f"{span.what} {span.detail}".rstrip(),
+            span_text(span),
             clock(span.from_s),
             _fault_end(span),
         )
         for span in trace.faults
     )
-    return table("Every fault, and how long it lasted", ("Server", "Fault", "From", "To"), rows)
+    return table("Faults and their durations", ("Server", "Fault", "From", "To"), rows)
 
 
 def _fault_end(fault: Span) -> str:
     if fault.to_s is None:
-        return "the end"
-    return "at once" if fault.to_s == fault.from_s else clock(fault.to_s)
+        return "end of run"
+    return "instantaneous" if fault.to_s == fault.from_s else clock(fault.to_s)
 
 
 def elections(trace: Trace) -> Html:
     if not trace.elections:
-        return tag("p", "Nobody was elected.")
+        return tag("p", "No leader was elected.")
 
     def votes(election: Election) -> str:
-        return listed(election.votes) + (f"; also stood: {listed(election.rivals)}" if election.rivals else "")
+        return listed(election.votes) + (f"; other candidates: {listed(election.rivals)}" if election.rivals else "")
 
     rows = (
         (str(won.term), won.leader, clock(won.time_s), lasted(won.time_s - won.stood_s), votes(won))
         for won in trace.elections
     )
     heads = ("Term", "Leader", "Since", "Campaign", "Votes from")
-    return table("Leaders, and who voted for them before they knew that they had won", heads, rows)
+    return table("Leaders, and the votes they had received when they won", heads, rows)
 
 
 def figures(trace: Trace, clients: Clients | None) -> Html:
@@ -82,12 +82,12 @@ def figures(trace: Trace, clients: Clients | None) -> Html:
     kinds = ", ".join(f"{number:,} {kind}" for kind, number in traffic.sent.items())
     reasons = ", ".join(f"{number:,} ({loss_text(why)})" for why, number in traffic.lost.items())
     tiles = (
-        ("Longest wait of a client", "no client" if longest is None else lasted(longest), ""),
+        ("Longest client wait", "no clients" if longest is None else lasted(longest), ""),
         ("Elections", str(len(trace.elections)), ""),
         ("Messages between servers", f"{sent:,}", kinds),
         ("Messages lost", f"{lost:,}", reasons),
         ("Entries sent", f"{traffic.entries:,}", f"committed up to index {traffic.committed:,}"),
-        ("Syncs of disks", f"{traffic.syncs:,}", ""),
+        ("Disk syncs", f"{traffic.syncs:,}", ""),
     )
     shown = (tag("div", tag("dt", name), tag("dd", tag("b", value), tag("small", more))) for name, value, more in tiles)
     return tag("dl", *shown, class_="tiles")
@@ -97,8 +97,8 @@ def felt(clients: Clients) -> Html:
     """Render the request latencies and the longest client waits."""
 
     def waited(client: Client) -> str:
-        end = "" if client.served_again else ", without success"
-        return f"{lasted(client.longest_s)} from {clock(client.since_s)} on{end}"
+        end = "" if client.served_again else ", never succeeded"
+        return f"{lasted(client.longest_s)}, starting at {clock(client.since_s)}{end}"
 
     fast = (
         (latency.function, f"{latency.count:,}", lasted(latency.p50_s), lasted(latency.p99_s), lasted(latency.max_s))
@@ -108,12 +108,12 @@ def felt(clients: Clients) -> Html:
         (client.name, str(client.ok), str(client.refused), str(client.unknown), waited(client))
         for client in clients.clients
     )
-    heads = ("Request", "Answered", "Half within", "99 % within", "Slowest")
+    heads = ("Request", "Count", "Median", "99th percentile", "Maximum")
     return join(
-        table("How fast requests were answered that succeeded", heads, fast) if clients.latencies else None,
+        table("Latency of successful requests", heads, fast) if clients.latencies else None,
         table(
-            "Clients, those who waited longest first",
-            ("Client", "Ok", "Refused", "Unknown", "Longest wait for a success"),
+            "Clients, sorted by longest wait",
+            ("Client", "OK", "Refused", "Unknown", "Longest wait for a success"),
             slow,
         ),
     )
@@ -129,14 +129,14 @@ def invariants(trace: Trace) -> Html:
     if idle:
         verdict += f", {idle} not applicable"
     every = table(
-        "What must always hold, and at how many events it was checked",
+        "Invariants, and how many times each was checked",
         ("Invariant", "Result", "Checks"),
         ((_invariant(invariant), _result(invariant), f"{invariant.looks:,}") for invariant in in_order),
         fold=False,
     )
     return join(
         *(_evidence(invariant, invariant.violation) for invariant in in_order if invariant.violation is not None),
-        tag("details", tag("summary", f"{verdict}, in {count(checks, 'check')}"), every),
+        tag("details", tag("summary", f"{verdict} ({count(checks, 'check')})"), every),
     )
 
 
@@ -158,7 +158,11 @@ def _evidence(invariant: Invariant, violation: Violation) -> Html:
         "div",
         tag("p", tag("b", f"\N{MULTIPLICATION X} {invariant.name}: "), invariant.says, "."),
         tag("p", violation.sentence),
-        tag("p", f"At {clock(violation.time_s)}, event {violation.event:,}. How it came to that, from its root on:"),
+        tag(
+            "p",
+            f"Violated at {clock(violation.time_s)} by event {violation.event:,}. These events led up to it, "
+            "starting with the root cause:",
+        ),
         causes,
         class_="evidence",
     )
@@ -168,9 +172,9 @@ def configurations(trace: Trace) -> Html:
     def members(config: Configuration) -> str:
         parts = [listed(config.voters)]
         if config.outgoing:
-            parts.append(f"leaving: {listed(config.outgoing)}")
+            parts.append(f"outgoing voters: {listed(config.outgoing)}")
         if config.learners:
-            parts.append(f"without a vote: {listed(config.learners)}")
+            parts.append(f"non-voters: {listed(config.learners)}")
         return "; ".join(parts)
 
     rows = (
@@ -182,4 +186,4 @@ def configurations(trace: Trace) -> Html:
         )
         for config in trace.configurations
     )
-    return table("Who had a vote", ("Configuration", "Voters", "In force", "Committed"), rows)
+    return table("Membership history", ("Configuration", "Voters", "Active from", "Committed"), rows)
