@@ -37,14 +37,16 @@ KINDS: Final = (
 def messages(trace: Trace, *, drawn: bool) -> tuple[Html, ...]:
     if not drawn:
         return (tag("p", "There are too many runs to draw them all. Run this scenario by itself to see its messages."),)
-    left_out = (
+    omitted = (
         f" The report skips {count(trace.scenes_left_out, 'scene')} in the middle of the run."
         if trace.scenes_left_out
         else ""
     )
-    how = f"These diagrams show only periods of activity and omit heartbeats.{left_out} A cross marks a lost message."
+    explanation = (
+        f"These diagrams show only periods of activity and omit heartbeats.{omitted} A cross marks a lost message."
+    )
     scenes = (_scene(scene, trace, number) for number, scene in enumerate(trace.scenes, 1))
-    return tag("p", how), legend(KINDS), *scenes
+    return tag("p", explanation), legend(KINDS), *scenes
 
 
 def _scene(scene: Scene, trace: Trace, number: int) -> Html:
@@ -52,22 +54,26 @@ def _scene(scene: Scene, trace: Trace, number: int) -> Html:
     caption = tag(
         "figcaption", tag("b", f"{clock(scene.from_s)} to {clock(scene.to_s)}"), f" {_happened(scene, trace)}"
     )
-    said = [Told(message.sent_s, f"{message.src} sends {message.dst} {message.text}") for message in scene.messages]
-    done = [Told(mark.time_s, f"{mark.server} {mark.text}") for mark in scene.marks]
-    words = tag("ol", *map(told, sorted([*said, *done], key=lambda line: line.time_s)), class_="told")
-    folded = tag("details", tag("summary", f"{count(len(said), 'message')} as text"), words)
-    return tag("figure", caption, scroll(lanes(scene, trace, label), label), folded)
+    message_lines = [
+        Told(message.sent_s, f"{message.src} sends {message.dst} {message.text}") for message in scene.messages
+    ]
+    mark_lines = [Told(mark.time_s, f"{mark.server} {mark.text}") for mark in scene.marks]
+    listing = tag("ol", *map(told, sorted([*message_lines, *mark_lines], key=lambda line: line.time_s)), class_="told")
+    details = tag("details", tag("summary", f"{count(len(message_lines), 'message')} as text"), listing)
+    return tag("figure", caption, scroll(lanes(scene, trace, label), label), details)
 
 
 def _happened(scene: Scene, trace: Trace) -> str:
     """Summarize a scene's new faults, new leaders, and step-downs, along with the servers involved."""
     faults = [(span.from_s, span.server, span_text(span)) for span in trace.faults]
-    turns = [(mark.time_s, mark.server, mark.text) for mark in scene.marks if mark.what in ("leader", "follower")]
+    role_changes = [
+        (mark.time_s, mark.server, mark.text) for mark in scene.marks if mark.what in ("leader", "follower")
+    ]
     servers: dict[str, list[str]] = {}
-    for time_s, server, what in sorted([*faults, *turns]):
+    for time_s, server, description in sorted([*faults, *role_changes]):
         if scene.from_s <= time_s <= scene.to_s:
-            servers.setdefault(what, []).append(server)
-    return "; ".join(f"{', '.join(dict.fromkeys(names))}: {what}" for what, names in servers.items())
+            servers.setdefault(description, []).append(server)
+    return "; ".join(f"{', '.join(dict.fromkeys(names))}: {description}" for description, names in servers.items())
 
 
 def lanes(scene: Scene, trace: Trace, label: str) -> Html:
@@ -119,8 +125,8 @@ class _Axis:
         if after == len(self._times):
             return self._places[-1]
         left, right = self._times[after - 1], self._times[after]
-        share = (time_s - left) / (right - left)
-        return self._places[after - 1] + share * (self._places[after] - self._places[after - 1])
+        fraction = (time_s - left) / (right - left)
+        return self._places[after - 1] + fraction * (self._places[after] - self._places[after - 1])
 
 
 def _lane(name: str, top: float, axis: _Axis) -> Html:
@@ -165,17 +171,17 @@ def _span(span: Span, scene: Scene, axis: _Axis, top: float) -> Html | None:
 
 
 def _messages(scene: Scene, axis: _Axis, tops: Mapping[str, float]) -> Iterator[Html]:
-    labelled: dict[tuple[str, bool], float] = {}  # (server, is below its lane) -> where the last label ends
+    label_ends: dict[tuple[str, bool], float] = {}  # (server, is below its lane) -> where the last label ends
     for message in scene.messages:
         if message.src not in tops or message.dst not in tops:
             continue
         x1 = axis(message.sent_s)
         y1 = tops[message.src]
         y2 = tops[message.dst]
-        reach = LOST_AT if message.lost else 1.0
+        fraction = LOST_AT if message.lost else 1.0
         end_s = scene.to_s if message.arrived_s is None else min(message.arrived_s, scene.to_s)
-        x2 = x1 + (max(axis(end_s), x1 + 8) - x1) * reach
-        y2 = y1 + (y2 - y1) * reach
+        x2 = x1 + (max(axis(end_s), x1 + 8) - x1) * fraction
+        y2 = y1 + (y2 - y1) * fraction
         kind = f"{message.kind} answer" if message.answer else message.kind
         loss = f" (lost: {loss_text(message.lost)})" if message.lost else ""
         title = tag("title", f"{message.src} to {message.dst}: {message.text}{loss}")
@@ -185,8 +191,8 @@ def _messages(scene: Scene, axis: _Axis, tops: Mapping[str, float]) -> Iterator[
         elif message.arrived_s is not None and message.arrived_s <= scene.to_s:
             yield tag("circle", cx=x2, cy=y2, r=3, class_=f"end {message.kind}")
         down = y2 > y1
-        if x1 >= labelled.get((message.src, down), 0.0):  # a broadcast gets a single label
-            labelled[message.src, down] = x1 + len(message.label) * LETTER
+        if x1 >= label_ends.get((message.src, down), 0.0):  # a broadcast gets a single label
+            label_ends[message.src, down] = x1 + len(message.label) * LETTER
             yield tag("text", message.label, x=x1 + 9, y=y1 + (17 if down else -10), class_=f"label {message.kind}")
 
 

@@ -32,10 +32,10 @@ def _step(step: Step) -> Html:
     note = tag("p", step.note, class_="aside") if step.note else None
     lines = [told(line) for line in step.told]
     if len(lines) > MAX_TOLD:
-        more = tag("li", f"\N{HORIZONTAL ELLIPSIS} {count(len(lines) - MAX_TOLD, 'more line')}")
-        lines[MAX_TOLD // 2 : -MAX_TOLD // 2] = [more]
-    account = tag("ul", *lines, class_="told") if lines else None
-    return tag("li", when, tag("div", note, tag("pre", tag("code", step.source))), account)
+        omission = tag("li", f"\N{HORIZONTAL ELLIPSIS} {count(len(lines) - MAX_TOLD, 'more line')}")
+        lines[MAX_TOLD // 2 : -MAX_TOLD // 2] = [omission]
+    output = tag("ul", *lines, class_="told") if lines else None
+    return tag("li", when, tag("div", note, tag("pre", tag("code", step.source))), output)
 
 
 def faults(trace: Trace) -> Html:
@@ -70,8 +70,8 @@ def elections(trace: Trace) -> Html:
         (str(won.term), won.leader, clock(won.time_s), lasted(won.time_s - won.stood_s), votes(won))
         for won in trace.elections
     )
-    heads = ("Term", "Leader", "Since", "Campaign", "Votes from")
-    return table("Leaders, and the votes they had received when they won", heads, rows)
+    headers = ("Term", "Leader", "Since", "Campaign", "Votes from")
+    return table("Leaders, and the votes they had received when they won", headers, rows)
 
 
 def figures(trace: Trace, clients: Clients | None) -> Html:
@@ -80,7 +80,7 @@ def figures(trace: Trace, clients: Clients | None) -> Html:
     lost = sum(traffic.lost.values())
     longest = max((client.longest_s for client in clients.clients), default=None) if clients else None
     kinds = ", ".join(f"{number:,} {kind}" for kind, number in traffic.sent.items())
-    reasons = ", ".join(f"{number:,} ({loss_text(why)})" for why, number in traffic.lost.items())
+    reasons = ", ".join(f"{number:,} ({loss_text(reason)})" for reason, number in traffic.lost.items())
     tiles = (
         ("Longest client wait", "no clients" if longest is None else lasted(longest), ""),
         ("Elections", str(len(trace.elections)), ""),
@@ -89,32 +89,34 @@ def figures(trace: Trace, clients: Clients | None) -> Html:
         ("Entries sent", f"{traffic.entries:,}", f"committed up to index {traffic.committed:,}"),
         ("Disk syncs", f"{traffic.syncs:,}", ""),
     )
-    shown = (tag("div", tag("dt", name), tag("dd", tag("b", value), tag("small", more))) for name, value, more in tiles)
-    return tag("dl", *shown, class_="tiles")
+    items = (
+        tag("div", tag("dt", name), tag("dd", tag("b", value), tag("small", detail))) for name, value, detail in tiles
+    )
+    return tag("dl", *items, class_="tiles")
 
 
 def felt(clients: Clients) -> Html:
     """Render the request latencies and the longest client waits."""
 
     def waited(client: Client) -> str:
-        end = "" if client.served_again else ", never succeeded"
-        return f"{lasted(client.longest_s)}, starting at {clock(client.since_s)}{end}"
+        suffix = "" if client.served_again else ", never succeeded"
+        return f"{lasted(client.longest_s)}, starting at {clock(client.since_s)}{suffix}"
 
-    fast = (
+    latency_rows = (
         (latency.function, f"{latency.count:,}", lasted(latency.p50_s), lasted(latency.p99_s), lasted(latency.max_s))
         for latency in clients.latencies
     )
-    slow = (
+    client_rows = (
         (client.name, str(client.ok), str(client.refused), str(client.unknown), waited(client))
         for client in clients.clients
     )
-    heads = ("Request", "Count", "Median", "99th percentile", "Maximum")
+    headers = ("Request", "Count", "Median", "99th percentile", "Maximum")
     return join(
-        table("Latency of successful requests", heads, fast) if clients.latencies else None,
+        table("Latency of successful requests", headers, latency_rows) if clients.latencies else None,
         table(
             "Clients, sorted by longest wait",
             ("Client", "OK", "Refused", "Unknown", "Longest wait for a success"),
-            slow,
+            client_rows,
         ),
     )
 
@@ -122,13 +124,15 @@ def felt(clients: Clients) -> Html:
 def invariants(trace: Trace) -> Html:
     """Render all invariants, starting with the violated ones and their causes."""
     in_order = sorted(trace.invariants, key=lambda invariant: invariant.violation is None)
-    broken = sum(invariant.violation is not None for invariant in trace.invariants)
+    violated = sum(invariant.violation is not None for invariant in trace.invariants)
     checks = sum(invariant.looks for invariant in trace.invariants)
-    idle = sum(not invariant.looks for invariant in trace.invariants)
-    verdict = f"{broken} of {len(in_order)} violated" if broken else f"\N{CHECK MARK} {len(in_order) - idle} held"
-    if idle:
-        verdict += f", {idle} not applicable"
-    every = table(
+    unexercised = sum(not invariant.looks for invariant in trace.invariants)
+    verdict = (
+        f"{violated} of {len(in_order)} violated" if violated else f"\N{CHECK MARK} {len(in_order) - unexercised} held"
+    )
+    if unexercised:
+        verdict += f", {unexercised} not applicable"
+    all_invariants = table(
         "Invariants, and how many times each was checked",
         ("Invariant", "Result", "Checks"),
         ((_invariant(invariant), _result(invariant), f"{invariant.looks:,}") for invariant in in_order),
@@ -136,7 +140,7 @@ def invariants(trace: Trace) -> Html:
     )
     return join(
         *(_evidence(invariant, invariant.violation) for invariant in in_order if invariant.violation is not None),
-        tag("details", tag("summary", f"{verdict} ({count(checks, 'check')})"), every),
+        tag("details", tag("summary", f"{verdict} ({count(checks, 'check')})"), all_invariants),
     )
 
 
