@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from math import floor, log10
 from typing import Final
 
-from raftsim.report.formatting import lasted, lasting
+from raftsim.report.formatting import lasted, lasting, span_label, span_text
 from raftsim.report.html import Html, join, tag
 from raftsim.report.report_model import Facts, Invariant, Span, Trace
 

@@ -17,7 +17,6 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import cache
 from typing import Any, Final, NamedTuple
 
-from raftsim.raft import vote_refusals
 from raftsim.trace import events
 from raftsim.trace.command_text import command
 from raftsim.trace.event_json import compact
@@ -110,13 +109,13 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
         "queue": "the link's queue is full",
         "dropped by hand": "dropped manually",
     },
-    "refusal": {  # why a server rejected a vote request; any other reason is printed as is
-        vote_refusals.HEARS_LEADER: "still has a leader",
-        vote_refusals.IS_BOUND: "may still be bound by a leader's lease",
-        vote_refusals.KNOWS_LATER_TERM: "has a higher term",
-        vote_refusals.HAS_VOTED: "already voted for another candidate",
-        vote_refusals.HAS_NEWER_LOG: "has a newer log",
-        vote_refusals.LOST_ITS_MEMORY: "can't vote because it lost its data",
+    "refusal": {  # keyed by the protocol values in raft/vote_refusals.py; any other reason is printed as is
+        "hears a leader": "still has a leader",
+        "may have heard a leader, whose lease is not over": "may still be bound by a leader's lease",
+        "knows a later term": "has a higher term",
+        "has voted for another": "already voted for another candidate",
+        "has a newer log": "has a newer log",
+        "has lost its memory, and its vote with it": "can't vote because it lost its data",
     },
     "role": {
         "follower": (  # `refusals` has each voter's reason for rejecting the preceding campaign

@@ -23,7 +23,7 @@ State = tuple[Value, ...]  # indexed by slot
 
 @dataclass(slots=True)
 class Step:
-    """An operation restricted to one partition. Its facts identify each key by slot, the key's position in the state."""
+    """An operation restricted to one partition. Its facts identify each key by its slot in the state."""
 
     number: int  # the operation's position in the history
     called: float
