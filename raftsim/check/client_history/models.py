@@ -27,7 +27,10 @@ SOME: Final = _Some()  # in a list result, the key exists but its value wasn't r
 
 
 class Effect(NamedTuple):
-    """What an operation observed and changed. All of `finds` and none of `misses` were true before, and `sets` after."""
+    """What an operation observed and changed.
+
+    The operation ran in a state with all of `finds` and none of `misses`. Afterward, `sets` was true.
+    """
 
     finds: tuple[Fact, ...] = ()
     misses: tuple[Fact, ...] = ()
