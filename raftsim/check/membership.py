@@ -61,12 +61,12 @@ class ConfigurationSafety(Invariant):
                     "previous configuration's"
                 )
             before, term_before = config, term
-        return self._last_in_force(node, last) or verdict
+        return self._check_active_config(node, last) or verdict
 
     def on_restore(self, node: ExpectedServer, _: Any) -> str | None:
-        return self._last_in_force(node, node.log.config_at(node.log.last)[0])
+        return self._check_active_config(node, node.log.config_at(node.log.last)[0])
 
-    def _last_in_force(self, node: ExpectedServer, last: int) -> str | None:
+    def _check_active_config(self, node: ExpectedServer, last: int) -> str | None:
         if last != node.config_index:
             return (
                 f"{node.name} is using the configuration at index {node.config_index}, but the latest in its log is "

@@ -30,7 +30,7 @@ class BoundedQueues(Invariant):
 
     def on_start(self, node: ExpectedServer, restored: Any) -> str | None:
         queues = self._queues[node.name] = Queues()
-        _take(queues, restored.base_index + 1, restored.entries)
+        _append(queues, restored.base_index + 1, restored.entries)
         if restored.snapshot is not None:
             _commit(queues, restored.snapshot.index)
         return None
@@ -39,7 +39,7 @@ class BoundedQueues(Invariant):
         if not write.first_index:
             return None
         queues = self._queues[node.name]
-        added_bytes = _take(queues, write.first_index, write.entries)
+        added_bytes = _append(queues, write.first_index, write.entries)
         _commit(queues, node.commit)  # a follower's COMMIT event may precede the write
         uncommitted_bytes = queues.bytes
         limit = self._limits.uncommitted_bytes
@@ -81,7 +81,7 @@ def _commit(queues: Queues, index: int) -> None:
         queues.bytes -= queues.entries.popleft()[1]
 
 
-def _take(queues: Queues, first_index: int, entries: Any) -> int:
+def _append(queues: Queues, first_index: int, entries: Any) -> int:
     """Add `entries` to the uncommitted queue, and return their size in bytes."""
     while queues.entries and queues.entries[-1][0] >= first_index:
         queues.bytes -= queues.entries.pop()[1]

@@ -24,8 +24,8 @@ class ReadIndex(Invariant):
         self._indexes[node.name] = set()
         return None
 
-    def on_request(self, node: ExpectedServer, asked: tuple[int, Any]) -> str | None:
-        number, request = asked
+    def on_request(self, node: ExpectedServer, subject: tuple[int, Any]) -> str | None:
+        number, request = subject
         if getattr(request, "stale", True) is False:
             self._floors.setdefault(node.name, {})[number] = self._expected.committed.last
             if type(request).__name__ == "ReadIndex":
@@ -42,8 +42,8 @@ class ReadIndex(Invariant):
             )
         return HELD
 
-    def on_outcome(self, node: ExpectedServer, answered: tuple[int, Any]) -> str | None:
-        number, outcome = answered
+    def on_outcome(self, node: ExpectedServer, subject: tuple[int, Any]) -> str | None:
+        number, outcome = subject
         floor = self._floors.get(node.name, {}).pop(number, None)
         if number in self._indexes.get(node.name, ()):
             self._indexes[node.name].remove(number)

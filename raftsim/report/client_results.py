@@ -8,7 +8,7 @@ from typing import Final
 from raftsim.check import Judgement, Map, Operation, linearizable
 from raftsim.check.client_history.fewest_operations import fewest
 from raftsim.report import report_model
-from raftsim.report.client_waits import OK, UNKNOWN, Asked, latencies, longest_waits, standstill
+from raftsim.report.client_waits import OK, UNKNOWN, TimedRequest, latencies, longest_waits, standstill
 from raftsim.report.formatting import count
 from raftsim.report.report_model import Clients
 
@@ -29,13 +29,13 @@ def clients(histories: Mapping[str, Iterable[Operation]], judgement: Judgement |
     return Clients(*judged(judgement, None), longest_waits(calls, end_s), latencies(calls), standstill(calls, end_s))
 
 
-def calls_of(histories: Mapping[str, Iterable[Operation]]) -> dict[str, list[Asked]]:
+def calls_of(histories: Mapping[str, Iterable[Operation]]) -> dict[str, list[TimedRequest]]:
     """Group the calls by client."""
-    calls: dict[str, list[Asked]] = {}
+    calls: dict[str, list[TimedRequest]] = {}
     for history in histories.values():
         for operation in history:
             outcome = UNKNOWN if operation.returned is None else OK
-            call = Asked(operation.function, operation.called, operation.returned, outcome)
+            call = TimedRequest(operation.function, operation.called, operation.returned, outcome)
             calls.setdefault(operation.process, []).append(call)
     return calls
 
@@ -50,11 +50,11 @@ def judged(
     if judgement.counterexample is None:
         return judgement.verdict, count(judgement.operations, "operation"), ()
     illegal = fewest(judgement.counterexample, Map())
-    displayed = tuple(_shown(operation, times) for operation in illegal[-MAX_ILLEGAL:])
+    displayed = tuple(_displayed_operation(operation, times) for operation in illegal[-MAX_ILLEGAL:])
     return judgement.verdict, count(len(illegal), "operation"), displayed
 
 
-def _shown(operation: Operation, times: Mapping[float, float] | None) -> report_model.Operation:
+def _displayed_operation(operation: Operation, times: Mapping[float, float] | None) -> report_model.Operation:
     value = operation.output if operation.argument is None else operation.argument
     called = operation.called
     returned = operation.returned

@@ -15,11 +15,11 @@ REFUSED: Final = "refused"
 UNKNOWN: Final = "unknown"
 MAX_CLIENTS: Final = 12  # a report lists only the clients with the longest waits
 READS: Final = frozenset({"read", "get", "list"})
-AT_ONCE_S: Final = 0.5  # a client that retries this soon after a failure is treated as still waiting
+RETRY_WINDOW_S: Final = 0.5  # a client that retries this soon after a failure is treated as still waiting
 
 
 @dataclass(slots=True)
-class Asked:
+class TimedRequest:
     """The timing and outcome of one request. `returned_s` is None if it never finished."""
 
     function: str
@@ -28,13 +28,13 @@ class Asked:
     ended: str = UNKNOWN
 
 
-def longest_waits(clients: Mapping[str, Sequence[Asked]], end_s: float) -> tuple[Client, ...]:
+def longest_waits(clients: Mapping[str, Sequence[TimedRequest]], end_s: float) -> tuple[Client, ...]:
     """Return the clients with the longest waits. Each client's requests must be in order."""
     waits = [_client(name, history, end_s) for name, history in clients.items()]
     return tuple(sorted(waits, key=lambda client: -client.longest_s)[:MAX_CLIENTS])
 
 
-def latencies(clients: Mapping[str, Sequence[Asked]]) -> tuple[Latency, ...]:
+def latencies(clients: Mapping[str, Sequence[TimedRequest]]) -> tuple[Latency, ...]:
     """Return the latencies of successful requests, grouped by function."""
     durations: defaultdict[str, list[float]] = defaultdict(list)
     for history in clients.values():
@@ -42,15 +42,15 @@ def latencies(clients: Mapping[str, Sequence[Asked]]) -> tuple[Latency, ...]:
             if request.ended == OK and request.returned_s is not None:
                 durations[request.function].append(request.returned_s - request.called_s)
     return tuple(
-        Latency(function, len(times), _rank(times, 0.5), _rank(times, 0.99), max(times))
+        Latency(function, len(times), _quantile(times, 0.5), _quantile(times, 0.99), max(times))
         for function, times in sorted(durations.items())
     )
 
 
-def standstill(clients: Mapping[str, Sequence[Asked]], end_s: float) -> Standstill | None:
+def standstill(clients: Mapping[str, Sequence[TimedRequest]], end_s: float) -> Standstill | None:
     """Return the longest period in which a client was waiting to write and no write succeeded."""
 
-    def ended_s(request: Asked) -> float:
+    def ended_s(request: TimedRequest) -> float:
         return end_s if request.returned_s is None else request.returned_s
 
     writes = [request for history in clients.values() for request in history if request.function not in READS]
@@ -70,13 +70,13 @@ def standstill(clients: Mapping[str, Sequence[Asked]], end_s: float) -> Standsti
     return max(waits, key=lambda wait: wait.lasted_s, default=None)
 
 
-def _client(name: str, history: Sequence[Asked], end_s: float) -> Client:
+def _client(name: str, history: Sequence[TimedRequest], end_s: float) -> Client:
     """Summarize a client's outcomes and its longest wait for a successful response."""
     waits: list[tuple[float, float, bool]] = []
     since: float | None = None
     last = 0.0  # when the previous request ended
     for request in history:
-        if since is not None and request.called_s - last > AT_ONCE_S:
+        if since is not None and request.called_s - last > RETRY_WINDOW_S:
             waits.append((last - since, since, False))
             since = None
         if since is None:
@@ -100,6 +100,6 @@ def _client(name: str, history: Sequence[Asked], end_s: float) -> Client:
     )
 
 
-def _rank(times: Sequence[float], quantile: float) -> float:
+def _quantile(times: Sequence[float], quantile: float) -> float:
     """Return the given quantile of `times`, using the nearest-rank method."""
     return sorted(times)[ceil(quantile * len(times)) - 1]

@@ -21,7 +21,7 @@ def lasted(duration_s: float) -> str:
     return f"{duration_s * 1000:.{0 if duration_s >= 0.01 else 1}f}{_GAP}ms"
 
 
-def lasting(span: Span) -> str:
+def span_title(span: Span) -> str:
     """Describe a role or a fault, starting with the server's name."""
     return f"{span.server}: {span_text(span)}"
 

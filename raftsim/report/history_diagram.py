@@ -12,7 +12,7 @@ from raftsim.report.report_model import Operation
 LEFT: Final = 96
 STEP: Final = 76
 ROW: Final = 40
-LETTER: Final = 6.4
+CHAR_WIDTH: Final = 6.4
 MAX_LABEL: Final = 30  # in characters
 
 
@@ -51,7 +51,7 @@ def _box(operation: Operation, positions: Mapping[float, float], top: float, *, 
         kind = "open-end"
     else:
         kind = "asked"
-    width = max(right - left - 8, len(label) * LETTER + 12)
+    width = max(right - left - 8, len(label) * CHAR_WIDTH + 12)
     return join(
         tag("rect", x=left, y=top, width=width, height=28, rx=3, class_=kind),
         tag("text", label, x=left + 6, y=top + 18),

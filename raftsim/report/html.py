@@ -7,7 +7,7 @@ from html import escape
 from typing import Final
 
 # Control characters, surrogates, and characters that change the text direction.
-_UNFIT: Final = re.compile(
+_UNSAFE_CHARS: Final = re.compile(
     r"[\x00-\x08\x0b-\x1f\x7f-\x9f\ud800-\udfff\u200e\u200f\u202a-\u202e\u2066-\u2069\ufffe\uffff]"
 )
 _VOID: Final = {"link", "meta"}
@@ -24,7 +24,7 @@ Child = str | None
 
 def text(value: str) -> Html:
     """Escape `value`, which may come from an untrusted source."""
-    return value if isinstance(value, Html) else Html(escape(_UNFIT.sub("\N{REPLACEMENT CHARACTER}", value)))
+    return value if isinstance(value, Html) else Html(escape(_UNSAFE_CHARS.sub("\N{REPLACEMENT CHARACTER}", value)))
 
 
 def join(*children: Child) -> Html:

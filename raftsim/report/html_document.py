@@ -14,7 +14,7 @@ from raftsim.report.html import Child, Html, tag
 # Any other verdict is shown as a question mark.
 SIGNS: Final = {"pass": "\N{CHECK MARK}", "violated": "\N{MULTIPLICATION X}"}
 KINDS: Final = {"pass": "good", "violated": "bad"}
-COLOURS: Final = {"good": "#2f6b4f", "bad": "#b3261e", "open": "#8a5a00"}
+COLORS: Final = {"good": "#2f6b4f", "bad": "#b3261e", "open": "#8a5a00"}
 
 
 def sign(verdict: str) -> str:
@@ -34,7 +34,7 @@ def frame(title: str, verdict: str, *body: Child, styles: Sequence[str] = (), sc
     """
     style = (files("raftsim.report") / "style.css").read_text(encoding="utf-8")
     policy = (
-        f"default-src 'none'; style-src {_named(style, *styles)}; script-src {_named(*scripts)}; img-src data:; "
+        f"default-src 'none'; style-src {_hash_sources(style, *styles)}; script-src {_hash_sources(*scripts)}; img-src data:; "
         "base-uri 'none'; form-action 'none'"
     )
     head = tag(
@@ -50,7 +50,7 @@ def frame(title: str, verdict: str, *body: Child, styles: Sequence[str] = (), sc
     return "<!doctype html>\n" + tag("html", head, tag("body", *body), lang="en") + "\n"
 
 
-def _named(*texts: str) -> str:
+def _hash_sources(*texts: str) -> str:
     """Return the hash sources that allow these inline styles or scripts in a content security policy."""
     digests = (b64encode(sha256(text.encode()).digest()).decode() for text in texts)
     return " ".join(f"'sha256-{digest}'" for digest in digests) or "'none'"
@@ -58,6 +58,6 @@ def _named(*texts: str) -> str:
 
 def _icon(verdict: str) -> str:
     letter = tag("text", sign(verdict), x=8, y=13, font_size=13, text_anchor="middle", fill="#fff")
-    circle = tag("circle", cx=8, cy=8, r=8, fill=COLOURS[kind(verdict)])
+    circle = tag("circle", cx=8, cy=8, r=8, fill=COLORS[kind(verdict)])
     icon = tag("svg", circle, letter, xmlns="http://www.w3.org/2000/svg", viewBox="0 0 16 16")
     return f"data:image/svg+xml,{quote(icon)}"

@@ -11,8 +11,8 @@ from raftsim.report.html import Html, join, tag
 from raftsim.report.report_model import Clients, Operation
 from raftsim.report.widgets import scroll, table
 
-NOBODY: Final = "nobody"  # the verdict when there were no clients
-_SEEN = {"ok": "\N{CHECK MARK}", "violated": "\N{MULTIPLICATION X}", "unknown": "?", NOBODY: "\N{EN DASH}"}
+NO_CLIENTS: Final = "nobody"  # the verdict when there were no clients
+_SYMBOLS = {"ok": "\N{CHECK MARK}", "violated": "\N{MULTIPLICATION X}", "unknown": "?", NO_CLIENTS: "\N{EN DASH}"}
 _TEMPLATES: Final = {
     "get": "{0.client} reads {0.key}: {0.value}",
     "put": "{0.client} writes {0.key}: {0.value}",
@@ -22,10 +22,10 @@ _TEMPLATES: Final = {
 _OTHER: Final = "{0.client} calls {0.function} on {0.key}: {0.value}"
 
 
-def seen(clients: Clients | None) -> Html:
+def render(clients: Clients | None) -> Html:
     """Render the linearizability verdict and a minimal illegal subset of the history."""
-    sign = _SEEN[_verdict(clients)]
-    return join(tag("p", f"{sign} {_says(clients)}"), *_illegal(clients.illegal if clients else ()))
+    sign = _SYMBOLS[_verdict(clients)]
+    return join(tag("p", f"{sign} {_verdict_text(clients)}"), *_illegal(clients.illegal if clients else ()))
 
 
 def _illegal(operations: Sequence[Operation]) -> tuple[Html, ...]:
@@ -50,11 +50,11 @@ def _illegal(operations: Sequence[Operation]) -> tuple[Html, ...]:
 def _verdict(clients: Clients | None) -> str:
     """Return "ok", "violated", "unknown", or NO_CLIENTS. A history that wasn't checked is "unknown"."""
     if clients is None:
-        return NOBODY
+        return NO_CLIENTS
     return clients.verdict if clients.verdict in ("ok", "violated") else "unknown"
 
 
-def _says(clients: Clients | None) -> str:
+def _verdict_text(clients: Clients | None) -> str:
     """Describe the verdict in a sentence."""
     if clients is None:
         return "No clients sent any requests."
@@ -79,4 +79,4 @@ def plain_verdict(clients: Clients | None) -> dict[str, Any]:
         {"says": _describe(operation), "called_s": operation.called_s, "returned_s": operation.returned_s}
         for operation in (clients.illegal if clients else ())
     ]
-    return {"verdict": _verdict(clients), "says": _says(clients), "operations": operations}
+    return {"verdict": _verdict(clients), "says": _verdict_text(clients), "operations": operations}

@@ -10,10 +10,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from math import log10
 from typing import Final
 
-from raftsim.report.formatting import clock, count, lasted, lasting, span_label, span_text
+from raftsim.report.formatting import clock, count, lasted, span_label, span_text, span_title
 from raftsim.report.html import Html, join, tag
 from raftsim.report.report_model import Mark, Scene, Span, Told, Trace
-from raftsim.report.widgets import legend, scroll, told
+from raftsim.report.widgets import legend, scroll, timed_line
 from raftsim.trace.sentences import loss_text
 
 LEFT: Final = 56
@@ -22,7 +22,7 @@ TOP: Final = 34
 LANE: Final = 58
 FOLD_S: Final = 0.02  # longer gaps between events are collapsed
 FOLD: Final = 64  # width of a collapsed gap, in pixels
-LETTER: Final = 5.8  # estimated character width, in pixels
+CHAR_WIDTH: Final = 5.8  # estimated character width, in pixels
 LOST_AT: Final = 0.7  # fraction of its path that a lost message travels
 ROLES: Final = {"leader": "leader", "candidate": "candidate", "pre-candidate": "candidate"}
 
@@ -52,18 +52,20 @@ def messages(trace: Trace, *, drawn: bool) -> tuple[Html, ...]:
 def _scene(scene: Scene, trace: Trace, number: int) -> Html:
     label = f"Messages in scene {number}"
     caption = tag(
-        "figcaption", tag("b", f"{clock(scene.from_s)} to {clock(scene.to_s)}"), f" {_happened(scene, trace)}"
+        "figcaption", tag("b", f"{clock(scene.from_s)} to {clock(scene.to_s)}"), f" {_scene_summary(scene, trace)}"
     )
     message_lines = [
         Told(message.sent_s, f"{message.src} sends {message.dst} {message.text}") for message in scene.messages
     ]
     mark_lines = [Told(mark.time_s, f"{mark.server} {mark.text}") for mark in scene.marks]
-    listing = tag("ol", *map(told, sorted([*message_lines, *mark_lines], key=lambda line: line.time_s)), class_="told")
+    listing = tag(
+        "ol", *map(timed_line, sorted([*message_lines, *mark_lines], key=lambda line: line.time_s)), class_="told"
+    )
     details = tag("details", tag("summary", f"{count(len(message_lines), 'message')} as text"), listing)
     return tag("figure", caption, scroll(lanes(scene, trace, label), label), details)
 
 
-def _happened(scene: Scene, trace: Trace) -> str:
+def _scene_summary(scene: Scene, trace: Trace) -> str:
     """Summarize a scene's new faults, new leaders, and step-downs, along with the servers involved."""
     faults = [(span.from_s, span.server, span_text(span)) for span in trace.faults]
     role_changes = [
@@ -88,7 +90,7 @@ def lanes(scene: Scene, trace: Trace, label: str) -> Html:
         *(_span(span, scene, axis, tops[span.server]) for span in trace.faults if span.server in tops),
         *_messages(scene, axis, tops),
         *_marks(scene.marks, axis, tops),
-        *(_broken(rule.violation.time_s, scene, axis, height) for rule in trace.invariants if rule.violation),
+        *(_violation_marker(rule.violation.time_s, scene, axis, height) for rule in trace.invariants if rule.violation),
         width=axis.width,
         height=height,
         viewBox=f"0 0 {axis.width:.0f} {height:.0f}",
@@ -142,7 +144,7 @@ def _folds(axis: _Axis, height: float) -> Iterator[Html]:
         yield tag("text", lasted(gap), x=x, y=11, class_="tick")
 
 
-def _broken(time_s: float, scene: Scene, axis: _Axis, height: float) -> Html | None:
+def _violation_marker(time_s: float, scene: Scene, axis: _Axis, height: float) -> Html | None:
     if not scene.from_s <= time_s <= scene.to_s:
         return None
     x = axis(time_s)
@@ -159,7 +161,7 @@ def _span(span: Span, scene: Scene, axis: _Axis, top: float) -> Html | None:
         return None
     left, right = axis(span.from_s), axis(to_s)
     kind = ROLES.get(span.what)
-    title = tag("title", lasting(span))
+    title = tag("title", span_title(span))
     if kind is not None:
         return tag("rect", title, x=left, y=top - 4, width=max(3.0, right - left), height=8, rx=2, class_=kind)
     if left == right:
@@ -192,7 +194,7 @@ def _messages(scene: Scene, axis: _Axis, tops: Mapping[str, float]) -> Iterator[
             yield tag("circle", cx=x2, cy=y2, r=3, class_=f"end {message.kind}")
         down = y2 > y1
         if x1 >= label_ends.get((message.src, down), 0.0):  # a broadcast gets a single label
-            label_ends[message.src, down] = x1 + len(message.label) * LETTER
+            label_ends[message.src, down] = x1 + len(message.label) * CHAR_WIDTH
             yield tag("text", message.label, x=x1 + 9, y=y1 + (17 if down else -10), class_=f"label {message.kind}")
 
 

@@ -15,20 +15,20 @@ Key = tuple[int, str]  # two leaders may write different configurations at the s
 
 class Configurations:
     def __init__(self) -> None:
-        self._found: dict[Key, Configuration] = {}
-        self._in_force: dict[str, Key] = {}
+        self._configurations: dict[Key, Configuration] = {}
+        self._active: dict[str, Key] = {}
 
     def note(self, record: Record) -> None:
         if record.kind == CONFIG:
             index = record.fields["index"]
             config = record.fields["config"]
-            key = self._in_force[record.node] = index, compact(config)
+            key = self._active[record.node] = index, compact(config)
             members = (tuple(config[kind]) for kind in ("voters", "outgoing", "learners"))
-            self._found.setdefault(key, Configuration(index, record.time, None, *members))
-        elif record.kind == COMMIT and record.fields["role"] == "leader" and record.node in self._in_force:
-            key = self._in_force[record.node]
-            if key[0] <= record.fields["index"] and self._found[key].committed_s is None:
-                self._found[key] = replace(self._found[key], committed_s=record.time)
+            self._configurations.setdefault(key, Configuration(index, record.time, None, *members))
+        elif record.kind == COMMIT and record.fields["role"] == "leader" and record.node in self._active:
+            key = self._active[record.node]
+            if key[0] <= record.fields["index"] and self._configurations[key].committed_s is None:
+                self._configurations[key] = replace(self._configurations[key], committed_s=record.time)
 
     def result(self, names: Names) -> tuple[Configuration, ...]:
         """Return the configurations with server IDs replaced by names. `names` must include every server."""
@@ -39,5 +39,5 @@ class Configurations:
                 outgoing=tuple(map(names, config.outgoing)),
                 learners=tuple(map(names, config.learners)),
             )
-            for config in self._found.values()
+            for config in self._configurations.values()
         )

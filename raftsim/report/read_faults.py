@@ -9,18 +9,18 @@ from typing import Final
 
 from raftsim.report.report_model import Span
 from raftsim.trace import events
-from raftsim.trace.active_faults import MOMENTS
+from raftsim.trace.active_faults import ONE_OFF_FAULTS
 from raftsim.trace.file import Record
 from raftsim.trace.sentences import disk_text
 
 DOWN: Final = "down"
-FROZEN: Final = "frozen"
+PAUSED: Final = "frozen"
 CUT: Final = "cut off"
 LINK: Final = "link"
 DISK: Final = "disk"
 CLOCK: Final = "clock"
 SLOW: Final = "slow"
-RIGHT = 1e-9  # smaller deviations in clock rate are ignored
+RATE_TOLERANCE = 1e-9  # smaller deviations in clock rate are ignored
 
 
 class Faults:
@@ -30,7 +30,7 @@ class Faults:
         self.spans: list[Span] = []
         self._open: dict[tuple[str, str, str], float] = {}  # (server, what, detail) -> start time
         self._cuts: dict[tuple[str, str], float] = {}
-        self._bad: dict[tuple[str, str], float] = {}  # degraded link -> start time
+        self._degraded: dict[tuple[str, str], float] = {}  # degraded link -> start time
         self._links: defaultdict[tuple[str, str, float, float | None], list[str]] = defaultdict(list)
         self._servers: dict[str, None] = {}
 
@@ -45,22 +45,22 @@ class Faults:
             case events.HALT:
                 self._begin(node, DOWN, f"({record.fields})", now)
             case events.CRASH:
-                self._end(node, FROZEN, now)
+                self._end(node, PAUSED, now)
                 if not any(key[:2] == (node, DOWN) for key in self._open):  # a halted server is already down
                     self._begin(node, DOWN, "", now)
             case events.PAUSE:
-                self._begin(node, FROZEN, "", now)
+                self._begin(node, PAUSED, "", now)
             case events.RESUME:
-                self._end(node, FROZEN, now)
+                self._end(node, PAUSED, now)
             case events.WIPE:
-                self._moment(node, DISK, "is wiped", now)
+                self._add_one_off(node, DISK, "is wiped", now)
             case events.FAULT:
                 self._fault(record.fields, now)
 
     def finish(self) -> None:
         self._heal(None)
-        for src, dst in list(self._bad):
-            self._mend(src, dst, None)
+        for src, dst in list(self._degraded):
+            self._end_link_fault(src, dst, None)
         for server, what in {key[:2]: None for key in self._open}:
             self._end(server, what, None)
         for (src, description, from_s, to_s), peers in self._links.items():
@@ -75,16 +75,16 @@ class Faults:
             case "heal", *_:
                 self._heal(now)
             case "link", src, dst, model:
-                self._mend(src, dst, now)
+                self._end_link_fault(src, dst, now)
                 if model != "None":
-                    self._bad[src, dst] = now
+                    self._degraded[src, dst] = now
             case "clog", src, dst, for_s:
                 self._links[src, "is stalled", now, now + float(for_s)].append(dst)
             case "clock", server, rate, jump:
                 self._end(server, CLOCK, now)
                 if float(jump):
-                    self._moment(server, CLOCK, f"jumps {float(jump):g} s ahead", now)
-                if abs(float(rate) - 1) > RIGHT:
+                    self._add_one_off(server, CLOCK, f"jumps {float(jump):g} s ahead", now)
+                if abs(float(rate) - 1) > RATE_TOLERANCE:
                     self._begin(server, CLOCK, f"runs at {float(rate):g}x speed", now)
             case "slow apply", server, apply_s:
                 self._end(server, SLOW, now)
@@ -95,7 +95,7 @@ class Faults:
             case "disk", server, "stall", for_s if isfinite(float(for_s)):
                 self.spans.append(Span(server, DISK, "hangs", now, now + float(for_s)))
             case "disk", server, what, *_:
-                begin = self._moment if what in MOMENTS else self._begin
+                begin = self._add_one_off if what in ONE_OFF_FAULTS else self._begin
                 begin(server, DISK, disk_text(words), now)
 
     def _begin(self, server: str, what: str, detail: str, now: float) -> None:
@@ -106,13 +106,13 @@ class Faults:
         for key in [key for key in self._open if key[:2] == (server, what)]:
             self.spans.append(Span(*key, from_s=self._open.pop(key), to_s=now))
 
-    def _mend(self, src: str, dst: str, now: float | None) -> None:
+    def _end_link_fault(self, src: str, dst: str, now: float | None) -> None:
         """End a link fault. Faults on a server's links that start and end together are merged into one span."""
-        since = self._bad.pop((src, dst), None)
+        since = self._degraded.pop((src, dst), None)
         if since is not None:
             self._links[src, "is degraded", since, now].append(dst)
 
-    def _moment(self, server: str, what: str, detail: str, now: float) -> None:
+    def _add_one_off(self, server: str, what: str, detail: str, now: float) -> None:
         self.spans.append(Span(server, what, detail, now, now))
 
     def _heal(self, now: float | None) -> None:

@@ -7,7 +7,7 @@ from collections.abc import Container
 from typing import Any
 
 from raftsim.check.all_checkers import INVARIANTS, MESSAGES, Judges
-from raftsim.check.violation import Violation as Found
+from raftsim.check.violation import Violation as CheckerViolation
 from raftsim.report.report_model import Cause, Invariant, Violation
 from raftsim.trace.cause_chain import Chain, pick
 from raftsim.trace.events import SEND
@@ -21,21 +21,21 @@ MAX_CAUSES = 40
 class Evidence:
     """Collects invariant results from a trace. `violation` is the run's first violation, if any."""
 
-    def __init__(self, violation: Found | None) -> None:
+    def __init__(self, violation: CheckerViolation | None) -> None:
         self._first = violation
-        self._looks: Counter[str] = Counter()  # keyed by checker method name
+        self._checks: Counter[str] = Counter()  # keyed by checker method name
         self._chain = Chain()
-        self._shown = 0
+        self._events_checked = 0
         self._event = 0
 
     def note(self, record: Record) -> None:
         self._chain.note(record)
         if record.kind == SEND:
-            self._looks[f"on_send_{MESSAGES.get(record.fields['type'], '')}"] += 1
-        self._looks[f"on_{record.kind}"] += 1
+            self._checks[f"on_send_{MESSAGES.get(record.fields['type'], '')}"] += 1
+        self._checks[f"on_{record.kind}"] += 1
         if record.kind in Judges.kinds:
-            self._shown += 1
-            if self._first is not None and self._shown == self._first.shown:
+            self._events_checked += 1
+            if self._first is not None and self._events_checked == self._first.shown:
                 self._event = record.seq
 
     def result(self, path: str, names: Names, judged: Container[str]) -> tuple[Invariant, ...]:
@@ -53,14 +53,14 @@ class Evidence:
             Invariant(
                 invariant.name,
                 invariant.says,
-                self._looked(invariant) if invariant.name in judged else 0,
+                self._check_count(invariant) if invariant.name in judged else 0,
                 violation if first is not None and first.invariant == invariant.name else None,
             )
             for invariant in INVARIANTS
         )
 
-    def _looked(self, invariant: type[Any]) -> int:
-        return sum(count for method, count in self._looks.items() if hasattr(invariant, method))
+    def _check_count(self, invariant: type[Any]) -> int:
+        return sum(count for method, count in self._checks.items() if hasattr(invariant, method))
 
     def _causes(self, path: str, names: Names) -> tuple[Cause, ...]:
         chain = self._chain.back_from(self._event)[:MAX_CAUSES]

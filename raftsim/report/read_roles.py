@@ -19,7 +19,7 @@ class _Server:
     role: str = ""
     term: int = 0
     since: float = 0.0
-    stood: float = 0.0  # when its current campaign started
+    campaign_start_s: float = 0.0  # when its current campaign started
     votes: list[str] = field(default_factory=list)  # IDs of the servers that voted for it this term
 
 
@@ -30,7 +30,7 @@ class Roles:
         self.spans: list[Span] = []
         self._servers: defaultdict[str, _Server] = defaultdict(_Server)
         self._won: list[tuple[Election, list[str]]] = []
-        self._stood: dict[str, None] = {}  # candidates since the last election
+        self._candidates: dict[str, None] = {}  # candidates since the last election
 
     def note(self, record: Record) -> None:
         name = record.node
@@ -63,14 +63,16 @@ class Roles:
         if term != server.term:
             server.votes = []
         if role == LEADER:
-            rivals = tuple(sorted(other for other in self._stood if other != name))
-            election = Election(time_s=now, term=term, leader=name, stood_s=server.stood, votes=(), rivals=rivals)
+            rivals = tuple(sorted(other for other in self._candidates if other != name))
+            election = Election(
+                time_s=now, term=term, leader=name, stood_s=server.campaign_start_s, votes=(), rivals=rivals
+            )
             self._won.append((election, server.votes))
-            self._stood.clear()
+            self._candidates.clear()
         elif role != FOLLOWER:
-            self._stood.setdefault(name)
+            self._candidates.setdefault(name)
             if server.role in (FOLLOWER, LEADER):
-                server.stood = now
+                server.campaign_start_s = now
         if role != server.role or (role == LEADER and term != server.term):
             self._end(name, now)
             server.since = now

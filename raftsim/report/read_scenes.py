@@ -17,12 +17,12 @@ from raftsim.trace.server_names import Names
 BEFORE: Final = 6  # messages to show before a scene's first event
 AFTER: Final = 6  # messages per server to show after a scene's last event
 MAX_MESSAGES: Final = 12  # per server, per scene
-REST_S: Final = 0.02  # after a gap this long, the next event may start a new scene
-ENOUGH: Final = 24  # a scene ends at a gap once its messages, plus GAP_WEIGHT per gap, add up to this
-REST: Final = 4
+GAP_S: Final = 0.02  # after a gap this long, the next event may start a new scene
+SPLIT_THRESHOLD: Final = 24  # a scene ends at a gap once its messages, plus GAP_WEIGHT per gap, add up to this
+GAP_WEIGHT: Final = 4
 MAX_FIRST: Final = 6  # scenes to keep from the start of the run
 MAX_LAST: Final = 8  # scenes to keep from the end of the run
-MAX_FLYING: Final = 10_000
+MAX_IN_FLIGHT: Final = 10_000
 _DRAWN: Final = {"Vote", "VoteReply", "Append", "AppendReply", "Install", "InstallReply", "TimeoutNow"}
 
 
@@ -39,9 +39,9 @@ class _Scene:
     from_s: float
     to_s: float
     marks: list[Mark] = field(default_factory=list)
-    left: int = 0  # messages remaining until the scene ends
+    remaining: int = 0  # messages remaining until the scene ends
     left_out: int = 0
-    rests: int = 0
+    gaps: int = 0
 
 
 class Scenes:
@@ -51,10 +51,10 @@ class Scenes:
         self._count = 0
         self._scene: _Scene | None = None
         self._recent: deque[_Message] = deque(maxlen=BEFORE)
-        self._flying: OrderedDict[int, _Message] = OrderedDict()
+        self._in_flight: OrderedDict[int, _Message] = OrderedDict()
         self._servers: set[str] = set()
         self._roles: dict[str, str] = {}
-        self._beats: dict[str, int] = {}  # server -> the event that delivered its last heartbeat
+        self._heartbeats: dict[str, int] = {}  # server -> the event that delivered its last heartbeat
         self._config: object = None
 
     def note(self, record: Record) -> None:
@@ -64,7 +64,7 @@ class Scenes:
             case events.DELIVER:
                 self._deliver(record)
             case events.DROP:
-                if (message := self._flying.get(record.cause or 0)) is not None:
+                if (message := self._in_flight.get(record.cause or 0)) is not None:
                     message.lost = record.fields[1]
                     message.arrived_s = record.time
             case events.ROLE:
@@ -72,7 +72,7 @@ class Scenes:
             case events.CONFIG:
                 if record.fields["config"] != self._config:
                     if self._config is not None:
-                        self._turn(record)
+                        self._start_or_extend(record)
                     self._config = record.fields["config"]
             case events.COMMIT:
                 if self._scene is not None and record.fields["role"] == "leader":
@@ -81,26 +81,26 @@ class Scenes:
             case events.START:
                 self._servers.add(record.node)
                 if record.time > 0:
-                    self._turn(record)
+                    self._start_or_extend(record)
             case kind if kind in INCIDENTS:
-                self._turn(record)
+                self._start_or_extend(record)
 
     def finish(self, names: Names) -> tuple[tuple[Scene, ...], int]:
         """Return the selected scenes and the number of omitted ones. `names` must include every server."""
         self._close()
         selected = [*self._first, *self._last]
-        return tuple(_told(scene, names) for scene in selected), self._count - len(selected)
+        return tuple(_build_scene(scene, names) for scene in selected), self._count - len(selected)
 
-    def _turn(self, record: Record) -> None:
+    def _start_or_extend(self, record: Record) -> None:
         """Start a scene at a notable event, or extend the current scene."""
-        if self._scene is not None and record.time > self._scene.to_s + REST_S:
-            self._scene.rests += 1
-            if len(self._scene.messages) + self._scene.rests * REST >= ENOUGH:
+        if self._scene is not None and record.time > self._scene.to_s + GAP_S:
+            self._scene.gaps += 1
+            if len(self._scene.messages) + self._scene.gaps * GAP_WEIGHT >= SPLIT_THRESHOLD:
                 self._close()
         if self._scene is None:
             messages = list(self._recent)
             self._scene = _Scene(messages, messages[0].record.time if messages else record.time, record.time)
-        self._scene.left = AFTER * len(self._servers)
+        self._scene.remaining = AFTER * len(self._servers)
         self._scene.to_s = record.time
 
     def _mark(self, record: Record, what: str, text: str) -> None:
@@ -113,7 +113,7 @@ class Scenes:
         before = self._roles.get(record.node, "follower")
         self._roles[record.node] = role
         if role != before:
-            self._turn(record)
+            self._start_or_extend(record)
             stepped_down = f"becomes a follower in term {record.fields['term']}"
             self._mark(
                 record, role, stepped_down if role == "follower" else phrase("role", role, record.fields, Names({}))
@@ -122,29 +122,29 @@ class Scenes:
     def _send(self, record: Record) -> None:
         fields = record.fields
         is_heartbeat = fields["type"] == "Append" and not fields["entries"]
-        is_heartbeat_reply = fields["type"] == "AppendReply" and record.cause == self._beats.get(record.node)
+        is_heartbeat_reply = fields["type"] == "AppendReply" and record.cause == self._heartbeats.get(record.node)
         if is_heartbeat or is_heartbeat_reply or fields["type"] not in _DRAWN:
             if self._scene is not None:
                 self._scene.left_out += 1
             return
         message = _Message(record)
-        self._flying[record.seq] = message
-        if len(self._flying) > MAX_FLYING:
-            self._flying.popitem(last=False)
+        self._in_flight[record.seq] = message
+        if len(self._in_flight) > MAX_IN_FLIGHT:
+            self._in_flight.popitem(last=False)
         self._recent.append(message)
         if self._scene is not None:
             self._scene.messages.append(message)
             self._scene.to_s = record.time
-            self._scene.left -= 1
-            if not self._scene.left or len(self._scene.messages) >= MAX_MESSAGES * len(self._servers):
+            self._scene.remaining -= 1
+            if not self._scene.remaining or len(self._scene.messages) >= MAX_MESSAGES * len(self._servers):
                 self._close()
 
     def _deliver(self, record: Record) -> None:
-        message = self._flying.get(record.cause or 0)
+        message = self._in_flight.get(record.cause or 0)
         if message is not None:
             message.arrived_s = record.time
         elif record.fields["type"] == "Append" and not record.fields["entries"]:
-            self._beats[record.node] = record.seq
+            self._heartbeats[record.node] = record.seq
 
     def _close(self) -> None:
         if self._scene is None:
@@ -158,7 +158,7 @@ class Scenes:
         self._recent.clear()  # a message belongs to only one scene
 
 
-def _told(scene: _Scene, names: Names) -> Scene:
+def _build_scene(scene: _Scene, names: Names) -> Scene:
     messages = tuple(_message(message, names) for message in scene.messages)
     arrivals = [message.arrived_s for message in messages if message.arrived_s is not None]
     ends = [time for time in arrivals if time < scene.to_s + 0.05]

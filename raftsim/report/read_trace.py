@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from raftsim.check.violation import Violation as Found
+from raftsim.check.violation import Violation as CheckerViolation
 from raftsim.report.read_configurations import Configurations
 from raftsim.report.read_faults import Faults
 from raftsim.report.read_invariants import Evidence
@@ -18,7 +18,7 @@ from raftsim.trace.file import Record, TraceReader
 from raftsim.trace.server_names import Names
 
 
-def read_trace(path: str, violation: Found | None, decode: Decode) -> tuple[Trace, Clients | None]:
+def read_trace(path: str, violation: CheckerViolation | None, decode: Decode) -> tuple[Trace, Clients | None]:
     """Read the trace at `path`, and return the report's trace data and client results. Raises BadTrace.
 
     `violation` is the run's first violation. `decode` splits a command into its parts.

@@ -10,7 +10,7 @@ from typing import Final
 from raftsim.report.report_model import Recording
 from raftsim.trace.excerpt import excerpt
 
-MOST_BYTES: Final = 1_000_000  # keeps the report under 2 MB
+MAX_BYTES: Final = 1_000_000  # keeps the report under 2 MB
 
 
 def recording(path: str) -> Recording | None:
@@ -19,19 +19,19 @@ def recording(path: str) -> Recording | None:
     Returns None if the excerpt is also too large. Raises BadTrace or OSError.
     """
     with gzip.open(path) if path.endswith(".gz") else open(path, "rb") as file:
-        whole = _packed(file)
+        whole = _compress(file)
     if whole is not None:
         return Recording(whole, whole=True)
-    part = _packed(f"{line}\n".encode(errors="backslashreplace") for line in excerpt(path))
+    part = _compress(f"{line}\n".encode(errors="backslashreplace") for line in excerpt(path))
     return None if part is None else Recording(part, whole=False)
 
 
-def _packed(lines: Iterable[bytes]) -> bytes | None:
+def _compress(lines: Iterable[bytes]) -> bytes | None:
     """Compress the lines, or return None if the result is too large."""
     packed = BytesIO()
     with gzip.GzipFile("", "wb", 9, packed, mtime=0) as file:
         for line in lines:
             file.write(line)
-            if packed.tell() > MOST_BYTES:
+            if packed.tell() > MAX_BYTES:
                 break
-    return packed.getvalue() if packed.tell() <= MOST_BYTES else None
+    return packed.getvalue() if packed.tell() <= MAX_BYTES else None

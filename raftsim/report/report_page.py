@@ -15,11 +15,11 @@ from raftsim.report.html_document import frame, kind, sign
 from raftsim.report.message_diagram import messages
 from raftsim.report.plan_section import PlanRun, plan_section
 from raftsim.report.report_model import Facts, Run, Told
-from raftsim.report.run_diagram import strip
-from raftsim.report.story import more, steps_told, story, summary
+from raftsim.report.run_diagram import timeline
+from raftsim.report.story import live_summary, omitted_text, story, summary
 
-MANY: Final = 20  # with more runs than this, passing runs don't get message diagrams
-MEANS: Final = {
+MAX_DRAWN_RUNS: Final = 20  # with more runs than this, passing runs don't get message diagrams
+EXPLANATIONS: Final = {
     "invalid": "This run proves nothing, because a step couldn't be carried out.",
     "unknown": "The checker couldn't determine whether this run is correct.",
     "vacuous": "This run proves nothing, because a fault had no effect.",
@@ -35,7 +35,7 @@ def page(runs: Sequence[Run], plan: Sequence[PlanRun] = ()) -> str:
     articles = []
     playable = {}
     for number, run in enumerate(runs, 1):
-        drawn = len(runs) <= MANY or run.facts.verdict != "pass"
+        drawn = len(runs) <= MAX_DRAWN_RUNS or run.facts.verdict != "pass"
         if drawn and run.recording is not None:
             playable[number] = run
         articles.append(_run(run, number, alone=alone, drawn=drawn))
@@ -92,7 +92,7 @@ def _run(run: Run, number: int, *, alone: bool, drawn: bool) -> Html:
     # Scenario names aren't always unique.
     nav = tag("nav", tag("ul", *links), aria_label=f"{run.facts.name}, {id.replace('-', ' ')}")
     play = link(number, run.recording) if drawn and run.trace is not None else None
-    return tag("article", _verdict(run, title_tag), *_story(run), play, nav, *sections, id=id)
+    return tag("article", _verdict(run, title_tag), *_overview(run), play, nav, *sections, id=id)
 
 
 def _parts(run: Run, *, drawn: bool) -> Iterator[tuple[str, Iterable[Html | None]]]:
@@ -108,7 +108,7 @@ def _parts(run: Run, *, drawn: bool) -> Iterator[tuple[str, Iterable[Html | None
     if trace is not None or clients is not None:
         yield (
             "What clients saw",
-            (linearizability_section.seen(clients), None if clients is None else parts.felt(clients)),
+            (linearizability_section.render(clients), None if clients is None else parts.client_timings(clients)),
         )
     if trace is not None:
         yield "Configurations", (parts.configurations(trace),)
@@ -118,7 +118,7 @@ def _parts(run: Run, *, drawn: bool) -> Iterator[tuple[str, Iterable[Html | None
             "Events",
             (tag("p", "Live runs don't record every event. Run the scenario in virtual time for more detail."),),
         )
-    yield "Statistics", (None if trace is None else parts.figures(trace, clients), *_repeat(facts))
+    yield "Statistics", (None if trace is None else parts.statistics(trace, clients), *_run_details(facts))
 
 
 def _verdict(run: Run, title_tag: str) -> Html:
@@ -130,20 +130,20 @@ def _verdict(run: Run, title_tag: str) -> Html:
         "header",
         tag(title_tag, mark, tag("span", facts.word, class_="word"), " ", facts.name),
         tag("p", _reason(facts), class_="reason") if facts.reason else None,
-        tag("p", MEANS[facts.verdict]) if facts.verdict in MEANS else None,
+        tag("p", EXPLANATIONS[facts.verdict]) if facts.verdict in EXPLANATIONS else None,
         tag("p", downtime, class_="broke") if downtime else None,
         class_=f"verdict {kind(facts.verdict)}",
     )
 
 
-def _story(run: Run) -> Iterator[Html]:
+def _overview(run: Run) -> Iterator[Html]:
     """Render the event summary and a timeline of the entire run."""
-    sentences, omitted = steps_told(run.facts) if run.trace is None else story(run.trace)
-    remainder = tag("li", more(omitted), class_="aside") if omitted else None
+    sentences, omitted = live_summary(run.facts) if run.trace is None else story(run.trace)
+    remainder = tag("li", omitted_text(omitted), class_="aside") if omitted else None
     if sentences:
         yield tag("ol", *map(_sentence, sentences), remainder, class_="told story")
     if run.trace is not None:
-        yield widgets.scroll(strip(run.facts, run.trace), "Timeline of the run")
+        yield widgets.scroll(timeline(run.facts, run.trace), "Timeline of the run")
         kinds = (
             ("append", "leader"),
             ("vote", "candidate"),
@@ -158,7 +158,7 @@ def _sentence(line: Told) -> Html:
     return tag("li", tag("span", clock(line.time_s), class_="when"), " ", text)
 
 
-def _repeat(facts: Facts) -> Iterator[Html]:
+def _run_details(facts: Facts) -> Iterator[Html]:
     details = (
         ("Exit code", str(facts.exit_code)),
         ("Seed", str(facts.seed)),

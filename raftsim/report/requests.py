@@ -8,9 +8,9 @@ from typing import Final
 
 from raftsim.check import Judgement, Map, linearizable
 from raftsim.report.client_results import judged
-from raftsim.report.client_waits import Asked, latencies, longest_waits, standstill
+from raftsim.report.client_waits import TimedRequest, latencies, longest_waits, standstill
 from raftsim.report.report_model import Clients
-from raftsim.report.variable_history import BEFORE, Call, NotJudged, variable_history
+from raftsim.report.variable_history import BEFORE, Call, NotCheckable, variable_history
 from raftsim.trace.events import APPLY, CRASH, OUTCOME, REQUEST
 from raftsim.trace.export.histories import Decode
 from raftsim.trace.file import Record
@@ -38,7 +38,7 @@ class Requests:
         if record.kind == REQUEST:
             # Skip relayed requests and operator requests.
             if record.cause is None and record.fields[1]["type"] in _FUNCTIONS:
-                self._ask(record)
+                self._start(record)
         elif record.kind == OUTCOME:
             self._end((record.node, record.fields[0]), record)
         elif record.kind == CRASH:
@@ -55,21 +55,23 @@ class Requests:
         """
         if not self._calls:
             return None
-        by_client: dict[str, list[Asked]] = {}
+        by_client: dict[str, list[TimedRequest]] = {}
         for call in self._calls:
-            returned_s = None if call.answer is None else call.answer.time
-            function = _FUNCTIONS[call.asked.fields[1]["type"]]
-            by_client.setdefault(call.client, []).append(Asked(function, call.asked.time, returned_s, call.ended))
+            returned_s = None if call.response is None else call.response.time
+            function = _FUNCTIONS[call.request.fields[1]["type"]]
+            by_client.setdefault(call.client, []).append(
+                TimedRequest(function, call.request.time, returned_s, call.ended)
+            )
         timings = longest_waits(by_client, end_s), latencies(by_client), standstill(by_client, end_s)
-        judgement = self._judge(decode, complete=complete and self._has_all_entries)
+        judgement = self._check(decode, complete=complete and self._has_all_entries)
         if isinstance(judgement, str):
             return Clients("", judgement, (), *timings)
-        records = [record for call in self._calls for record in (call.asked, call.answer) if record is not None]
+        records = [record for call in self._calls for record in (call.request, call.response) if record is not None]
         times: dict[float, float] = {record.seq: record.time for record in records}
         times[BEFORE] = records[0].time
         return Clients(*judged(judgement, times), *timings)
 
-    def _ask(self, record: Record) -> None:
+    def _start(self, record: Record) -> None:
         number = heappop(self._free) if self._free else next(self._new_clients)
         self._calls.append(Call(f"client {number}", record))
         self._waiting[record.node, record.fields[0]] = number, self._calls[-1]
@@ -77,14 +79,14 @@ class Requests:
     def _end(self, request_key: tuple[str, int], record: Record) -> None:
         if request_key in self._waiting:
             number, call = self._waiting.pop(request_key)
-            call.answer = record
+            call.response = record
             heappush(self._free, number)
 
-    def _judge(self, decode: Decode, *, complete: bool) -> Judgement | str:
+    def _check(self, decode: Decode, *, complete: bool) -> Judgement | str:
         """Check the history, or return the reason it can't be checked."""
         if len(self._calls) > MAX_JUDGED:
             return f"not checked: more than {MAX_JUDGED:,} operations"
         try:
             return linearizable(variable_history(self._calls, self._applied.values(), decode, complete), Map())
-        except NotJudged as error:
+        except NotCheckable as error:
             return f"not checked: {error}"

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from math import floor, log10
 from typing import Final
 
-from raftsim.report.formatting import lasted, lasting, span_label, span_text
+from raftsim.report.formatting import lasted, span_label, span_text, span_title
 from raftsim.report.html import Html, join, tag
 from raftsim.report.report_model import Facts, Invariant, Span, Trace
 
@@ -16,11 +16,11 @@ RIGHT: Final = 14
 TOP: Final = 30
 LANE: Final = 46
 MAX_SPANS: Final = 2000  # applies separately to roles and to faults
-LETTER: Final = 6.6  # estimated character width, in pixels
+CHAR_WIDTH: Final = 6.6  # estimated character width, in pixels
 ROLES: Final = {"pre-candidate": "candidate", "candidate": "candidate", "leader": "leader"}
 
 
-def strip(facts: Facts, trace: Trace) -> Html:
+def timeline(facts: Facts, trace: Trace) -> Html:
     """Draw the timeline. The report's tables present the same data as text."""
     scale = _Scale(trace.end_s)
     bottom = TOP + LANE * len(trace.servers)
@@ -34,7 +34,7 @@ def strip(facts: Facts, trace: Trace) -> Html:
         *(_server(name, top) for name, top in lanes.items()),
         *(_role(span, scale, lanes[span.server]) for span in _longest(trace.roles, trace.end_s)),
         *(_fault_box(span, scale, lanes[span.server]) for span in _longest(trace.faults, trace.end_s)),
-        *(_broken(invariant, scale, bottom) for invariant in violated),
+        *(_violation_marker(invariant, scale, bottom) for invariant in violated),
         viewBox=f"0 0 {WIDTH} {bottom + 24 + 16 * len(violated)}",
         class_="strip",
         role="img",
@@ -108,26 +108,26 @@ def _role(span: Span, scale: _Scale, top: float) -> Html | None:
     term = "" if span.term is None else str(span.term)
     labels = (f"{role}, {span.detail}", role, span.detail, term)
     return join(
-        tag("rect", tag("title", lasting(span)), **_box(left, top + 3, width, 18, role)),
-        _fitting(labels, left, width, top + 16, f"on-{role}"),
+        tag("rect", tag("title", span_title(span)), **_box(left, top + 3, width, 18, role)),
+        _fitting_label(labels, left, width, top + 16, f"on-{role}"),
     )
 
 
 def _fault_box(span: Span, scale: _Scale, top: float) -> Html:
     left = scale(span.from_s)
     right = scale(span.to_s)
-    title = tag("title", lasting(span))
+    title = tag("title", span_title(span))
     if span.from_s == span.to_s:
         return tag("path", title, d=f"M{left:.1f} {top + 24}l4 9h-8z", class_="fault moment")
     width = max(3.0, right - left)
     labels = (span_text(span), span_label(span))
     return join(
         tag("rect", title, **_box(left, top + 24, width, 15, "fault")),
-        _fitting(labels, left, width, top + 35, "on-fault"),
+        _fitting_label(labels, left, width, top + 35, "on-fault"),
     )
 
 
-def _broken(invariant: Invariant, scale: _Scale, bottom: float) -> Html | None:
+def _violation_marker(invariant: Invariant, scale: _Scale, bottom: float) -> Html | None:
     if invariant.violation is None:
         return None
     x = scale(invariant.violation.time_s)
@@ -141,7 +141,7 @@ def _box(x: float, y: float, width: float, height: float, role: str) -> dict[str
     return {"x": x, "y": y, "width": width, "height": height, "rx": 2, "class_": role}
 
 
-def _fitting(labels: tuple[str, ...], left: float, width: float, y: float, kind: str) -> Html | None:
+def _fitting_label(labels: tuple[str, ...], left: float, width: float, y: float, kind: str) -> Html | None:
     """Draw the longest of `labels` that fits in `width`."""
-    longest = next((label for label in labels if len(label) * LETTER + 8 <= width), None)
+    longest = next((label for label in labels if len(label) * CHAR_WIDTH + 8 <= width), None)
     return None if longest is None else tag("text", longest, x=left + 5, y=y, class_=kind)

@@ -17,10 +17,10 @@ from raftsim.report.report_model import (
     Trace,
     Violation,
 )
-from raftsim.report.widgets import table, told
+from raftsim.report.widgets import table, timed_line
 from raftsim.trace.sentences import loss_text
 
-MAX_TOLD = 40  # output lines per step; longer output is cut in the middle
+MAX_OUTPUT_LINES = 40  # output lines per step; longer output is cut in the middle
 
 
 def schedule(facts: Facts) -> Html:
@@ -30,10 +30,10 @@ def schedule(facts: Facts) -> Html:
 def _step(step: Step) -> Html:
     when = tag("span", "not reached" if step.time_s is None else clock(step.time_s), class_="when")
     note = tag("p", step.note, class_="aside") if step.note else None
-    lines = [told(line) for line in step.told]
-    if len(lines) > MAX_TOLD:
-        omission = tag("li", f"\N{HORIZONTAL ELLIPSIS} {count(len(lines) - MAX_TOLD, 'more line')}")
-        lines[MAX_TOLD // 2 : -MAX_TOLD // 2] = [omission]
+    lines = [timed_line(line) for line in step.told]
+    if len(lines) > MAX_OUTPUT_LINES:
+        omission = tag("li", f"\N{HORIZONTAL ELLIPSIS} {count(len(lines) - MAX_OUTPUT_LINES, 'more line')}")
+        lines[MAX_OUTPUT_LINES // 2 : -MAX_OUTPUT_LINES // 2] = [omission]
     output = tag("ul", *lines, class_="told") if lines else None
     return tag("li", when, tag("div", note, tag("pre", tag("code", step.source))), output)
 
@@ -67,14 +67,20 @@ def elections(trace: Trace) -> Html:
         return listed(election.votes) + (f"; other candidates: {listed(election.rivals)}" if election.rivals else "")
 
     rows = (
-        (str(won.term), won.leader, clock(won.time_s), lasted(won.time_s - won.stood_s), votes(won))
-        for won in trace.elections
+        (
+            str(election.term),
+            election.leader,
+            clock(election.time_s),
+            lasted(election.time_s - election.stood_s),
+            votes(election),
+        )
+        for election in trace.elections
     )
     headers = ("Term", "Leader", "Since", "Campaign", "Votes from")
     return table("Leaders, and the votes they had received when they won", headers, rows)
 
 
-def figures(trace: Trace, clients: Clients | None) -> Html:
+def statistics(trace: Trace, clients: Clients | None) -> Html:
     traffic = trace.traffic
     sent = sum(traffic.sent.values())
     lost = sum(traffic.lost.values())
@@ -95,7 +101,7 @@ def figures(trace: Trace, clients: Clients | None) -> Html:
     return tag("dl", *items, class_="tiles")
 
 
-def felt(clients: Clients) -> Html:
+def client_timings(clients: Clients) -> Html:
     """Render the request latencies and the longest client waits."""
 
     def waited(client: Client) -> str:
@@ -157,7 +163,9 @@ def _result(invariant: Invariant) -> Html:
 
 
 def _evidence(invariant: Invariant, violation: Violation) -> Html:
-    causes = tag("ol", *(told(Told(cause.time_s, cause.text)) for cause in reversed(violation.causes)), class_="told")
+    causes = tag(
+        "ol", *(timed_line(Told(cause.time_s, cause.text)) for cause in reversed(violation.causes)), class_="told"
+    )
     return tag(
         "div",
         tag("p", tag("b", f"\N{MULTIPLICATION X} {invariant.name}: "), invariant.says, "."),

@@ -9,17 +9,17 @@ from math import inf
 from typing import Final
 
 from raftsim.report.formatting import count, lasted, span_text
-from raftsim.report.read_faults import CLOCK, CUT, DISK, DOWN, FROZEN, LINK
+from raftsim.report.read_faults import CLOCK, CUT, DISK, DOWN, LINK, PAUSED
 from raftsim.report.read_roles import LEADER
 from raftsim.report.report_model import Facts, Span, Standstill, Told, Trace
 
-MAX_TOLD: Final = 6  # sentences per summary
+MAX_SENTENCES: Final = 6  # sentences per summary
 HARMLESS: Final = frozenset(  # steps that don't disrupt the cluster
     {"until", "put", "get", "check", "pick", "run", "save", "say", "ask", "note", "expect"}
 )
-NOTICED_S: Final = 0.01  # a shorter wait is just normal write latency
+MIN_STALL_S: Final = 0.01  # a shorter wait is just normal write latency
 
-_Weighed = tuple[float, Told]  # a sentence and the duration that it describes; the shortest are omitted first
+_Weighted = tuple[float, Told]  # a sentence and the duration that it describes; the shortest are omitted first
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +28,7 @@ class _Gap:
 
     from_s: float
     to_s: float
-    heir: str
+    next_leader: str
 
 
 def summary(trace: Trace | None, standstill: Standstill | None) -> str:
@@ -50,7 +50,7 @@ def _leadership(trace: Trace | None) -> Iterator[str]:
 
 
 def _writes(standstill: Standstill | None) -> Iterator[str]:
-    if standstill and standstill.lasted_s >= NOTICED_S:
+    if standstill and standstill.lasted_s >= MIN_STALL_S:
         suffix = "" if standstill.served_again else ", until the end of the run"
         yield f"writes stalled for {lasted(standstill.lasted_s)}{suffix}"
 
@@ -58,15 +58,15 @@ def _writes(standstill: Standstill | None) -> Iterator[str]:
 def story(trace: Trace) -> tuple[list[Told], int]:
     """Return sentences about the longest-lasting events, in time order, and the number of omitted sentences."""
     sentences = [*_first_leader(trace), *_faults(trace), *_leaderless(trace), *_violations(trace)]
-    chosen = sorted(sentences, key=lambda weighted: -weighted[0])[:MAX_TOLD]
+    chosen = sorted(sentences, key=lambda weighted: -weighted[0])[:MAX_SENTENCES]
     in_order = sorted((sentence for _, sentence in chosen), key=lambda sentence: sentence.time_s)
     return in_order, len(sentences) - len(chosen)
 
 
-def steps_told(facts: Facts) -> tuple[list[Told], int]:
+def live_summary(facts: Facts) -> tuple[list[Told], int]:
     """Summarize a live run, whose events aren't recorded, from its disruptive steps and its leader changes."""
     lines = [line for step in facts.steps for line in step.told if not line.wrong and _matters(line)]
-    return lines[:MAX_TOLD], len(lines[MAX_TOLD:])
+    return lines[:MAX_SENTENCES], len(lines[MAX_SENTENCES:])
 
 
 def _matters(line: Told) -> bool:
@@ -76,28 +76,28 @@ def _matters(line: Told) -> bool:
     return line.verb not in HARMLESS
 
 
-def _first_leader(trace: Trace) -> Iterator[_Weighed]:
+def _first_leader(trace: Trace) -> Iterator[_Weighted]:
     if trace.elections:
         first = trace.elections[0]
         yield inf, Told(first.time_s, f"{first.leader} is elected as the first leader.")
 
 
-def _violations(trace: Trace) -> Iterator[_Weighed]:
+def _violations(trace: Trace) -> Iterator[_Weighted]:
     for invariant in trace.invariants:
         if invariant.violation is not None:
             yield inf, Told(invariant.violation.time_s, f"The '{invariant.name}' invariant is violated.", wrong=True)
 
 
-def _leaderless(trace: Trace) -> Iterator[_Weighed]:
+def _leaderless(trace: Trace) -> Iterator[_Weighted]:
     elected = {(election.time_s, election.leader) for election in trace.elections}
     for gap in _gaps(trace):
-        verb = "is elected" if (gap.to_s, gap.heir) in elected else "resumes as leader"
-        end = f"until {gap.heir} {verb}" if gap.heir else "until the end of the run"
+        verb = "is elected" if (gap.to_s, gap.next_leader) in elected else "resumes as leader"
+        end = f"until {gap.next_leader} {verb}" if gap.next_leader else "until the end of the run"
         duration_s = gap.to_s - gap.from_s
         yield duration_s, Told(gap.from_s, f"No leader for {lasted(duration_s)}, {end}.")
 
 
-def _faults(trace: Trace) -> Iterator[_Weighed]:
+def _faults(trace: Trace) -> Iterator[_Weighted]:
     """Describe the faults. Identical, simultaneous faults on several servers share one sentence."""
 
     def period(span: Span) -> tuple[float, float, str, str]:
@@ -112,7 +112,7 @@ def _faults(trace: Trace) -> Iterator[_Weighed]:
             end = " until the end of the run"
         else:
             end = f" for {lasted(duration_s)}"
-        subject = _named([span.server for span in spans], trace, from_s)
+        subject = _server_list([span.server for span in spans], trace, from_s)
         yield duration_s, Told(from_s, f"{_fault(subject, spans[0], len(spans))}{end}.")
 
 
@@ -129,7 +129,7 @@ def _fault(subject: str, fault: Span, servers: int) -> str:
     return f"{subject} {verb} {span_text(fault)}"
 
 
-def _named(servers: Sequence[str], trace: Trace, time_s: float) -> str:
+def _server_list(servers: Sequence[str], trace: Trace, time_s: float) -> str:
     """List the servers, pointing out which one is the leader at `time_s`."""
     leaders = {
         span.server for span in trace.roles if span.what == LEADER and span.from_s <= time_s <= _end(span, trace)
@@ -159,7 +159,7 @@ def _working(leader: Span, trace: Trace) -> Iterator[tuple[float, float, str]]:
     for fault in sorted(trace.faults, key=lambda span: span.from_s):
         if (
             fault.server == leader.server
-            and _stops(fault, trace)
+            and _blocks_commits(fault, trace)
             and fault.from_s < end_s
             and _end(fault, trace) > from_s
         ):
@@ -170,10 +170,10 @@ def _working(leader: Span, trace: Trace) -> Iterator[tuple[float, float, str]]:
         yield from_s, end_s, leader.server
 
 
-def _stops(fault: Span, trace: Trace) -> bool:
+def _blocks_commits(fault: Span, trace: Trace) -> bool:
     """Return whether this fault prevents a leader from committing."""
     if fault.what != CUT:
-        return fault.what in (DOWN, FROZEN)
+        return fault.what in (DOWN, PAUSED)
     lost_peers = sum(name in fault.cut_from for name in trace.servers)
     return 2 * lost_peers >= len(trace.servers)
 
@@ -182,5 +182,5 @@ def _end(span: Span, trace: Trace) -> float:
     return trace.end_s if span.to_s is None else span.to_s
 
 
-def more(omitted: int) -> str:
+def omitted_text(omitted: int) -> str:
     return f"See below for {count(omitted, 'more event')}."

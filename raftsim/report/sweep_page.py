@@ -32,14 +32,14 @@ def index(sweep: Mapping[str, Any], reports: Mapping[int, str]) -> str:
     )
     rows = [_failure(failure, reports.get(failure["first_seed"])) for failure in failures]
     failure_section = tag("section", tag("h2", "Failures"), tag("ol", *rows, class_="failures")) if rows else None
-    return frame(f"{label} {sweep['subject']}", verdict, tag("main", head, failure_section, _seen(sweep)))
+    return frame(f"{label} {sweep['subject']}", verdict, tag("main", head, failure_section, _coverage(sweep)))
 
 
 def _verdict(sweep: Mapping[str, Any]) -> tuple[str, str]:
     """Return the style and label for the sweep's overall result."""
     if sweep["failures"]:
         return VERDICTS[sweep["failures"][0]["verdict"]]
-    if _rest(sweep):
+    if _unfinished(sweep):
         return "stopped", "STOPPED"
     if not sweep["passed"]:
         return "vacuous", "BLOCKED"
@@ -47,7 +47,7 @@ def _verdict(sweep: Mapping[str, Any]) -> tuple[str, str]:
 
 
 def _counts(sweep: Mapping[str, Any]) -> str:
-    unfinished = _rest(sweep)
+    unfinished = _unfinished(sweep)
     counts = [
         f"{sweep['passed']:,} of {count(sweep['done'], 'seed')} passed",
         f"{sweep['failed']:,} failed",
@@ -60,7 +60,7 @@ def _counts(sweep: Mapping[str, Any]) -> str:
     return ", ".join(counts) + "."
 
 
-def _rest(sweep: Mapping[str, Any]) -> int:
+def _unfinished(sweep: Mapping[str, Any]) -> int:
     """Return the number of seeds that weren't run."""
     first, last = sweep["seeds"]
     return int(last - first + 1 - sweep["done"])
@@ -79,7 +79,7 @@ def _failure(failure: Mapping[str, Any], report: str | None) -> Html:
     )
 
 
-def _seen(sweep: Mapping[str, Any]) -> Html:
+def _coverage(sweep: Mapping[str, Any]) -> Html:
     seen = ((fact, f"{totals['seeds']:,}", str(totals["first_seed"])) for fact, totals in sweep["seen"].items())
     never = [tag("li", fact) for fact in sweep["never_seen"]]
     return tag(

@@ -21,7 +21,7 @@ from raftsim.trace.events import OUTCOME
 from raftsim.trace.export.histories import SESSION, Decode, items_in
 from raftsim.trace.file import Record
 
-UNSEEN: Final = "an unknown client"
+UNKNOWN_CLIENT: Final = "an unknown client"
 BEFORE: Final = 0  # a time before the first event, when unrecorded operations may have started
 
 # Log entry kinds
@@ -31,7 +31,7 @@ _RESTORE: Final = 3
 Version = tuple[str, int]  # a variable and the index of the entry that wrote it
 
 
-class NotJudged(ValueError):
+class NotCheckable(ValueError):
     """The history contains operations that the checker doesn't support. The message identifies them."""
 
 
@@ -40,29 +40,29 @@ class Call:
     """A client request. `response` is its outcome, or the server's crash."""
 
     client: str
-    asked: Record
-    answer: Record | None = None
+    request: Record
+    response: Record | None = None
 
     @property
     def command(self) -> str:
         """The command in hexadecimal, or "" for a query."""
-        return str(self.asked.fields[1].get("data", ""))
+        return str(self.request.fields[1].get("data", ""))
 
     @property
     def ended(self) -> str:
-        if self.answer is None or self.answer.kind != OUTCOME:
+        if self.response is None or self.response.kind != OUTCOME:
             return UNKNOWN
-        return str(self.answer.fields[1]["kind"])
+        return str(self.response.fields[1]["kind"])
 
     @property
-    def told(self) -> tuple[int, Mapping[str, Any]] | None:
+    def result(self) -> tuple[int, Mapping[str, Any]] | None:
         """The response's event number and value, or None if the result is unknown, such as after a session expires."""
-        if self.answer is None or self.ended != OK:
+        if self.response is None or self.ended != OK:
             return None
-        value = self.answer.fields[1]["value"]
+        value = self.response.fields[1]["value"]
         if isinstance(value, dict) and "outcome" in value:
             value = value.get("value")
-        return (self.answer.seq, value) if isinstance(value, dict) else None
+        return (self.response.seq, value) if isinstance(value, dict) else None
 
 
 class _Change(NamedTuple):
@@ -85,28 +85,28 @@ def variable_history(
     `decode` splits a command into its parts. `applied` has the first APPLY event for each entry, and `complete` means
     that it covers every entry since the cluster was bootstrapped.
     """
-    changes = {call.command: _change(call.asked, call.command, decode) for call in calls if call.command}
+    changes = {call.command: _change(call.request, call.command, decode) for call in calls if call.command}
     written: dict[Version, str | None] = {}
     unseen = []
     for record in applied:
         index, entry = record.fields
         if entry["kind"] == _RESTORE:
-            raise NotJudged(f"a restore replaced the entire state at event {record.seq}")
+            raise NotCheckable(f"a restore replaced the entire state at event {record.seq}")
         data = str(entry["data"]) if entry["kind"] == _COMMAND else ""
         change = changes[data] if data in changes else _change(record, data, decode)
         if change is not None:
             written[change.key, index] = change.value
             if data not in changes:
                 unseen.append((change.key, change.value))
-    for version, value in _known(calls, changes.values()):
+    for version, value in _observed_versions(calls, changes.values()):
         if version not in written:
             written[version] = value
             if not complete:
                 unseen.append((version[0], value))
-    operations = [_operation(UNSEEN, _Change(key, value, None), BEFORE) for key, value in unseen]
+    operations = [_operation(UNKNOWN_CLIENT, _Change(key, value, None), BEFORE) for key, value in unseen]
     for attempts in _group_by_operation(calls):
         change = changes.get(attempts[0].command)
-        operations += _read(attempts[0]) if change is None else _changed(attempts, change, written)
+        operations += _read(attempts[0]) if change is None else _write(attempts, change, written)
     return operations
 
 
@@ -116,7 +116,7 @@ def _change(record: Record, data: str, decode: Decode) -> _Change | None:
         command = inner(bytes.fromhex(data))
         parts = decode(command) if command else None
     except ValueError as error:
-        raise NotJudged(f"event {record.seq} is a command that the checker doesn't recognize: {error}") from None
+        raise NotCheckable(f"event {record.seq} is a command that the checker doesn't recognize: {error}") from None
     match parts:
         case None:
             return None
@@ -124,13 +124,13 @@ def _change(record: Record, data: str, decode: Decode) -> _Change | None:
             return _Change(f"{namespace}/{path}", _text(items), expected)
         case ("delete", str(namespace), str(path), (int() | None) as expected):
             return _Change(f"{namespace}/{path}", None, expected)
-    raise NotJudged(f"event {record.seq} is a lock operation, which the checker doesn't support")
+    raise NotCheckable(f"event {record.seq} is a lock operation, which the checker doesn't support")
 
 
-def _known(calls: Iterable[Call], changes: Iterable[_Change | None]) -> Iterator[tuple[Version, str]]:
+def _observed_versions(calls: Iterable[Call], changes: Iterable[_Change | None]) -> Iterator[tuple[Version, str]]:
     """Yield the values that clients read, and the versions that their changes depended on."""
     for call in calls:
-        match call.told:
+        match call.result:
             case _, {
                 "variable": {"Namespace": namespace, "Path": path, "ModifyIndex": int(index), "Items": dict(items)}
             }:
@@ -150,27 +150,27 @@ def _group_by_operation(calls: Iterable[Call]) -> Iterable[list[Call]]:
 
 def _read(call: Call) -> list[Operation]:
     """Convert a read of one variable to an operation. Skip other queries, stale reads, and reads with no response."""
-    match call.asked.fields[1], call.told:
+    match call.request.fields[1], call.result:
         case {"query": ["get", str(namespace), str(path)], "stale": False}, (response_seq, result):
-            return [_saw(call, f"{namespace}/{path}", response_seq, result)]
+            return [_read_operation(call, f"{namespace}/{path}", response_seq, result)]
     return []
 
 
-def _changed(attempts: Sequence[Call], change: _Change, written: Mapping[Version, str | None]) -> list[Operation]:
+def _write(attempts: Sequence[Call], change: _Change, written: Mapping[Version, str | None]) -> list[Operation]:
     """Convert a write to an operation. Skip it if it had no effect and its response reveals nothing about the value."""
     if all(call.ended == REFUSED for call in attempts):
         return []
     first_attempt = attempts[0]
-    operation = _operation(first_attempt.client, change, first_attempt.asked.seq)
+    operation = _operation(first_attempt.client, change, first_attempt.request.seq)
     if change.expected is not None:
         expected = written[change.key, change.expected] if change.expected else None
         operation.function = "cas"
         operation.argument = (expected, change.value)
-    results = [call.told for call in attempts if call.told is not None]
+    results = [call.result for call in attempts if call.result is not None]
     if results:
         response_seq, result = results[-1]  # the client had given up on the earlier attempts
         if result.get("result") == "conflict":
-            return [_saw(first_attempt, change.key, response_seq, result)]
+            return [_read_operation(first_attempt, change.key, response_seq, result)]
         if result.get("result") == "locked":
             return []
         operation.returned = response_seq
@@ -183,10 +183,10 @@ def _operation(client: str, change: _Change, called: int) -> Operation:
     return Operation(client, "delete" if change.value is None else "put", change.key, change.value, None, called)
 
 
-def _saw(call: Call, key: str, response_seq: int, result: Mapping[str, Any]) -> Operation:
+def _read_operation(call: Call, key: str, response_seq: int, result: Mapping[str, Any]) -> Operation:
     items = items_in(result)
     return Operation(
-        call.client, "get", key, None, None if items is None else _text(items), call.asked.seq, response_seq
+        call.client, "get", key, None, None if items is None else _text(items), call.request.seq, response_seq
     )
 
 

@@ -38,7 +38,7 @@ def legend(kinds: Iterable[tuple[str, str]]) -> Html:
     return tag("ul", *(tag("li", label, class_=f"key {kind}") for kind, label in kinds), class_="legend")
 
 
-def told(line: Told) -> Html:
+def timed_line(line: Told) -> Html:
     """Render one line of a step's output."""
     if line.wrong:
         return tag("li", f"\N{MULTIPLICATION X} {line.text}", class_="wrong")

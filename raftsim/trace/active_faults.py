@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-MOMENTS: Final = frozenset({"misdirected write", "power cut", "rot"})  # disk faults that have no duration
+ONE_OFF_FAULTS: Final = frozenset({"misdirected write", "power cut", "rot"})  # disk faults that have no duration
 # How many leading fields identify each kind of lasting fault.
-_LASTING: Final = {"cut": 3, "link": 3, "clog": 3, "disk": 3, "slow apply": 2}
+_IDENTITY_FIELDS: Final = {"cut": 3, "link": 3, "clog": 3, "disk": 3, "slow apply": 2}
 
 
 class ActiveFaults:
@@ -30,15 +30,15 @@ class ActiveFaults:
                 self._forget(*words[:-1])
             case "slow apply", server, apply_s if float(apply_s) == 0:
                 self._forget("slow apply", server)
-            case "disk", _, fault, *_ if fault in MOMENTS:
+            case "disk", _, fault, *_ if fault in ONE_OFF_FAULTS:
                 pass
             case "clock", server, rate, jump_s:
                 ahead_s = self._ahead_s(server, time) + float(jump_s)
                 self._faults["clock", server] = time, (rate, str(ahead_s))
             case "disk", server, "fail", operation, error:
                 self._faults["disk", server, "fail", operation] = time, (error,)
-            case verb, *_ if verb in _LASTING:
-                count = _LASTING[verb]
+            case verb, *_ if verb in _IDENTITY_FIELDS:
+                count = _IDENTITY_FIELDS[verb]
                 self._faults[tuple(words[:count])] = time, tuple(words[count:])
 
     def told(self, time: float) -> Iterator[tuple[str, ...]]:

@@ -21,28 +21,28 @@ from raftsim.trace import events
 from raftsim.trace.events import Event
 
 # Beyond this limit, the oldest message is evicted and its delivery is recorded with no cause.
-MAX_ON_THEIR_WAY: Final = 65_536
+MAX_IN_FLIGHT: Final = 65_536
 
 # Each of these inputs starts a new turn.
 INPUTS: Final = frozenset({events.DELIVER, events.SYNCED, events.REQUEST, events.START, events.RESUME})
 # A trigger is the cause of the events that follow it in the same turn, up to the next trigger.
-_STEMS: Final = INPUTS | {events.ROLE, events.HALT, events.ERROR}
-_BY_LEADERS: Final = frozenset({"Append", "Install", "TimeoutNow"})  # messages that only a leader sends
+_TRIGGERS: Final = INPUTS | {events.ROLE, events.HALT, events.ERROR}
+_LEADER_MESSAGES: Final = frozenset({"Append", "Install", "TimeoutNow"})  # messages that only a leader sends
 # Events that can be caused by a fault.
-_DONE_TO: Final = frozenset({events.START, events.CRASH, events.WIPE, events.PAUSE, events.RESUME, events.HALT})
+_FAULT_EFFECTS: Final = frozenset({events.START, events.CRASH, events.WIPE, events.PAUSE, events.RESUME, events.HALT})
 
 
 @dataclass(slots=True)
 class _Server:
     time: float = -1.0  # when the latest trigger occurred
-    stem: int | None = None
-    leads: bool = False
-    stem_as_leader: int | None = None  # the latest trigger at which the server was the leader
+    trigger: int | None = None
+    is_leader: bool = False
+    leader_trigger: int | None = None  # the latest trigger at which the server was the leader
     newest: int | None = None  # the cause of an outcome: the trigger, or a later APPLY or READ
     outcome: tuple[float, int | None] = (-1.0, None)  # time and event number of the latest outcome
     commit: int | None = None
     writes: deque[tuple[int, int]] = field(default_factory=deque)  # (write number, event number)
-    asked: dict[int, int] = field(default_factory=dict)  # request number -> event number
+    requests: dict[int, int] = field(default_factory=dict)  # request number -> event number
 
 
 class Causes:
@@ -52,12 +52,12 @@ class Causes:
     """
 
     def __init__(self, capacity: int = 0) -> None:
-        self._remembered = capacity or MAX_ON_THEIR_WAY
+        self._capacity = capacity or MAX_IN_FLIGHT
         self._servers: dict[str, _Server] = {}
-        self._on_their_way: OrderedDict[int, tuple[object, int, int]] = OrderedDict()  # keyed by `id`
+        self._in_flight: OrderedDict[int, tuple[object, int, int]] = OrderedDict()  # keyed by `id`
         self._fault: tuple[float, int, tuple[str, ...]] = (-1.0, 0, ())
         self._copied_at = -1.0  # when copies of held messages were last delivered
-        self._rules: dict[str, Callable[[_Server, int, Any], int | None]] = {
+        self._handlers: dict[str, Callable[[_Server, int, Any], int | None]] = {
             events.SEND: self._send,
             events.DELIVER: self._deliver,
             events.DROP: self._drop,
@@ -82,32 +82,32 @@ class Causes:
         if server is None:
             server = self._servers[event.node] = _Server()
         if server.time != event.time:
-            server.stem = server.stem_as_leader = server.newest = None
-        rule = self._rules.get(kind)
-        cause = server.stem if rule is None else rule(server, seq, event.subject)
-        if kind in _DONE_TO:
-            cause = self._hand(event, server)
+            server.trigger = server.leader_trigger = server.newest = None
+        handler = self._handlers.get(kind)
+        cause = server.trigger if handler is None else handler(server, seq, event.subject)
+        if kind in _FAULT_EFFECTS:
+            cause = self._causing_fault(event, server)
             if kind in (events.CRASH, events.START):
                 server.writes.clear()
-                server.asked.clear()
+                server.requests.clear()
         if kind == events.DELIVER and event.time == self._copied_at and cause is not None:
             self._put(event.subject, cause)  # the original is still held
         if kind == events.ROLE:
-            server.leads = event.subject.role == "leader"
-        if kind in _STEMS:
+            server.is_leader = event.subject.role == "leader"
+        if kind in _TRIGGERS:
             server.time = event.time
-            server.stem = seq
+            server.trigger = seq
             server.newest = seq
-            if server.leads:
-                server.stem_as_leader = seq
+            if server.is_leader:
+                server.leader_trigger = seq
         return cause
 
-    def _hand(self, event: Event, server: _Server) -> int | None:
+    def _causing_fault(self, event: Event, server: _Server) -> int | None:
         """Return the fault that caused this event, if any. A crash can also be caused by an error or a halt."""
         time, seq, words = self._fault
         if time == event.time and event.node in words:
             return seq
-        return server.stem if event.kind == events.CRASH else None
+        return server.trigger if event.kind == events.CRASH else None
 
     # Messages, requests, and outcomes
 
@@ -116,8 +116,8 @@ class Causes:
         self._put(message, seq)
         if hasattr(message, "connection"):  # a packet
             time, outcome = server.outcome
-            return outcome if server.stem is not None and time == server.time else server.stem
-        return server.stem_as_leader if type(message).__name__ in _BY_LEADERS else server.stem
+            return outcome if server.trigger is not None and time == server.time else server.trigger
+        return server.leader_trigger if type(message).__name__ in _LEADER_MESSAGES else server.trigger
 
     def _deliver(self, _: _Server, seq: int, message: Any) -> int | None:
         """Return the cause of a delivery.
@@ -137,50 +137,50 @@ class Causes:
         return self._take(message)
 
     def _duplicate(self, _: _Server, __: int, message: Any) -> int | None:
-        sent = self._on_their_way.get(id(message))
+        sent = self._in_flight.get(id(message))
         if sent is None:
             return None
-        self._on_their_way[id(message)] = message, sent[1], sent[2] + 1
+        self._in_flight[id(message)] = message, sent[1], sent[2] + 1
         return sent[1]
 
     def _request(self, server: _Server, seq: int, subject: Any) -> int | None:
         number, request = subject
         relayed = self._find(request)
-        server.asked[number] = seq
+        server.requests[number] = seq
         if relayed is None:
             self._put(request, seq)
             return None
-        return server.stem
+        return server.trigger
 
     def _outcome(self, server: _Server, seq: int, subject: Any) -> int | None:
         number, outcome = subject
-        request_seq = server.asked.pop(number, None)
+        request_seq = server.requests.pop(number, None)
         self._put(outcome, seq)
         server.outcome = server.time, seq
         return request_seq if server.newest is None else server.newest
 
     def _put(self, item: object, seq: int) -> None:
-        self._on_their_way[id(item)] = item, seq, 1
-        if len(self._on_their_way) > self._remembered:
-            self._on_their_way.popitem(last=False)
+        self._in_flight[id(item)] = item, seq, 1
+        if len(self._in_flight) > self._capacity:
+            self._in_flight.popitem(last=False)
 
     def _find(self, item: object) -> int | None:
-        sent = self._on_their_way.get(id(item))
+        sent = self._in_flight.get(id(item))
         return None if sent is None else sent[1]
 
     def _take(self, message: object) -> int | None:
         """Account for one delivered or lost copy of `message`, and return the event that sent it."""
-        sent = self._on_their_way.pop(id(message), None)
+        sent = self._in_flight.pop(id(message), None)
         if sent is None:
             return None
         if sent[2] > 1:
-            self._on_their_way[id(message)] = message, sent[1], sent[2] - 1
+            self._in_flight[id(message)] = message, sent[1], sent[2] - 1
         return sent[1]
 
 
 def _write(server: _Server, seq: int, write: Any) -> int | None:
     server.writes.append((write.seq, seq))
-    return server.stem
+    return server.trigger
 
 
 def _synced(server: _Server, _: int, durable: int) -> int | None:
@@ -192,7 +192,7 @@ def _synced(server: _Server, _: int, durable: int) -> int | None:
 
 def _commit(server: _Server, seq: int, _: Any) -> int | None:
     server.commit = seq
-    return server.stem
+    return server.trigger
 
 
 def _apply(server: _Server, seq: int, _: Any) -> int | None:
@@ -202,4 +202,4 @@ def _apply(server: _Server, seq: int, _: Any) -> int | None:
 
 def _read(server: _Server, seq: int, _: Any) -> int | None:
     server.newest = seq
-    return server.stem
+    return server.trigger

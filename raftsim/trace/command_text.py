@@ -18,10 +18,10 @@ import msgpack
 
 from raftsim.trace.event_json import compact
 
-_READ: Final = 10_000  # longer commands are described only by their size
-_LONG: Final = 100  # longer descriptions are truncated
-_TIMES: Final = 10**6  # integers this large are assumed to be nanoseconds
-_AROUND: Final = re.compile(rb"\xc1([a-z]+)")
+_MAX_DECODED_BYTES: Final = 10_000  # longer commands are described only by their size
+_MAX_CHARS: Final = 100  # longer descriptions are truncated
+_MIN_TIMESTAMP: Final = 10**6  # integers this large are assumed to be nanoseconds
+_INTERNAL_COMMAND: Final = re.compile(rb"\xc1([a-z]+)")
 _TEXT: Final = re.compile(rb"[ -~]+")
 _SESSION: Final = b"\xc1"  # followed by MessagePack
 
@@ -31,11 +31,11 @@ def command(data: str) -> str:
     """Describe a command, given in hexadecimal as in a trace. Any bytes are accepted."""
     size = len(data) // 2
     try:
-        text = _words(bytes.fromhex(data)) if size <= _READ else ""
+        text = _describe(bytes.fromhex(data)) if size <= _MAX_DECODED_BYTES else ""
     except (ValueError, msgpack.UnpackException):
         text = ""
-    if len(text) > _LONG:
-        return f"{text[:_LONG]}…"
+    if len(text) > _MAX_CHARS:
+        return f"{text[:_MAX_CHARS]}…"
     return text or f"a {size}-byte command"
 
 
@@ -44,7 +44,7 @@ def inner(data: bytes) -> bytes | None:
 
     Returns None if the command isn't for the state machine. Exceptions from msgpack propagate.
     """
-    if _AROUND.match(data):
+    if _INTERNAL_COMMAND.match(data):
         return None
     if not data.startswith(_SESSION):
         return data
@@ -54,9 +54,9 @@ def inner(data: bytes) -> bytes | None:
     return None
 
 
-def _words(data: bytes) -> str:
+def _describe(data: bytes) -> str:
     """Describe a command, or return "" if its format isn't recognized. Exceptions from msgpack propagate."""
-    if internal := _AROUND.match(data):
+    if internal := _INTERNAL_COMMAND.match(data):
         return f"an internal command ({internal[1].decode()})"
     inner_data = inner(data)
     if inner_data is None:
@@ -65,12 +65,12 @@ def _words(data: bytes) -> str:
         return inner_data.decode()
     match msgpack.unpackb(inner_data):
         case [str(), *_] as parts:
-            return " ".join(part if isinstance(part, str) else compact(part) for part in parts if _tells(part))
+            return " ".join(part if isinstance(part, str) else compact(part) for part in parts if _is_displayed(part))
     return ""
 
 
-def _tells(part: Any) -> bool:
+def _is_displayed(part: Any) -> bool:
     if isinstance(part, int):
-        return abs(part) < _TIMES
+        return abs(part) < _MIN_TIMESTAMP
     items = [*part, *part.values()] if isinstance(part, dict) else part
     return isinstance(items, str | list) and all(isinstance(item, str) for item in items)

@@ -50,7 +50,7 @@ def plain(value: object) -> Any:
         return [plain(item) for item in value]
     if is_dataclass(value) and not isinstance(value, type):
         cls = type(value)
-        record = {"type": recorded_name(cls)} | {name: plain(getattr(value, name)) for name in _names(cls)}
+        record = {"type": recorded_name(cls)} | {name: plain(getattr(value, name)) for name in _field_names(cls)}
         rare = RARE_FIELDS.get(cls.__name__)
         if rare is not None and getattr(value, rare) is not None:
             record[rare] = plain(getattr(value, rare))
@@ -72,17 +72,17 @@ def as_json(value: Any) -> str:
     return _writer(cls)(value)
 
 
-def _by_plain(value: Any) -> str:
+def _encode_via_plain(value: Any) -> str:
     return _encode(plain(value))
 
 
-def _items(value: Any) -> str:
+def _encode_list(value: Any) -> str:
     return f"[{','.join([as_json(item) for item in value])}]"
 
 
-def _keys(value: Any) -> str:
+def _encode_dict(value: Any) -> str:
     pairs = [f"{encode_basestring(key)}:{as_json(item)}" for key, item in value.items() if type(key) is str]
-    return f"{{{','.join(pairs)}}}" if len(pairs) == len(value) else _by_plain(value)
+    return f"{{{','.join(pairs)}}}" if len(pairs) == len(value) else _encode_via_plain(value)
 
 
 _WRITERS: Final[Mapping[type, Callable[[Any], str]]] = {
@@ -92,22 +92,22 @@ _WRITERS: Final[Mapping[type, Callable[[Any], str]]] = {
     bool: lambda value: "true" if value else "false",
     type(None): lambda _: "null",
     bytes: lambda value: f'"{value.hex()}"',
-    list: _items,
-    tuple: _items,
-    dict: _keys,
+    list: _encode_list,
+    tuple: _encode_list,
+    dict: _encode_dict,
 }
 
 
 @cache
 def _writer(cls: type) -> Callable[[Any], str]:
     if not is_dataclass(cls) or issubclass(cls, (*PLAIN, dict, Sequence)):
-        return _WRITERS.get(cls, _by_plain)
-    names, rare = _names(cls), RARE_FIELDS.get(cls.__name__)
+        return _WRITERS.get(cls, _encode_via_plain)
+    names, rare = _field_names(cls), RARE_FIELDS.get(cls.__name__)
     template = f'{{"type":{_encode(recorded_name(cls))}' + "".join([f',"{name}":%s' for name in names]) + "}"
 
     def write(value: Any) -> str:
         if rare is not None and getattr(value, rare) is not None:
-            return _by_plain(value)
+            return _encode_via_plain(value)
         texts = []
         for name in names:
             field = getattr(value, name)
@@ -115,9 +115,9 @@ def _writer(cls: type) -> Callable[[Any], str]:
             texts.append(field if type(field) is int else _writer(kind)(field))
         return template % tuple(texts)
 
-    return _by_plain if "type" in names else write
+    return _encode_via_plain if "type" in names else write
 
 
 @cache
-def _names(cls: type) -> tuple[str, ...]:
+def _field_names(cls: type) -> tuple[str, ...]:
     return tuple(field.name for field in fields(cls) if field.name != RARE_FIELDS.get(cls.__name__))

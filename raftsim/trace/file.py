@@ -51,7 +51,7 @@ _HEADER: Final = {
     "servers": dict,
     "mutant": str,
 }
-_RARE: Final = {"lease_s": float, "uncommitted_bytes": int, "rules": list}  # optional header keys
+_OPTIONAL_HEADER: Final = {"lease_s": float, "uncommitted_bytes": int, "rules": list}  # optional header keys
 _ENDING: Final = {"events": int, "digest": str, "verdict": str, "reason": str, "judged": dict}
 _RECORD: Final = ("time", "seq", "node", "kind", "cause", "fields")
 _values: Final = itemgetter(*_RECORD)
@@ -83,7 +83,7 @@ class Header:
 
     def plain(self) -> dict[str, Any]:
         values = {"schema": SCHEMA, **{key: getattr(self, key) for key in _HEADER if key != "schema"}}
-        return values | {key: getattr(self, key) for key in _RARE if getattr(self, key)}
+        return values | {key: getattr(self, key) for key in _OPTIONAL_HEADER if getattr(self, key)}
 
     def line(self) -> str:
         """Return the first line of the file."""
@@ -139,12 +139,10 @@ class TraceWriter(AbstractContextManager["TraceWriter"]):
         self._open = ExitStack()
         self._raw = self._open.enter_context(open(path, "wb"))  # noqa: SIM115
         self._file: IO[bytes] = self._raw
-        self._packed: gzip.GzipFile | None = None
+        self._gzip: gzip.GzipFile | None = None
         if path.endswith(".gz"):  # omit the name and time from the header, so identical runs produce identical files
-            self._packed = self._open.enter_context(
-                gzip.GzipFile("", "wb", compresslevel=5, fileobj=self._raw, mtime=0)
-            )
-            self._file = self._open.enter_context(BufferedWriter(cast("RawIOBase", self._packed), _BUFFER_BYTES))
+            self._gzip = self._open.enter_context(gzip.GzipFile("", "wb", compresslevel=5, fileobj=self._raw, mtime=0))
+            self._file = self._open.enter_context(BufferedWriter(cast("RawIOBase", self._gzip), _BUFFER_BYTES))
         self._write(header.line())
         self._parts = PartsWriter(path, self._flush) if self._raw.seekable() else None
         self._ending: Ending | None = None
@@ -173,9 +171,9 @@ class TraceWriter(AbstractContextManager["TraceWriter"]):
 
     def _flush(self) -> int:
         """Flush the output so that decompression can start at this point, and return the file offset."""
-        if self._packed:
+        if self._gzip:
             self._file.flush()
-            self._packed.flush(zlib.Z_FULL_FLUSH)
+            self._gzip.flush(zlib.Z_FULL_FLUSH)
         return self._raw.tell()
 
     def _write(self, line: str) -> None:
@@ -254,7 +252,7 @@ class TraceReader(AbstractContextManager["TraceReader"]):
                 self._fail("the event's time is earlier than the previous event's")
             time = record.time
             yield record
-        if not _is(document, _ENDING) or document["events"] != seq:
+        if not _matches(document, _ENDING) or document["events"] != seq:
             self._fail(f"expected an event, or a closing line with an event count of {seq}")
         self.ending = Ending(**{key: document[key] for key in _ENDING})
         while trailing := self._read():
@@ -265,10 +263,10 @@ class TraceReader(AbstractContextManager["TraceReader"]):
         document = self._document()
         if type(document.get("schema")) is str and document["schema"] != SCHEMA:
             self._fail(f"unsupported schema {document['schema'][:40]!r} (expected {SCHEMA!r})")
-        optional = {key: document.pop(key, type()) for key, type in _RARE.items()}
+        optional = {key: document.pop(key, type()) for key, type in _OPTIONAL_HEADER.items()}
         if (
-            not _is(document, _HEADER)
-            or not _is(optional, _RARE)
+            not _matches(document, _HEADER)
+            or not _matches(optional, _OPTIONAL_HEADER)
             or not all(type(id) is str for id in document["servers"].values())
         ):
             self._fail("not a valid trace header")
@@ -330,5 +328,5 @@ def _loads(line: bytes) -> Any:
     return document if text[end:] in ("\n", "\r\n") else json.loads(line)
 
 
-def _is(document: dict[str, Any], types: dict[str, type]) -> bool:
+def _matches(document: dict[str, Any], types: dict[str, type]) -> bool:
     return document.keys() == types.keys() and all(type(document[key]) is types[key] for key in types)

@@ -14,13 +14,13 @@ from typing import Any, Final
 from raftsim.trace.event_json import compact
 from raftsim.trace.file import Ending, Header
 
-KEPT_S: Final = 300.0  # minimum retention, in cluster time; the web UI also discards older events
+RETENTION_S: Final = 300.0  # minimum retention, in cluster time; the web UI also discards older events
 MAX_BYTES: Final = 64 << 20  # total size of the encoded events
 CHAPTER_S: Final = 30.0
 CHAPTER_BYTES: Final = 4 << 20
 AT_ONCE: Final = 1000  # events per batch
 
-Told = tuple[int, int | None, str]  # (event number, number of its cause, the rest of its line)
+StoredEvent = tuple[int, int | None, str]  # (event number, number of its cause, the rest of its line)
 
 
 @dataclass(slots=True)
@@ -35,10 +35,10 @@ class Chapter:
     checkpoint: list[str]
     before: int
     size: int  # in characters
-    events: list[Told] = field(default_factory=list)
+    events: list[StoredEvent] = field(default_factory=list)
     next: Chapter | None = None  # set once this chapter is complete
 
-    def tell(self, events: Iterable[Told]) -> list[str]:
+    def lines(self, events: Iterable[StoredEvent]) -> list[str]:
         """Format events from this or a later chapter, renumbered for a trace that starts with this chapter."""
         offset = len(self.checkpoint) - self.before
         return [
@@ -63,7 +63,7 @@ class KeptEvents:
         self.count = 0  # total number of events added
         self._now_s = 0.0
         self._followers: set[object] = set()  # modified by multiple threads
-        self._over = False
+        self._closed = False
         self._ending: tuple[str, str] | None = None
         self._newest = Chapter(start_s=0.0, checkpoint=[], before=0, size=0)
         self._kept = deque([self._newest])
@@ -91,7 +91,7 @@ class KeptEvents:
 
     def close(self) -> None:
         """Stop all generators returned by `follow`."""
-        self._over = True
+        self._closed = True
 
     def turn(self) -> None:
         """Start a new chapter if the current one is full, and drop chapters that exceed the age or size limit."""
@@ -103,7 +103,8 @@ class KeptEvents:
         self._newest = chapter
         self._kept.append(chapter)
         while len(self._kept) > 1 and (
-            self._kept[1].start_s <= self._now_s - KEPT_S or sum(retained.size for retained in self._kept) > MAX_BYTES
+            self._kept[1].start_s <= self._now_s - RETENTION_S
+            or sum(retained.size for retained in self._kept) > MAX_BYTES
         ):
             self._kept.popleft()
 
@@ -130,22 +131,22 @@ class KeptEvents:
                 chapter = next_chapter
                 position = 0
                 continue
-            yield [*opening, *first.tell(events)]
+            yield [*opening, *first.lines(events)]
             opening = []
             count += len(events)
             if len(events) < AT_ONCE:
                 if ending is not None:
                     yield [self._end(count, *ending)]
                     break
-                if self._over:
+                if self._closed:
                     return
-        while not self._over:
+        while not self._closed:
             yield []
 
     def recorded(self) -> Generator[list[str], None, None]:
         """Yield a complete trace of the currently retained events."""
         chapters = tuple(self._kept)
-        lines = [line for chapter in chapters for line in chapters[0].tell(list(chapter.events))]
+        lines = [line for chapter in chapters for line in chapters[0].lines(list(chapter.events))]
         opening = self._opening(chapters[0])
         yield opening
         yield lines

@@ -16,12 +16,12 @@ from raftsim.trace import events
 
 Record = dict[str, Any]  # a parsed trace line
 
-_MAX_ON_THEIR_WAY: Final = 1024  # undelivered messages tracked per link
+_MAX_IN_FLIGHT: Final = 1024  # undelivered messages tracked per link
 _MAX_CAUSES: Final = 8192  # recent records per server that can still be referenced as causes
 
 K = TypeVar("K")
 V = TypeVar("V")
-_Answer = tuple[str, str, int]  # (sender, receiver, relay ID)
+_RelayKey = tuple[str, str, int]  # (sender, receiver, relay ID)
 
 
 class Merge:
@@ -39,7 +39,7 @@ class Merge:
         # For each server, maps its own event numbers to those in the merged trace.
         self._numbers: defaultdict[str, _Recent[int, int]] = defaultdict(_Recent)
         self._sent: defaultdict[tuple[str, str], deque[tuple[int, Any]]] = defaultdict(
-            lambda: deque(maxlen=_MAX_ON_THEIR_WAY)
+            lambda: deque(maxlen=_MAX_IN_FLIGHT)
         )
         self._relayed = _Relayed()
 
@@ -93,9 +93,9 @@ class _Relayed:
     """Matches the outcomes that a leader sends with the client requests that other servers relayed to it."""
 
     def __init__(self) -> None:
-        self._arrived: _Recent[tuple[str, int], _Answer] = _Recent()  # keyed by server and event number
-        self._asked: _Recent[tuple[str, int], _Answer] = _Recent()  # keyed by server and request number
-        self._told: _Recent[_Answer, int] = _Recent()  # the OUTCOME's number in the merged trace
+        self._arrived: _Recent[tuple[str, int], _RelayKey] = _Recent()  # keyed by server and event number
+        self._requests: _Recent[tuple[str, int], _RelayKey] = _Recent()  # keyed by server and request number
+        self._outcomes: _Recent[_RelayKey, int] = _Recent()  # the OUTCOME's number in the merged trace
 
     def note(self, record: Record, seq: int) -> int | None:
         """Track a record. Return its cause if it's the delivery of a relayed response, and None otherwise."""
@@ -104,9 +104,9 @@ class _Relayed:
             case events.DELIVER if fields["type"] == "Relay":
                 self._arrived[node, record["seq"]] = fields["dst"], fields["src"], fields["id"]
             case events.REQUEST if relay := self._arrived.pop((node, record["cause"]), None):
-                self._asked[node, fields[0]] = relay
-            case events.OUTCOME if relay := self._asked.pop((node, fields[0]), None):
-                self._told[relay] = seq
+                self._requests[node, fields[0]] = relay
+            case events.OUTCOME if relay := self._requests.pop((node, fields[0]), None):
+                self._outcomes[relay] = seq
             case events.DELIVER if fields["type"] == "RelayReply":
-                return self._told.pop((fields["src"], fields["dst"], fields["id"]), None)
+                return self._outcomes.pop((fields["src"], fields["dst"], fields["id"]), None)
         return None

@@ -234,7 +234,7 @@ def printable(text: str) -> str:
 def phrase(table: str, key: str, value: Any, names: Names) -> str:
     """Fill in the template for `key` from `value`. If there's no such template, return the key itself."""
     template = WORDS[table].get(key)
-    return key if template is None else _filled(template, value, names)
+    return key if template is None else _fill(template, value, names)
 
 
 class _Field(NamedTuple):
@@ -248,8 +248,8 @@ class _Field(NamedTuple):
     no: str | None
 
 
-def _filled(template: str, value: Any, names: Names) -> str:
-    fields, end = _parsed(template)
+def _fill(template: str, value: Any, names: Names) -> str:
+    fields, end = _parse(template)
     text = ""
     for before, path, expected, form, yes, no in fields:
         text += before
@@ -259,7 +259,7 @@ def _filled(template: str, value: Any, names: Names) -> str:
         if yes is not None:
             is_true = part == expected if expected else part
             branch = yes if is_true else no
-            text += _filled(branch or "", value, names)
+            text += _fill(branch or "", value, names)
         elif form:
             text += _FORMS[form](part, names)
         elif part is not None:
@@ -268,7 +268,7 @@ def _filled(template: str, value: Any, names: Names) -> str:
 
 
 @cache
-def _parsed(template: str) -> tuple[list[_Field], str]:
+def _parse(template: str) -> tuple[list[_Field], str]:
     """Return the fields of a template, and the text after the last one."""
     fields = []
     start = 0

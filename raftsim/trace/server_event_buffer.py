@@ -24,7 +24,7 @@ MAX_RECORDS: Final = 8192
 MAX_BYTES: Final = 16 << 20
 MAX_MESSAGES_PER_S: Final = 2000
 MAX_LISTED: Final = 100  # items per list in a response
-REMEMBERED_S: Final = 30.0  # keep recording this long after the last client leaves, so that it can reconnect
+LINGER_S: Final = 30.0  # keep recording this long after the last client leaves, so that it can reconnect
 RELAYS: Final = 256  # number of relayed requests whose causes are tracked
 TURN_S: Final = 0.002  # events this close together belong to the same turn
 IDLE_S: Final = 1.0  # a server is idle after this long with only heartbeats and pings
@@ -47,32 +47,34 @@ class ServerEventBuffer:
 
     def __init__(self, node: str, now: Callable[[], float]) -> None:
         self.acts: Final[Mapping[str, Callable[[Any], None]]] = {
-            kind: partial(self._tell, kind) for kind in events.TOLD_BY_NODE + events.TOLD_BY_WORLD
+            kind: partial(self._add_event, kind) for kind in events.TOLD_BY_NODE + events.TOLD_BY_WORLD
         }
         self.last = 0  # the number of the newest record
         self._node = node
         self._now = now
         self._ring: deque[NumberedLine] = deque()
         self._bytes = 0
-        self._wakes: dict[Callable[[], None], bool] = {}  # each client's callback -> whether it wants all heartbeats
-        self._active = 0.0  # time of the last event other than a heartbeat or ping
+        self._listeners: dict[
+            Callable[[], None], bool
+        ] = {}  # each client's callback -> whether it wants all heartbeats
+        self._last_active_at = 0.0  # time of the last event other than a heartbeat or ping
         self._until = 0.0  # with no clients, events are recorded until this time
         self._causes = Causes(RELAYS)
         self._turn = 0.0  # start time of the current turn
-        self._told = 0.0  # time of the last recorded event
+        self._last_event_at = 0.0  # time of the last recorded event
         self._relayed: object = None  # the request in the last DELIVER event, which is handled in the same turn
         self._second = 0
         self._messages = 0
 
     def follow(self, wake: Callable[[], None], *, heartbeats: bool = True) -> None:
         """Call `wake` for every new event until `leave` is called. It may be called in the middle of a turn."""
-        if not self._wakes and self._now() > self._until:
+        if not self._listeners and self._now() > self._until:
             self._forget()
-        self._wakes[wake] = heartbeats
+        self._listeners[wake] = heartbeats
 
     def leave(self, wake: Callable[[], None]) -> None:
-        self._wakes.pop(wake, None)
-        self._until = self._now() + REMEMBERED_S
+        self._listeners.pop(wake, None)
+        self._until = self._now() + LINGER_S
 
     def since(self, number: int) -> list[NumberedLine]:
         """Return the records after `number`. Raises Missed."""
@@ -89,30 +91,30 @@ class ServerEventBuffer:
         record = {"time": time, "seq": seq, "node": self._node, "kind": kind, "cause": cause}
         return {**record, "fields": plain(subject)}
 
-    def _tell(self, kind: str, subject: Any) -> None:
-        if not self._wakes and not self._until:
+    def _add_event(self, kind: str, subject: Any) -> None:
+        if not self._listeners and not self._until:
             return
         now = self._now()
-        if not self._wakes and now > self._until:
+        if not self._listeners and now > self._until:
             self._forget()
             self._until = 0.0
             return
         name = type(subject).__name__
         is_heartbeat = name == "AppendReply" or (name == "Append" and not subject.entries)
         if is_heartbeat:
-            is_idle = now - self._active > IDLE_S
-            if is_idle and self._wakes and not any(self._wakes.values()):
+            is_idle = now - self._last_active_at > IDLE_S
+            if is_idle and self._listeners and not any(self._listeners.values()):
                 return
         elif name != "Ping":
-            self._active = now
+            self._last_active_at = now
         if kind in _MESSAGES and (self._is_busy(int(now)) or (kind == events.OUTCOME and _is_long(subject[1].value))):
             return
         if kind == events.DELIVER:
             self._relayed = getattr(subject, "request", None)
         is_relayed = kind == events.REQUEST and subject[1] is self._relayed
-        if not is_relayed and (kind in INPUTS or now - self._told > TURN_S):
+        if not is_relayed and (kind in INPUTS or now - self._last_event_at > TURN_S):
             self._turn = max(now, self._turn)
-        self._told = now
+        self._last_event_at = now
         self.last += 1
         cause = self._causes(self.last, Event(self._turn, self._node, kind, subject))
         line = compact(self._record(self._turn, self.last, kind, subject, cause))
@@ -120,7 +122,7 @@ class ServerEventBuffer:
         self._bytes += len(line)
         while len(self._ring) > MAX_RECORDS or self._bytes > MAX_BYTES:
             self._bytes -= len(self._ring.popleft()[1])
-        for wake in self._wakes:
+        for wake in self._listeners:
             wake()
 
     def _is_busy(self, second: int) -> bool:

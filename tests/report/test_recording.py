@@ -24,12 +24,12 @@ def test_a_small_trace_is_complete(trace: Path) -> None:
 
 @pytest.mark.slow
 def test_a_large_trace_becomes_an_excerpt(trace: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(recordings, "MOST_BYTES", trace.stat().st_size * 3 // 4)
+    monkeypatch.setattr(recordings, "MAX_BYTES", trace.stat().st_size * 3 // 4)
     found = recording(str(trace))
     assert found is not None
     assert not found.whole
     assert gzip.decompress(found.packed).decode().splitlines() == list(excerpt(str(trace)))
-    monkeypatch.setattr(recordings, "MOST_BYTES", 1000)
+    monkeypatch.setattr(recordings, "MAX_BYTES", 1000)
     assert recording(str(trace)) is None
 
 

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from raftsim.report.client_waits import OK, REFUSED, UNKNOWN, Asked, standstill
+from raftsim.report.client_waits import OK, REFUSED, UNKNOWN, TimedRequest, standstill
 from raftsim.report.report_model import Election, Span, Standstill, Trace, Traffic
-from raftsim.report.story import MAX_TOLD, steps_told, story, summary
+from raftsim.report.story import MAX_SENTENCES, live_summary, story, summary
 from tests.report.runs import from_text
 
 QUIET = Trace(
@@ -62,8 +62,8 @@ def test_a_long_story_is_cut() -> None:
     faults = tuple(Span("n3", "frozen", "", start, start + 0.01 * start) for start in range(2, 9) for _ in range(9))
     faults += tuple(Span("n2", "frozen", "", float(start), start + 0.001) for start in range(2, 9))
     sentences, left_out = story(replace(QUIET, faults=faults))
-    assert len(sentences) == MAX_TOLD
-    assert left_out == 15 - MAX_TOLD
+    assert len(sentences) == MAX_SENTENCES
+    assert left_out == 15 - MAX_SENTENCES
     assert "n1 is elected, the first leader." in [line.text for line in sentences]
 
 
@@ -75,20 +75,24 @@ def test_quiet_runs_and_runs_without_a_leader() -> None:
 def test_without_a_trace_the_steps_tell_the_story() -> None:
     steps = "  - until: {leader: one}\n  - say: It dies.\n  - put: 2\n  - crash: leader\n  - until: {leader: one}\n"
     facts = from_text(steps).facts
-    lines = [line.text for line in steps_told(facts)[0]]
+    lines = [line.text for line in live_summary(facts)[0]]
     assert [line.split()[1] for line in lines] == ["LEADER", "leader", "LEADER"]
     assert lines[1].startswith("crash leader")
 
 
 def test_writes_stand_still_while_a_client_waits() -> None:
     """From the success before, or from the next request, until the next success. Reads do not count."""
-    busy = [Asked("put", 0.0, 0.1, OK), Asked("put", 0.1, 1.0, REFUSED), Asked("put", 1.2, 1.5, OK)]
+    busy = [
+        TimedRequest("put", 0.0, 0.1, OK),
+        TimedRequest("put", 0.1, 1.0, REFUSED),
+        TimedRequest("put", 1.2, 1.5, OK),
+    ]
     assert standstill({"a": busy}, 9.0) == Standstill(0.1, 1.4, served_again=True)
-    idle = [Asked("put", 0.0, 0.1, OK), Asked("put", 5.0, 5.2, OK), Asked("get", 5.2, 9.0, OK)]
+    idle = [TimedRequest("put", 0.0, 0.1, OK), TimedRequest("put", 5.0, 5.2, OK), TimedRequest("get", 5.2, 9.0, OK)]
     found = standstill({"a": idle}, 9.0)
     assert found is not None
     assert found.since_s == 5.0
-    assert standstill({"a": busy, "b": [Asked("put", 1.5, None, UNKNOWN)]}, 9.0) == Standstill(
+    assert standstill({"a": busy, "b": [TimedRequest("put", 1.5, None, UNKNOWN)]}, 9.0) == Standstill(
         1.5, 7.5, served_again=False
     )
     assert standstill({"a": idle[2:]}, 9.0) is None

@@ -127,7 +127,7 @@ def test_a_chain_is_picked_out_of_the_file(eventful_path: Path, eventful: list[R
 
 
 def test_old_messages_are_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(causes, "MAX_ON_THEIR_WAY", 2)
+    monkeypatch.setattr(causes, "MAX_IN_FLIGHT", 2)
     found: Callable[[int, Event], int | None] = causes.Causes()
     messages = [Vote(term, "a", "b", 0, 0) for term in range(3)]
     for seq, message in enumerate(messages, 1):

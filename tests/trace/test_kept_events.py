@@ -26,7 +26,7 @@ def take(lines: Iterator[list[str]], count: int) -> list[dict[str, Any]]:
 
 def test_chapters(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(kept_events, "CHAPTER_S", 2.0)
-    monkeypatch.setattr(kept_events, "KEPT_S", 2.0)
+    monkeypatch.setattr(kept_events, "RETENTION_S", 2.0)
     told = SimulationBuffer(HEADER, lambda: [Event(9.0, "n1", START, ["so far"])], lambda: {"ordering": 0.0})
     first = told.follow()
     assert take(first, 1)[0]["servers"] == {"n1": "a"}

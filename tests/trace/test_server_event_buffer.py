@@ -61,12 +61,12 @@ def test_who_comes_back_in_time_misses_nothing(told: ServerEventBuffer, clock: C
     seen = told.last
     told.leave(nobody)
     commit(told, 2)
-    clock.now_s += server_event_buffer.REMEMBERED_S - 1
+    clock.now_s += server_event_buffer.LINGER_S - 1
     told.follow(nobody)
     commit(told, 3)
     assert indexes(told, seen) == [2, 3]
     told.leave(nobody)
-    clock.now_s += server_event_buffer.REMEMBERED_S + 1
+    clock.now_s += server_event_buffer.LINGER_S + 1
     commit(told, 4)
     told.follow(nobody)
     with pytest.raises(Missed):

@@ -70,7 +70,7 @@ class Freshness:
         if operation.returned is None or self._model.keys(operation) != (operation.key,):
             return None
         effect = self._model.effect(operation, (operation.key,))
-        violation = self._judge(effect.finds[0], operation, floor) if effect.finds else None
+        violation = self._check_read(effect.finds[0], operation, floor) if effect.finds else None
         facts = (*effect.finds, effect.sets) if effect.sets else effect.finds
         for fact in facts:
             if fact[1] is not None:
@@ -78,7 +78,7 @@ class Freshness:
                 self._newest[operation.key] = _newest(self._newest.get(operation.key, []), (fact, operation))
         return violation
 
-    def _judge(self, fact: Fact, operation: Operation, floor: list[Seen]) -> Violation | None:
+    def _check_read(self, fact: Fact, operation: Operation, floor: list[Seen]) -> Violation | None:
         assert operation.returned is not None
         if fact[1] is None:
             if not floor or (operation.key, None) in self._writes:
@@ -89,13 +89,15 @@ class Freshness:
                 PHANTOM, operation.returned, operation.process, f"[{operation}] read a value that was never written"
             )
         else:
-            newer = self._over(fact, floor)
+            newer = self._superseded_by(fact, floor)
         if newer is None:
             return None
         message = f"[{operation}] read {shown(fact[1])}, which was already stale after [{newer}]"
-        return Violation(_broken(operation, newer, self._model), operation.returned, operation.process, message)
+        return Violation(
+            _violated_guarantee(operation, newer, self._model), operation.returned, operation.process, message
+        )
 
-    def _over(self, fact: Fact, floor: list[Seen]) -> Operation | None:
+    def _superseded_by(self, fact: Fact, floor: list[Seen]) -> Operation | None:
         """Return the operation in `floor` that had already made `fact` obsolete, or None."""
         if self._writes.get(fact) != 1:
             return None
@@ -134,7 +136,7 @@ def _newest(seen: list[Seen], new: Seen) -> list[Seen]:
     return list(best.values())[:2]
 
 
-def _broken(operation: Operation, newer: Operation, model: Model) -> str:
+def _violated_guarantee(operation: Operation, newer: Operation, model: Model) -> str:
     if operation.process != newer.process:
         return FRESH_READS
     writes = model.effect(newer, (newer.key,)).sets is not None
@@ -147,7 +149,7 @@ class _Write:
     value: Value
     index: int
     known: float | None  # time of the first response showing that the write took effect
-    how: str = "acknowledged"
+    observed_as: str = "acknowledged"
 
     def may_follow(self, other: _Write) -> bool:
         if self.index and other.index:
@@ -195,14 +197,14 @@ def _writes(history: list[Operation], model: Model) -> dict[str, list[_Write]]:
             read = reads.get((key, write.value))
             if write.value is not None and read is not None and (write.known is None or read < write.known):
                 write.known = read
-                write.how = "read"
+                write.observed_as = "read"
     return writes
 
 
 def _lost(key: str, value: Value, write: _Write, at: float) -> Violation:
     index = f" at index {write.index}" if write.index else ""
     message = (
-        f"the write of {shown(write.value)} was {write.how} at {write.known:.6f} s{index} but lost by {at:.6f} s: "
+        f"the write of {shown(write.value)} was {write.observed_as} at {write.known:.6f} s{index} but lost by {at:.6f} s: "
         f"{key!r} holds {shown(value)}"
     )
     return Violation(DURABILITY, at, write.operation.process, message)
@@ -226,23 +228,28 @@ def exactly_once(history: Iterable[Operation], model: Model) -> list[Violation]:
         if effect.sets and effect.finds and effect.finds[0][1] is not None:
             first = replaced_by.setdefault(effect.finds[0], operation)
             if first is not operation:
-                failures.append((operation, f"{_named(effect.finds[0])} was replaced twice, by [{first}] and by"))
+                failures.append(
+                    (operation, f"{_describe_fact(effect.finds[0])} was replaced twice, by [{first}] and by")
+                )
         if fact is None or fact[1] is None or not operation.index:
             continue
         index, first = index_by_fact.setdefault(fact, (operation.index, operation))
         if index != operation.index:
             failures.append(
-                (operation, f"{_named(fact)} is at index {index} according to [{first}], which contradicts")
+                (operation, f"{_describe_fact(fact)} is at index {index} according to [{first}], which contradicts")
             )
         other, first = fact_by_index.setdefault(operation.index, (fact, operation))
         if other != fact:
             failures.append(
-                (operation, f"index {operation.index} holds {_named(other)} according to [{first}], which contradicts")
+                (
+                    operation,
+                    f"index {operation.index} holds {_describe_fact(other)} according to [{first}], which contradicts",
+                )
             )
     return [_repeated(operation, prefix) for operation, prefix in failures]
 
 
-def _named(fact: Fact) -> str:
+def _describe_fact(fact: Fact) -> str:
     return f"value {shown(fact[1])} of key {fact[0]!r}"
 
 

@@ -10,11 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from raftsim.check.client_history.independent_histories import NEVER, Partition, State, Step
-from raftsim.check.client_history.simplify import finders
+from raftsim.check.client_history.simplify import readers_by_fact
 
 # (first completed step not yet linearized, bitmask of linearized steps from there on, bitmask of linearized open steps,
 # state)
-Place = tuple[int, int, int, State]
+Node = tuple[int, int, int, State]
 
 
 class Search:
@@ -25,8 +25,10 @@ class Search:
         self._open = [step for step in part.steps if step.open]
         self._position = {step.number: position for position, step in enumerate(self._steps)}
         self._equal_before = _equal_before(self._open)
-        self._finders = {fact: [self._position[step.number] for step in steps] for fact, steps in finders(part).items()}
-        start: Place = (0, 0, 0, part.initial)
+        self._readers_by_fact = {
+            fact: [self._position[step.number] for step in steps] for fact, steps in readers_by_fact(part).items()
+        }
+        start: Node = (0, 0, 0, part.initial)
         self._stack = [start]
         self._seen = {start}
 
@@ -34,7 +36,7 @@ class Search:
     def nodes(self) -> int:
         return len(self._seen)
 
-    def go_on(self, max_nodes: int) -> bool | None:
+    def resume(self, max_nodes: int) -> bool | None:
         """Continue searching until `max_nodes` nodes have been visited.
 
         Returns whether the part is linearizable, or None if that's still undecided.
@@ -51,7 +53,7 @@ class Search:
                     self._stack.append(after)
         return False
 
-    def _successors(self, node: Place) -> list[Place]:
+    def _successors(self, node: Node) -> list[Node]:
         """Return the nodes that are reachable by linearizing one more operation.
 
         The operation that returns earliest comes last, so that it's popped and tried first.
@@ -66,13 +68,13 @@ class Search:
                 continue
             bits = done | 1 << (position - base)
             if step.sets is None:
-                return [_place(base, bits, used, after)]  # a read-only step can go now without ruling out any order
-            if self._may_leave(state, step, position, base, bits):
-                writes.append((step.returned, _place(base, bits, used, after)))
+                return [_node(base, bits, used, after)]  # a read-only step can go now without ruling out any order
+            if self._may_overwrite(state, step, position, base, bits):
+                writes.append((step.returned, _node(base, bits, used, after)))
         writes.sort(key=lambda pair: pair[0], reverse=True)
-        return [*self._by_open(node, horizon), *(after for _, after in writes)]
+        return [*self._open_successors(node, horizon), *(after for _, after in writes)]
 
-    def _by_open(self, node: Place, horizon: float) -> Iterator[Place]:
+    def _open_successors(self, node: Node, horizon: float) -> Iterator[Node]:
         base, done, used, state = node
         for number, step in enumerate(self._open):
             if step.called > horizon:
@@ -81,7 +83,7 @@ class Search:
             if used >> number & 1 or (before is not None and not used >> before & 1):
                 continue
             after = step.after(state)
-            if after is not None and after != state and self._may_leave(state, step, -1, base, done):
+            if after is not None and after != state and self._may_overwrite(state, step, -1, base, done):
                 yield base, done, used | 1 << number, after
 
     def _candidates(self, base: int, done: int) -> tuple[list[int], float]:
@@ -97,15 +99,15 @@ class Search:
                 positions.append(position)
         return positions, horizon
 
-    def _may_leave(self, state: State, step: Step, position: int, base: int, done: int) -> bool:
+    def _may_overwrite(self, state: State, step: Step, position: int, base: int, done: int) -> bool:
         """Return whether `step` can overwrite its key, meaning that no remaining operation reads the current value."""
         assert step.sets is not None
         slot = step.sets[0]
-        readers = self._finders.get((slot, state[slot]), ())
+        readers = self._readers_by_fact.get((slot, state[slot]), ())
         return all(other < base or other == position or done >> (other - base) & 1 for other in readers)
 
 
-def _place(base: int, done: int, used: int, state: State) -> Place:
+def _node(base: int, done: int, used: int, state: State) -> Node:
     while done & 1:
         done >>= 1
         base += 1

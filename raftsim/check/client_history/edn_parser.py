@@ -68,10 +68,10 @@ class _Reader:
         if token in _CLOSED_BY:
             return self._collection(token, depth)
         if token == "#_":
-            self.form(self._more(), depth + 1)
+            self.form(self._require_token(), depth + 1)
             return None
         if token.startswith("#"):  # a tag, such as a record type, which precedes the value
-            return self.form(self._more(), depth + 1)
+            return self.form(self._require_token(), depth + 1)
         if token in ("]", ")", "}"):
             raise BadHistory(self.line, f"unexpected {token!r}")
         return _text(token) if token.startswith('"') and "\\" in token else token
@@ -91,7 +91,7 @@ class _Reader:
             return {shown(key): value for key, value in zip(items[::2], items[1::2], strict=True)}
         return "#{" + " ".join(sorted(map(shown, items))) + "}" if token == "#{" else items
 
-    def _more(self) -> str:
+    def _require_token(self) -> str:
         token = self.token()
         if token == "":
             raise BadHistory(self.line, "unexpected end of file: the history is incomplete")

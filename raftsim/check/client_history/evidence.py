@@ -10,8 +10,8 @@ from typing import Final
 from raftsim.check.client_history.independent_histories import Partition, Parts
 from raftsim.check.client_history.models import Value
 from raftsim.check.client_history.operation import Operation
-from raftsim.check.client_history.simplify import tidy
-from raftsim.check.client_history.state_sweep import GaveUp, Limits, Sweep
+from raftsim.check.client_history.simplify import simplify
+from raftsim.check.client_history.state_sweep import LimitReached, Limits, Sweep
 from raftsim.check.client_history.verdict import Counterexample
 
 LIMITS: Final = Limits(configurations=20_000)
@@ -52,8 +52,8 @@ class Evidence:
         A sweep establishes how long the history is certainly legal. If the sweep gives up, an exponential search
         followed by a binary search covers the rest.
         """
-        sweep = Sweep(tidy(self._part(self._operations)), LIMITS, foresee=False)
-        with suppress(GaveUp):
+        sweep = Sweep(simplify(self._part(self._operations)), LIMITS, look_ahead=False)
+        with suppress(LimitReached):
             sweep.run()
         legal = sweep.returns
         stride = 1
@@ -70,7 +70,7 @@ class Evidence:
         return illegal
 
     def _is_illegal(self, count: int) -> bool:
-        return self._violated(tidy(self._part(self._until(count))))
+        return self._violated(simplify(self._part(self._until(count))))
 
     def _states(self, count: int, prefix: Sequence[Operation]) -> tuple[Mapping[str, Value], ...] | None:
         """Return all states that are possible after `count` responses, given the calls in `prefix`."""
@@ -78,8 +78,8 @@ class Evidence:
         before = [operation if number in known else _pending(operation) for number, operation in enumerate(prefix)]
         part = self._part(before)
         for rename in (False, True):  # try distinct values first, and merge the unread ones if there are too many
-            sweep = Sweep(tidy(part, leave_out=False, rename=rename), LIMITS)
-            with suppress(GaveUp):
+            sweep = Sweep(simplify(part, omit_open=False, rename=rename), LIMITS)
+            with suppress(LimitReached):
                 states = sweep.states() if sweep.run() else frozenset()
                 return tuple(sorted((dict(zip(self._keys, state, strict=True)) for state in states), key=repr))
         return None

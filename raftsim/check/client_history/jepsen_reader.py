@@ -30,7 +30,7 @@ class _Event:
     """An invocation or a completion. `position` is its index in the file."""
 
     line: int
-    place: int
+    position: int
     process: str
     kind: str
     function: str
@@ -44,7 +44,7 @@ def read_jepsen(text: str) -> History:
     for line, form in forms(text):
         items = form if isinstance(form, list) else [form]  # a file is either one vector of maps or a series of maps
         maps += [(line, item) for item in items]
-    events = [_event(line, place, item) for place, (line, item) in enumerate(maps)]
+    events = [_event(line, position, item) for position, (line, item) in enumerate(maps)]
     events = [event for event in events if not event.process.startswith(":")]  # skip the nemesis
     keyed = all(_has_key(event) for event in events)
     operations = [
@@ -52,17 +52,17 @@ def read_jepsen(text: str) -> History:
         for invocation, completion in _pairs(events)
         if completion is None or completion.kind != ":fail"
     ]
-    return History(operations, {event.place: event.time_s for event in events})
+    return History(operations, {event.position: event.time_s for event in events})
 
 
-def _event(line: int, place: int, form: Form) -> _Event:
+def _event(line: int, position: int, form: Form) -> _Event:
     if not isinstance(form, dict) or not {":type", ":process", ":f"} <= form.keys():
         raise BadHistory(line, f"expected an operation with :type, :process, and :f, got {shown(form):.60}")
-    time_s = float(place)
+    time_s = float(position)
     with suppress(ValueError):
         time_s = float(shown(form.get(":time", ""))) / 1e9
     process, kind, function = (shown(form[key]) for key in (":process", ":type", ":f"))
-    return _Event(line, place, process, kind, function, form.get(":value", _NIL), time_s)
+    return _Event(line, position, process, kind, function, form.get(":value", _NIL), time_s)
 
 
 def _pairs(events: Sequence[_Event]) -> Iterator[tuple[_Event, _Event | None]]:
@@ -86,28 +86,33 @@ def _pairs(events: Sequence[_Event]) -> Iterator[tuple[_Event, _Event | None]]:
                     f"{invocation.line}"
                 )
                 raise BadHistory(event.line, f"process {event.process} {mismatch}")
-            completions[invocation.place] = event
+            completions[invocation.position] = event
         else:
             raise BadHistory(event.line, f"process {event.process} completes an operation that it never invoked")
-    yield from ((event, completions.get(event.place)) for event in events if event.kind == ":invoke")
+    yield from ((event, completions.get(event.position)) for event in events if event.kind == ":invoke")
 
 
 def _operation(invocation: _Event, completion: _Event | None, *, keyed: bool) -> Operation:
     function, key, value = _parts(invocation, keyed=keyed)
-    returned = completion.place if completion is not None and completion.kind == ":ok" else None
+    returned = completion.position if completion is not None and completion.kind == ":ok" else None
     process = f"process {invocation.process}"
     if function == ":cas":
         if not isinstance(value, list) or len(value) != _PAIR:
             raise BadHistory(invocation.line, f"the value of :cas must be [expected new], got {shown(value):.60}")
-        expected, new = map(_found, value)
+        expected, new = map(_value_or_none, value)
         succeeded = None if returned is None else True
-        return Operation(process, "cas", key, (expected, new), succeeded, called=invocation.place, returned=returned)
+        return Operation(process, "cas", key, (expected, new), succeeded, called=invocation.position, returned=returned)
     if function not in _READS + _WRITES:
         raise BadHistory(invocation.line, f":f must be :read, :write, or :cas, got {function:.60}")
     if completion is not None and function in _READS:
         value = _parts(completion, keyed=keyed)[2]
     return read_or_write(
-        process, key, wrote=function in _WRITES, value=_found(value), called=invocation.place, returned=returned
+        process,
+        key,
+        wrote=function in _WRITES,
+        value=_value_or_none(value),
+        called=invocation.position,
+        returned=returned,
     )
 
 
@@ -133,5 +138,5 @@ def _has_key(event: _Event) -> bool:
     return event.function != ":cas" or (isinstance(value[1], list) and len(value[1]) == _PAIR)
 
 
-def _found(form: Form) -> str | None:
+def _value_or_none(form: Form) -> str | None:
     return None if form == _NIL else shown(form)

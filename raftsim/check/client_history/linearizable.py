@@ -13,7 +13,7 @@ from raftsim.check.client_history.evidence import Evidence
 from raftsim.check.client_history.independent_histories import Partition, Parts
 from raftsim.check.client_history.models import Model
 from raftsim.check.client_history.operation import Operation, checked
-from raftsim.check.client_history.simplify import tidy
+from raftsim.check.client_history.simplify import simplify
 from raftsim.check.client_history.state_sweep import Limits
 from raftsim.check.client_history.verdict import OK, UNKNOWN, VIOLATED, Counterexample, Judgement
 
@@ -58,33 +58,33 @@ def linearizable(
     order_error = claimed_order.refutation(operations, parts.effects, model.initial, order) if order is not None else ""
     if order_error is None:
         return Judgement(OK, len(operations), {WITNESS: 1})
-    return _Trial(parts, budget or Budget(), order_error).judge()
+    return _HistoryCheck(parts, budget or Budget(), order_error).run()
 
 
-class _Trial:
+class _HistoryCheck:
     """The check of a single history that has no valid claimed order."""
 
     def __init__(self, parts: Parts, budget: Budget, order_error: str) -> None:
         self._parts = parts
         self._budget = budget
-        self._refuted = order_error
+        self._order_error = order_error
         self._decided_by: Counter[str] = Counter()
 
-    def judge(self) -> Judgement:
+    def run(self) -> Judgement:
         """Check the history, starting with single keys, where violations are faster to find and easier to explain."""
         tied = self._parts.tied()
         undecided: list[tuple[str, ...]] = []
         for group in (self._parts.single(), tied):
-            violated, over_budget = self._decide({keys: tidy(self._parts.part(keys)) for keys in group})
+            violated, over_budget = self._decide({keys: simplify(self._parts.part(keys)) for keys in group})
             if violated:
                 evidence = Evidence(self._parts, violated, self._known_illegal)
-                return self._judgement(VIOLATED, counterexample=evidence.counterexample())
+                return self._result(VIOLATED, counterexample=evidence.counterexample())
             undecided += over_budget
         tied_keys = {
             (key,) for keys in tied for key in keys
         }  # the verdict for a group of tied keys covers each of them
         undecided = [keys for keys in undecided if keys not in tied_keys]
-        return self._judgement(UNKNOWN, tuple(undecided)) if undecided else self._judgement(OK)
+        return self._result(UNKNOWN, tuple(undecided)) if undecided else self._result(OK)
 
     def _decide(self, parts: dict[tuple[str, ...], Partition]) -> tuple[tuple[str, ...] | None, list[tuple[str, ...]]]:
         """Return the keys of the first non-linearizable part, and the keys of every part that exceeded the budget."""
@@ -107,7 +107,7 @@ class _Trial:
         for max_nodes in self._budget.search_rounds:
             for keys, search in list(searches.items()):
                 spent = nodes + sum(other.nodes for other in searches.values())
-                is_legal = search.go_on(min(max_nodes, search.nodes + self._budget.search_nodes - spent))
+                is_legal = search.resume(min(max_nodes, search.nodes + self._budget.search_nodes - spent))
                 if is_legal is not None:
                     self._decided_by[SEARCH] += 1
                     nodes += searches.pop(keys).nodes
@@ -121,10 +121,10 @@ class _Trial:
         if is_legal is None:
             is_legal = self._sweep(part)
         if is_legal is None:
-            is_legal = Search(part).go_on(self._budget.search_rounds[-1])
+            is_legal = Search(part).resume(self._budget.search_rounds[-1])
         return is_legal is False
 
-    def _judgement(
+    def _result(
         self,
         verdict: Literal["ok", "violated", "unknown"],
         undecided: tuple[tuple[str, ...], ...] = (),
@@ -137,5 +137,5 @@ class _Trial:
             decided_by=dict(self._decided_by),
             counterexample=counterexample,
             undecided=undecided,
-            order=self._refuted,
+            order=self._order_error,
         )

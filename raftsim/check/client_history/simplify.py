@@ -24,7 +24,7 @@ class _Unread:
 UNREAD: Final = _Unread()  # replaces every unique value that no operation found or missed
 
 
-def tidy(part: Partition, *, leave_out: bool = True, rename: bool = True) -> Partition:
+def simplify(part: Partition, *, omit_open: bool = True, rename: bool = True) -> Partition:
     """Return a part that is easier to check, and that is linearizable if and only if `part` is.
 
     `omit_open` allows open operations to be omitted, which can change the set of possible final states. `rename` allows
@@ -32,8 +32,8 @@ def tidy(part: Partition, *, leave_out: bool = True, rename: bool = True) -> Par
     """
     unique = unique_facts(part)
     steps = _with_returns(part.steps, unique)
-    if leave_out:
-        steps = _without_unseen(steps, unique)
+    if omit_open:
+        steps = _without_unread(steps, unique)
     if not rename:
         return Partition(part.keys, part.initial, steps)
     mentioned = {fact for step in steps for fact in (*step.finds, *step.misses)}
@@ -78,7 +78,7 @@ def _with_returns(steps: list[Step], unique: set[Fact]) -> list[Step]:
     return steps
 
 
-def _without_unseen(steps: list[Step], unique: set[Fact]) -> list[Step]:
+def _without_unread(steps: list[Step], unique: set[Fact]) -> list[Step]:
     """Omit the open steps whose values no other step depends on."""
     missed = {slot for step in steps for slot, _ in step.misses}
     removable = {
@@ -94,7 +94,7 @@ def _without_unseen(steps: list[Step], unique: set[Fact]) -> list[Step]:
     return [step for step in steps if not (step.open and (step.sets is None or step.sets in removable))]
 
 
-def finders(part: Partition) -> dict[Fact, list[Step]]:
+def readers_by_fact(part: Partition) -> dict[Fact, list[Step]]:
     """Map each value that can't reappear to the completed steps that read it, in call order.
 
     A value that is set only once never reappears. A search can therefore abandon any order that overwrites the value

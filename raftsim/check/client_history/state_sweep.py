@@ -21,7 +21,7 @@ from typing import Final
 
 from raftsim.check.client_history.independent_histories import Partition, State, Step
 from raftsim.check.client_history.models import Fact
-from raftsim.check.client_history.simplify import finders
+from raftsim.check.client_history.simplify import readers_by_fact
 
 _CALL: Final = 0
 _RETURN: Final = 1
@@ -39,7 +39,7 @@ class Limits:
     steps: int = 1_000_000  # total operations tried
 
 
-class GaveUp(Exception):
+class LimitReached(Exception):
     """The sweep reached one of its limits."""
 
 
@@ -47,7 +47,7 @@ def linearizable_by_sweep(part: Partition, limits: Limits) -> bool | None:
     """Return whether a simplified part is linearizable, or None if a limit was reached."""
     try:
         return Sweep(part, limits).run()
-    except GaveUp:
+    except LimitReached:
         return None
 
 
@@ -57,7 +57,7 @@ class Sweep:
     If `look_ahead` is false, the sweep ignores later reads, so it continues for as long as the part is linearizable.
     """
 
-    def __init__(self, part: Partition, limits: Limits, *, foresee: bool = True) -> None:
+    def __init__(self, part: Partition, limits: Limits, *, look_ahead: bool = True) -> None:
         self.returns = 0
         self._part = part
         self._limits = limits
@@ -70,7 +70,7 @@ class Sweep:
         self._writers: dict[int, Step] = {}
         self._open: list[tuple[Step, int, int]] = []  # (step, its bit, bit of the previous identical step)
         self._last_equal: dict[tuple[object, ...], int] = {}
-        readers = finders(part) if foresee else {}
+        readers = readers_by_fact(part) if look_ahead else {}
         self._future = {fact: len(steps) for fact, steps in readers.items()}  # readers that haven't been called yet
         self._pending: dict[Fact, int] = dict.fromkeys(readers, 0)  # bitmask of readers that haven't returned yet
 
@@ -139,7 +139,7 @@ class Sweep:
             else:
                 todo.extend(after for after in self._successors(configuration) if seen.add(after))
                 if len(seen) > self._limits.configurations or self._steps > self._limits.steps:
-                    raise GaveUp
+                    raise LimitReached
         return seen, reached
 
     def _successors(self, configuration: Configuration) -> Iterable[Configuration]:
@@ -148,13 +148,13 @@ class Sweep:
             if not forced & bit:
                 after = step.after(state)
                 self._steps += 1
-                if after is not None and self._may_leave(state, step, forced | bit):
+                if after is not None and self._may_overwrite(state, step, forced | bit):
                     yield after, self._absorb(after, forced | bit), optional
         for step, bit, equal_before in self._open:
             if not optional & bit and optional & equal_before == equal_before:
                 after = step.after(state)
                 self._steps += 1
-                if after is not None and after != state and self._may_leave(state, step, forced):
+                if after is not None and after != state and self._may_overwrite(state, step, forced):
                     yield after, self._absorb(after, forced), optional | bit
 
     def _absorb(self, state: State, forced: int) -> int:
@@ -164,7 +164,7 @@ class Sweep:
                 forced |= bit
         return forced
 
-    def _may_leave(self, state: State, step: Step, forced: int) -> bool:
+    def _may_overwrite(self, state: State, step: Step, forced: int) -> bool:
         """Return whether `step` can overwrite its key, meaning that no remaining operation reads the current value."""
         assert step.sets is not None
         slot = step.sets[0]

@@ -20,7 +20,7 @@ from raftsim.check.client_history.simplify import UNREAD, unique_facts
 
 @dataclass(slots=True)
 class _Zone:
-    begun: float  # when the write was called
+    write_called: float  # when the write was called
     first_return: float
     last_call: float
 
@@ -30,7 +30,7 @@ def linearizable_by_zones(part: Partition) -> bool | None:
     zones = _zones(part)
     if zones is None:
         return None
-    if any(zone.first_return < zone.begun for zone in zones):
+    if any(zone.first_return < zone.write_called for zone in zones):
         return False
     forward = sorted((zone.first_return, zone.last_call) for zone in zones if zone.first_return < zone.last_call)
     end = -NEVER

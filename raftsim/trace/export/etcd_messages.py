@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-NOBODY: Final = "0"
+NO_VOTE: Final = "0"
 
 Json = dict[str, Any]
 
 
-def raised(term: int) -> int:
+def spec_term(term: int) -> int:
     """Convert a term to the specification's numbering, which starts at 1."""
     return term + 1
 
 
-def converted(message: Mapping[str, Any], sender: str, receiver: str, floor: int) -> tuple[str, Json] | None:
+def convert_message(message: Mapping[str, Any], sender: str, receiver: str, floor: int) -> tuple[str, Json] | None:
     """Return the message kind, as it appears in event names, and the message's fields.
 
     Returns None if the specification has no equivalent message. A snapshot is treated as sent, received, and
@@ -28,18 +28,18 @@ def converted(message: Mapping[str, Any], sender: str, receiver: str, floor: int
     fields = convert(message)
     if "commit" in fields:
         fields["commit"] = min(max(fields["commit"], floor), fields["index"] + fields["entries"])
-    return kind, fields_of(type, raised(message["term"]), sender, receiver, **fields)
+    return kind, message_fields(type, spec_term(message["term"]), sender, receiver, **fields)
 
 
-def fields_of(type: str, term: int, sender: str, receiver: str, **fields: int) -> Json:
+def message_fields(type: str, term: int, sender: str, receiver: str, **fields: int) -> Json:
     """Build a message's fields the way etcd's `state_trace.go` writes them, including the unused ones."""
-    unused = {"entries": 0, "logTerm": 0, "index": 0, "commit": 0, "vote": NOBODY, "reject": False, "rejectHint": 0}
+    unused = {"entries": 0, "logTerm": 0, "index": 0, "commit": 0, "vote": NO_VOTE, "reject": False, "rejectHint": 0}
     return {"type": type, "term": term, "from": sender, "to": receiver, **unused, **fields}
 
 
 def _term_at(index: int, term: int) -> int:
     """Return an entry's term in the specification's numbering. The term at index 0 is always 0."""
-    return raised(term) if index else 0
+    return spec_term(term) if index else 0
 
 
 def _vote(message: Mapping[str, Any]) -> Json:

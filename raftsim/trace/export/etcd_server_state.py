@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from raftsim.trace.export.etcd_messages import Json, raised
+from raftsim.trace.export.etcd_messages import Json, spec_term
 
 FOLLOWER: Final = "StateFollower"
 CANDIDATE: Final = "StateCandidate"
@@ -50,7 +50,7 @@ class Durable:
         while self.writes and self.writes[0]["seq"] <= seq:
             write = self.writes.popleft()
             if write["hard"] is not None:
-                self.term = raised(write["hard"]["term"])
+                self.term = spec_term(write["hard"]["term"])
                 self.vote = write["hard"]["vote"]
             if write["entries"]:
                 self.log = write["first_index"] + len(write["entries"]) - 1
@@ -83,10 +83,10 @@ class Server:
     durable: Durable = field(default_factory=Durable)
     applied: tuple[list[str], list[str]] = ([], [])  # incoming and outgoing voters of the applied configuration
     appended: Mapping[str, Any] | None = None  # the latest configuration in the log
-    acting: bool = False  # whether the server has had any events since its last Ready
+    needs_ready: bool = False  # whether the server has had any events since its last Ready
     steps_down: bool = False  # the leader steps down in this turn, possibly after sending messages
     # Messages that the server sent to itself. They're received once the write is durable.
-    to_itself: list[tuple[int, str, Json]] = field(default_factory=list)
+    self_messages: list[tuple[int, str, Json]] = field(default_factory=list)
     # Received messages carrying a snapshot's last chunk.
     snapshots: list[Mapping[str, Any]] = field(default_factory=list)
     duplicated: list[Mapping[str, Any]] = field(default_factory=list)  # messages sent and duplicated in this turn
@@ -96,10 +96,10 @@ class Server:
         snapshot = restored["snapshot"]
         self.role = FOLLOWER
         self.steps_down = False
-        self.to_itself = []
+        self.self_messages = []
         self.snapshots = []
         self.duplicated = []
-        self.term = raised(restored["hard"]["term"])
+        self.term = spec_term(restored["hard"]["term"])
         self.vote = restored["hard"]["vote"]
         self.log = Log(restored["base_index"], [(restored["base_term"], restored["base_index"])])
         self.log.replace(restored["base_index"] + 1, restored["entries"])

@@ -20,7 +20,7 @@ from typing import Any, Final
 
 from raftsim.trace import events
 from raftsim.trace.event_json import compact
-from raftsim.trace.export.etcd_messages import NOBODY, Json, converted, fields_of, raised
+from raftsim.trace.export.etcd_messages import NO_VOTE, Json, convert_message, message_fields, spec_term
 from raftsim.trace.export.etcd_server_state import CANDIDATE, FOLLOWER, LEADER, Server
 from raftsim.trace.file import Record
 from raftsim.trace.server_names import Names
@@ -32,7 +32,7 @@ _LISTED_LATE: Final = frozenset({events.COMMIT, events.WRITE, events.SEND, event
 
 def lines(records: Iterable[Record], names: Names) -> Iterator[str]:
     """Yield the lines of the export. Servers are numbered from 1, in the order of `names`."""
-    converter = _Fold(names.ids)
+    converter = _Converter(names.ids)
     for (node, _), turn in groupby(records, lambda record: (record.node, record.time)):
         for record in turn:
             for event in converter.events(record):
@@ -41,7 +41,7 @@ def lines(records: Iterable[Record], names: Names) -> Iterator[str]:
             yield compact({"tag": "trace", "seq": record.seq, "event": event})
 
 
-class _Fold:
+class _Converter:
     def __init__(self, ids: Mapping[str, str]) -> None:
         self._numbers: dict[str, str] = {}
         self._servers = {name: Server(id) for name, id in ids.items()}
@@ -49,7 +49,7 @@ class _Fold:
             self._number(id)
         self._floor = 0  # 1 if the initial configuration is treated as committed, as in etcd
         self._copied_at = -1.0  # when copies of held messages were last delivered
-        self._rules: dict[str, Callable[[Server, Any], Iterator[Json]]] = {
+        self._handlers: dict[str, Callable[[Server, Any], Iterator[Json]]] = {
             events.START: self._start,
             events.ROLE: self._role,
             events.WRITE: self._write,
@@ -65,8 +65,8 @@ class _Fold:
     def events(self, record: Record) -> Iterator[Json]:
         if record.kind == events.FAULT and record.fields[:2] == ["held", "duplicate"]:
             self._copied_at = record.time
-        rule = self._rules.get(record.kind)
-        if rule is None:
+        handler = self._handlers.get(record.kind)
+        if handler is None:
             return
         server = self._servers.setdefault(record.node, Server(record.node))
         if record.kind not in _LISTED_LATE:
@@ -75,7 +75,7 @@ class _Fold:
             yield from self._snapshots_received(server)
         if record.kind == events.DELIVER and record.time == self._copied_at:
             yield from self._message(server, "Duplicate", record.fields)
-        yield from rule(server, record.fields)
+        yield from handler(server, record.fields)
 
     def end_turn(self, node: str) -> Iterator[Json]:
         server = self._servers.get(node)
@@ -83,21 +83,21 @@ class _Fold:
             return
         yield from self._step_down(server)
         yield from self._snapshots_received(server)
-        if server.acting:
+        if server.needs_ready:
             yield self._event(server, "Ready")
         for message in server.duplicated:
             yield from self._message(server, "Duplicate", message)
         server.duplicated.clear()
-        server.acting = False
+        server.needs_ready = False
 
     def _number(self, id: str) -> str:
         return self._numbers.setdefault(id, str(len(self._numbers) + 1))
 
     def _vote(self, vote: str | None) -> str:
-        return NOBODY if vote is None else self._number(vote)
+        return NO_VOTE if vote is None else self._number(vote)
 
     def _event(self, server: Server, name: str, message: Json | None = None, change: Json | None = None) -> Json:
-        server.acting = True
+        server.needs_ready = True
         durable = server.durable
         event = {
             "name": name,
@@ -139,12 +139,12 @@ class _Fold:
         yield self._event(server, "InitState")
         if config is not None and is_first_start:
             yield self._event(server, "BecomeFollower")
-            yield self._applies(server, config)
-        server.acting = False
+            yield self._apply_config_event(server, config)
+        server.needs_ready = False
 
     def _role(self, server: Server, change: Mapping[str, Any]) -> Iterator[Json]:
         role = _ROLES.get(change["role"], FOLLOWER)
-        term = raised(change["term"])
+        term = spec_term(change["term"])
         if (role, term) == (server.role, server.term):
             return
         if server.role == LEADER and term == server.term:
@@ -155,7 +155,7 @@ class _Fold:
         server.role, server.term = role, term
         yield self._event(server, f"Become{role.removeprefix('State')}")
         if role == CANDIDATE:
-            yield self._tells_itself(server, "RequestVote", self._own("MsgVoteResp", server, 0))
+            yield self._send_to_self(server, "RequestVote", self._self_message("MsgVoteResp", server, 0))
 
     def _step_down(self, server: Server) -> Iterator[Json]:
         """Emit a leader's deferred step-down within its term. It must follow the messages sent in this turn."""
@@ -166,26 +166,28 @@ class _Fold:
 
     def _write(self, server: Server, write: Mapping[str, Any]) -> Iterator[Json]:
         server.durable.writes.append(write)
-        server.acting = True
+        server.needs_ready = True
         if write["hard"] is not None:
             server.vote = write["hard"]["vote"]
         entries = write["entries"]
         if server.role == LEADER:
             for index, entry in enumerate(entries, write["first_index"]):
-                yield self._appends(server, entry)
+                yield self._append_event(server, entry)
                 server.log.replace(index, [entry])
             if entries:
-                yield self._tells_itself(server, "AppendEntries", self._own("MsgAppResp", server, server.log.last))
+                yield self._send_to_self(
+                    server, "AppendEntries", self._self_message("MsgAppResp", server, server.log.last)
+                )
         elif entries:
             server.log.replace(write["first_index"], entries)
             for entry in entries:
                 if type(entry["data"]) is dict:
                     server.appended = entry["data"]
-        server.to_itself = [(seq or write["seq"], name, message) for seq, name, message in server.to_itself]
+        server.self_messages = [(seq or write["seq"], name, message) for seq, name, message in server.self_messages]
 
-    def _tells_itself(self, server: Server, kind: str, message: Json) -> Json:
+    def _send_to_self(self, server: Server, kind: str, message: Json) -> Json:
         """Send a message to the server itself. It's received once the current or next write is durable."""
-        server.to_itself.append((0, f"Receive{kind}Response", message))
+        server.self_messages.append((0, f"Receive{kind}Response", message))
         return self._event(server, f"Send{kind}Response", message)
 
     def _synced(self, server: Server, durable: int) -> Iterator[Json]:
@@ -194,8 +196,8 @@ class _Fold:
                 yield event
                 server.install(meta)  # install on the first message; any copies are received afterward
         yield self._event(server, "Ready")
-        arrived = [waiting for waiting in server.to_itself if 0 < waiting[0] <= durable]
-        server.to_itself = [waiting for waiting in server.to_itself if not 0 < waiting[0] <= durable]
+        arrived = [waiting for waiting in server.self_messages if 0 < waiting[0] <= durable]
+        server.self_messages = [waiting for waiting in server.self_messages if not 0 < waiting[0] <= durable]
         for _, name, message in arrived:
             if message["term"] == server.term:
                 yield self._event(server, name, message)
@@ -208,7 +210,7 @@ class _Fold:
     def _apply(self, server: Server, applied: Any) -> Iterator[Json]:
         index, entry = applied
         if index > self._floor and type(entry["data"]) is dict:
-            yield self._applies(server, entry["data"])
+            yield self._apply_config_event(server, entry["data"])
             server.applied = entry["data"]["voters"], entry["data"]["outgoing"]
 
     def _restore(self, server: Server, meta: Mapping[str, Any]) -> Iterator[Json]:
@@ -219,10 +221,10 @@ class _Fold:
 
     # Configurations
 
-    def _applies(self, server: Server, config: Mapping[str, Any]) -> Json:
+    def _apply_config_event(self, server: Server, config: Mapping[str, Any]) -> Json:
         return self._event(server, "ApplyConfChange", change={"newconf": list(map(self._number, config["voters"]))})
 
-    def _appends(self, server: Server, entry: Mapping[str, Any]) -> Json:
+    def _append_event(self, server: Server, entry: Mapping[str, Any]) -> Json:
         if type(entry["data"]) is not dict:
             return self._event(server, "Replicate")
         before = server.appended
@@ -241,7 +243,7 @@ class _Fold:
 
     def _message(self, server: Server, verb: str, message: Mapping[str, Any]) -> Iterator[Json]:
         endpoints = self._number(message["src"]), self._number(message["dst"])
-        exported = converted(message, *endpoints, self._floor)
+        exported = convert_message(message, *endpoints, self._floor)
         if exported is not None:
             kind, fields = exported
             yield self._event(server, "Duplicate" if verb == "Duplicate" else verb + kind, fields)
@@ -265,6 +267,6 @@ class _Fold:
             yield from self._message(server, "Receive", message)
         server.snapshots.clear()
 
-    def _own(self, type: str, server: Server, index: int) -> Json:
+    def _self_message(self, type: str, server: Server, index: int) -> Json:
         number = self._number(server.id)
-        return fields_of(type, server.term, number, number, index=index)
+        return message_fields(type, server.term, number, number, index=index)

@@ -52,11 +52,11 @@ def operations(records: Iterable[Record], decode: Decode) -> list[Operation]:
     history = _History(decode)
     for record in records:
         if record.kind == REQUEST and record.cause is None:
-            history.ask(record)
+            history.on_request(record)
         elif record.kind == OUTCOME:
-            history.answer(record)
+            history.on_outcome(record)
         elif record.kind == CRASH:
-            history.crash(record)
+            history.on_crash(record)
     return history.operations
 
 
@@ -68,28 +68,28 @@ class _History:
         self._decode = decode
         self._waiting: dict[tuple[str, int], Operation] = {}
         # Keyed by command, because a session command is applied only once, even if it's resent.
-        self._tried: dict[str, Operation] = {}
+        self._session_operations: dict[str, Operation] = {}
         self._free: list[int] = []  # idle processes
         self._new_processes = count()
 
-    def ask(self, record: Record) -> None:
-        request = _asked(record, self._decode)
+    def on_request(self, record: Record) -> None:
+        request = _parse_request(record, self._decode)
         if request is None:
             return
         command = str(record.fields[1].get("data", ""))
-        operation = self._tried.get(command)
+        operation = self._session_operations.get(command)
         if operation is None or operation.ended != "unknown":
             process = heappop(self._free) if self._free else next(self._new_processes)
             function, key, value = request
             operation = Operation(process, function, key, value, called=record)
             self.operations.append(operation)
             if command.startswith(SESSION):
-                self._tried[command] = operation
+                self._session_operations[command] = operation
         else:
             operation.retried = True
         self._waiting[record.node, record.fields[0]] = operation
 
-    def answer(self, record: Record) -> None:
+    def on_outcome(self, record: Record) -> None:
         operation = self._waiting.pop((record.node, record.fields[0]), None)
         if operation is None or operation.ended == "ok":
             return
@@ -101,7 +101,7 @@ class _History:
         if operation.ended != "unknown":
             heappush(self._free, operation.process)
 
-    def crash(self, record: Record) -> None:
+    def on_crash(self, record: Record) -> None:
         for request_key in [request_key for request_key in self._waiting if request_key[0] == record.node]:
             operation = self._waiting.pop(request_key)
             if operation.ended == "unknown":
@@ -120,7 +120,7 @@ def _result(outcome: Any) -> tuple[str, Any]:
     return ("refused" if kind == "ok" and declined else kind), value
 
 
-def _asked(record: Record, decode: Decode) -> tuple[str, str, dict[str, str] | None] | None:
+def _parse_request(record: Record, decode: Decode) -> tuple[str, str, dict[str, str] | None] | None:
     """Return a request's (function, key, value), or None if it doesn't read or write a variable."""
     request = record.fields[1]
     if request["type"] == "Query":

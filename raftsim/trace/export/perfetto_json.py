@@ -19,7 +19,7 @@ from raftsim.trace.server_names import Names
 _ROLES: Final = 1
 _MESSAGES: Final = 2
 _TRACKS: Final = {_ROLES: "roles", _MESSAGES: "messages"}
-_CARRIED: Final = ("Relay", "RelayReply", "Ping", "News")  # these messages have no SEND event
+_WITHOUT_SEND: Final = ("Relay", "RelayReply", "Ping", "News")  # these messages have no SEND event
 _WORLD: Final = "world"
 
 
@@ -42,7 +42,7 @@ class _Tracks:
         self._writes: dict[str, dict[int, int]] = {}  # each server's pending writes: write number -> event number
 
     def events(self, record: Record) -> Iterator[Mapping[str, Any]]:
-        yield from self._introduce(record.node)
+        yield from self._declare_process(record.node)
         position = {"pid": self._pids[record.node], "ts": round(record.time * 1e6, 3)}
         description = sentence(record, self._names)
         if record.kind in (events.ROLE, events.START):
@@ -65,14 +65,14 @@ class _Tracks:
         else:
             yield {"ph": "i", "s": "p", "name": record.kind, "tid": _ROLES, **position, **_args(description)}
             if record.kind == events.CRASH:
-                yield from self._gone(record.node, position)
+                yield from self._close_spans(record.node, position)
 
-    def _introduce(self, node: str) -> Iterator[Mapping[str, Any]]:
+    def _declare_process(self, node: str) -> Iterator[Mapping[str, Any]]:
         if node not in self._pids:
             pid = self._pids[node] = len(self._pids)
-            yield {"ph": "M", "name": "process_name", "pid": pid, **_named(node)}
+            yield {"ph": "M", "name": "process_name", "pid": pid, **_name_args(node)}
             for tid, name in _TRACKS.items():
-                yield {"ph": "M", "name": "thread_name", "pid": pid, "tid": tid, **_named(name)}
+                yield {"ph": "M", "name": "thread_name", "pid": pid, "tid": tid, **_name_args(name)}
 
     def _role(self, record: Record, position: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
         if record.node in self._has_role:
@@ -89,7 +89,7 @@ class _Tracks:
         track = {"tid": _MESSAGES, "cat": "message", **position}
         yield {"ph": "X", "dur": 1, "name": record.fields["type"], **track, **_args(description)}
         id = record.seq if sent else record.cause
-        if id is not None and record.fields["type"] not in _CARRIED:
+        if id is not None and record.fields["type"] not in _WITHOUT_SEND:
             yield {"ph": "s" if sent else "f", "bp": "e", "id": id, "name": record.fields["type"], **track}
 
     def _disk(self, record: Record, position: Mapping[str, Any], description: str) -> Iterator[Mapping[str, Any]]:
@@ -102,7 +102,7 @@ class _Tracks:
         for number in [number for number in writes if number <= record.fields]:
             yield {"ph": "e", "id": writes.pop(number), **span}
 
-    def _gone(self, node: str, position: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
+    def _close_spans(self, node: str, position: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
         for id in self._writes.pop(node, {}).values():
             yield {"ph": "e", "cat": "disk", "name": "write", "id": id, **position}
         if node in self._has_role:
@@ -114,5 +114,5 @@ def _args(description: str) -> dict[str, Any]:
     return {"args": {"what": description}}
 
 
-def _named(name: str) -> dict[str, Any]:
+def _name_args(name: str) -> dict[str, Any]:
     return {"args": {"name": name}}

@@ -19,7 +19,7 @@ from raftsim.trace.server_names import Names
 _WORLD: Final = "world"  # the host for events that have no server
 PARSER: Final = r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)"
 # These can cause events on other hosts.
-_HEARD_ELSEWHERE: Final = {events.SEND, events.REQUEST, events.OUTCOME, events.FAULT}
+_CROSS_HOST_CAUSES: Final = {events.SEND, events.REQUEST, events.OUTCOME, events.FAULT}
 
 
 def shiviz(records: Iterable[Record], names: Names) -> Iterator[str]:
@@ -34,7 +34,7 @@ def shiviz(records: Iterable[Record], names: Names) -> Iterator[str]:
         for other, count in clock_at.get(record.cause or 0, {}).items():
             clock[other] = max(clock.get(other, 0), count)
         clock[host] = clock.get(host, 0) + 1
-        if record.kind in _HEARD_ELSEWHERE:
+        if record.kind in _CROSS_HOST_CAUSES:
             clock_at[record.seq] = dict(clock)
         yield f"{host} {compact(dict(sorted(clock.items())))}"
         yield f"{record.seq} {sentence(record, names)}"
