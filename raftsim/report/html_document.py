@@ -34,8 +34,8 @@ def frame(title: str, verdict: str, *body: Child, styles: Sequence[str] = (), sc
     """
     style = (files("raftsim.report") / "style.css").read_text(encoding="utf-8")
     policy = (
-        f"default-src 'none'; style-src {_hash_sources(style, *styles)}; script-src {_hash_sources(*scripts)}; img-src data:; "
-        "base-uri 'none'; form-action 'none'"
+        f"default-src 'none'; style-src {_hash_sources(style, *styles)}; script-src {_hash_sources(*scripts)}; "
+        "img-src data:; base-uri 'none'; form-action 'none'"
     )
     head = tag(
         "head",

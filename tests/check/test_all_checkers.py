@@ -43,8 +43,8 @@ def test_a_server_that_contradicts_itself_is_named_once() -> None:
     story.write("n1", None, 2, command(1, b"b"))
     story.apply("n1", 2)
     told = {violation.invariant: violation.sentence for violation in story.judges.violations}
-    assert told["log matching"].startswith("n1 has held two different logs up to the same entry")
-    assert told["state machine safety"].startswith("n1, earlier and now, applied different entries")
+    assert told["log matching"].startswith("n1 has had two different logs leading up to the same entry")
+    assert told["state machine safety"].startswith("n1, at different times, applied different entries")
 
 
 def test_an_invariant_counts_as_checked_from_its_first_relevant_event() -> None:

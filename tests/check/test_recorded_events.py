@@ -62,9 +62,11 @@ def test_a_rule_that_is_broken_second_has_not_held() -> None:
 
 def test_an_unknown_past_is_not_judged() -> None:
     assert judged(leads("n1", 1), leads("n2", 1), started=("n1",)).unknown.endswith(
-        "n2 was started before the trace begins"
+        "n2 was already running when the trace started"
     )
-    assert judged(("n1", "start", disk(term=7)), started=("n2", "n3")).unknown.endswith("before the trace begins")
+    assert judged(("n1", "start", disk(term=7)), started=("n2", "n3")).unknown.endswith(
+        "already had data when the trace started"
+    )
 
 
 def test_of_real_servers_only_rules_without_an_order_are_judged() -> None:
@@ -75,11 +77,11 @@ def test_of_real_servers_only_rules_without_an_order_are_judged() -> None:
     run = judged(*events, merged=True)
     violation, held, _ = run.result()
     assert (violation, "election safety" in held) == (None, True)
-    assert run.unknown.endswith("real servers report their events in no exact order")
+    assert run.unknown.endswith("events from live servers aren't exactly ordered")
     assert judged(*events, leads("n2", 1), merged=True).result()[0].invariant == "election safety"
 
 
 def test_an_event_that_does_not_fit_names_its_line() -> None:
     commit = {"type": "Committed", "index": 5, "role": "leader"}
-    with pytest.raises(BadTrace, match=r"run\.jsonl:8: error: this event 'commit' does not fit"):
+    with pytest.raises(BadTrace, match=r"run\.jsonl:8: error: this 'commit' event is inconsistent"):
         judged(("n1", "commit", commit))

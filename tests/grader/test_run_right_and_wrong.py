@@ -165,11 +165,11 @@ def test_a_bug_is_found_with_either_numbering(tmp_path, form) -> None:
     [
         ("prevLogIndex=previous", "prevLogIndex=-1 if previous else 0", "sent entries after index -1"),
         ("prevLogIndex=previous", "prevLogIndex=previous or -bool(self.log)", "sent entries after index -1"),
-        ('"lastLogIndex": self.last_index', '"lastLogIndex": -5', "asked for votes with the last index -5"),
+        ('"lastLogIndex": self.last_index', '"lastLogIndex": -5', "requested votes with last index -5"),
     ],
 )
 def test_a_negative_index_is_named(tmp_path, right, wrong, told) -> None:
     source = tmp_path / "my_raft.py"
     source.write_text(MY_RAFT.read_text().replace(right, wrong))
     violation = Run(UserRaft(str(source), Options()).load(), 0).play().violation
-    assert violation.sentence.endswith(f"{told}; no log has a negative index")
+    assert violation.sentence.endswith(f"{told}, but log indexes can't be negative")

@@ -46,7 +46,7 @@ def test_a_violation_with_its_causes() -> None:
     assert broken.violation is not None
     causes = broken.violation.causes
     assert causes[0].event == broken.violation.event
-    assert causes[0].text == "n1 has committed up to entry 3, as leader of term 3"
+    assert causes[0].text == "n1 commits up to entry 3 as leader in term 3"
     assert [cause.event for cause in causes] == sorted((cause.event for cause in causes), reverse=True)
 
 
@@ -69,10 +69,10 @@ def test_configurations() -> None:
     ("steps", "server", "text"),
     [
         ("  - pause: n1\n  - run: 1s\n  - resume: n1\n  - run: 1s\n", "n1", "frozen"),
-        ("  - clock: {node: n2, rate: 1.5}\n  - run: 1s\n", "n2", "clock runs 1.5 times as fast"),
+        ("  - clock: {node: n2, rate: 1.5}\n  - run: 1s\n", "n2", "clock runs at 1.5x speed"),
         ("  - disk: {node: n3, stall: 500ms}\n  - run: 1s\n", "n3", "disk hangs"),
         ("  - until: {leader: one}\n  - crash: n2\n  - run: 1s\n", "n2", "down"),
-        ("  - link: {from: n1, to: [n2, n3], loss: 50%}\n  - run: 2s\n", "n1", "link to n2, n3 is bad"),
+        ("  - link: {from: n1, to: [n2, n3], loss: 50%}\n  - run: 2s\n", "n1", "link to n2, n3 is degraded"),
     ],
 )
 def test_faults_by_their_names(steps: str, server: str, text: str) -> None:

@@ -95,11 +95,12 @@ def test_the_order_of_sections(run: Run) -> None:
         "What clients saw",
         "Configurations",
         "Messages",
-        "Figures",
+        "Statistics",
     ]
     whole = Structure(document).text
     places = [
-        whole.index(text) for text in ("No leader for", "n1 is elected", "Scenario", "Exit code", "The same again")
+        whole.index(text)
+        for text in ("No leader for", "n1 is elected", "Scenario", "Exit code", "To reproduce this run")
     ]
     assert places == sorted(places)
 
@@ -130,7 +131,7 @@ def test_the_schedule_says_where_a_run_ended() -> None:
 def test_a_run_on_real_processes_has_a_client_part() -> None:
     """Such runs have no trace."""
     titles = re.findall(r"<h2[^>]*>([^<]+)</h2>", page([replace(broken(), trace=None)]))
-    assert titles == ["Scenario", "What clients saw", "Events", "Figures"]
+    assert titles == ["Scenario", "What clients saw", "Events", "Statistics"]
 
 
 def test_a_page_is_bounded() -> None:
@@ -147,4 +148,4 @@ def test_a_sweep_that_was_stopped_has_not_passed() -> None:
     found = {"subject": "swarm", "seeds": [0, 9], **counts, "failures": [], "seen": {}, "never_seen": []}
     text = Structure(index(found, {})).text
     assert "STOPPED swarm" in text
-    assert "8 of 8 seeds passed, 0 failed, 0 prove nothing, 2 not done." in text
+    assert "8 of 8 seeds passed, 0 failed, 0 vacuous, 2 not run." in text

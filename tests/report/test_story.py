@@ -37,7 +37,7 @@ def test_a_killed_leader() -> None:
         QUIET, roles=roles, faults=(Span("n1", "down", "", 3.0, 6.0),), elections=(*QUIET.elections, SECOND)
     )
     assert told(killed) == [
-        "n1 is elected, the first leader.",
+        "n1 is elected as the first leader.",
         "n1, the leader, is down for 3.00 s.",
         "No leader for 1.50 s, until n2 is elected.",
     ]
@@ -50,12 +50,12 @@ def test_a_killed_leader() -> None:
 )
 def test_a_leader_without_a_majority_is_none(peers: tuple[str, ...], both_ways: bool, leads: bool) -> None:
     cut = replace(QUIET, faults=(Span("n1", "cut off", "", 2.0, 4.0, cut_from=peers, cut_both_ways=both_ways),))
-    assert (told(cut)[-1] == "No leader for 2.00 s, until n1 can lead again.") != leads
+    assert (told(cut)[-1] == "No leader for 2.00 s, until n1 resumes as leader.") != leads
 
 
 def test_equal_faults_share_a_sentence() -> None:
     faults = tuple(Span(name, "down", "", 2.0, None) for name in ("n1", "n3"))
-    assert told(replace(QUIET, faults=faults))[1] == "n1 (the leader) and n3 are down until the end."
+    assert told(replace(QUIET, faults=faults))[1] == "n1 (the leader) and n3 are down until the end of the run."
 
 
 def test_a_long_story_is_cut() -> None:
@@ -64,11 +64,11 @@ def test_a_long_story_is_cut() -> None:
     sentences, left_out = story(replace(QUIET, faults=faults))
     assert len(sentences) == MAX_SENTENCES
     assert left_out == 15 - MAX_SENTENCES
-    assert "n1 is elected, the first leader." in [line.text for line in sentences]
+    assert "n1 is elected as the first leader." in [line.text for line in sentences]
 
 
 def test_quiet_runs_and_runs_without_a_leader() -> None:
-    assert summary(QUIET, None) == "After the first election there was always a leader."
+    assert summary(QUIET, None) == "There was always a leader after the first election."
     assert summary(replace(QUIET, roles=(), elections=()), None) == "No leader was ever elected."
 
 

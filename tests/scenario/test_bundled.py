@@ -139,7 +139,7 @@ def test_they_follow_the_paper() -> None:
 
 
 OUTAGES = SECTIONS["Famous outages"].split()
-DURATION = re.compile(r"([Nn]o leader|stood still) for ([\d.,]+).(ms|s)")
+DURATION = re.compile(r"([Nn]o leader|stalled) for ([\d.,]+).(ms|s)")
 
 
 def lost_s(command: str, capsys: pytest.CaptureFixture[str]) -> tuple[float, float]:
@@ -149,7 +149,7 @@ def lost_s(command: str, capsys: pytest.CaptureFixture[str]) -> tuple[float, flo
     times = {
         what.lower(): float(number) / (1000 if unit == "ms" else 1) for what, number, unit in DURATION.findall(story)
     }
-    return times.get("no leader", 0.0), times.get("stood still", 0.0)
+    return times.get("no leader", 0.0), times.get("stalled", 0.0)
 
 
 @pytest.mark.slow

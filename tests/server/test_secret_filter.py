@@ -91,11 +91,11 @@ def test_commands_stay_readable() -> None:
         command(show(plain(Entry(1, COMMAND, data)))["data"]) for data in (PUT, bootstrap_command(0, UUID, SECRET, 1))
     ]
     assert told[0].startswith('put default app/db {"password":"')
-    assert told[1] == "a command about acl"
+    assert told[1] == "an internal command (acl)"
     session = show(plain(Command(session_command(5, 6, PUT))))["data"]
     assert command(session) == told[0]
     other = show(plain(Command(b"something else")))["data"]
-    assert command(other) == "a command of 14 bytes"
+    assert command(other) == "a 14-byte command"
 
 
 def code(path: str, value: str) -> str:

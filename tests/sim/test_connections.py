@@ -196,8 +196,8 @@ def test_packets_are_described() -> None:
     packets = [event.subject for event in net.events if event.kind == SEND and "client" in str(event.subject)]
     assert all(fits(FIELDS[SEND])(plain(packet)) for packet in packets)
     assert [message_text(plain(packet), names) for packet in packets if packet.src == "client"] == [
-        "the request for connection 1",
+        "a request for connection 1",
         "GET /v1/jobs HTTP/1.1 on connection 1",
         "2 bytes on connection 1",
-        "the abort of connection 1",
+        "a reset of connection 1",
     ]

@@ -97,7 +97,7 @@ def test_the_recorded_name_of_a_snapshot_for_an_operator_stays() -> None:
 @pytest.mark.parametrize("subject", [{1, 2}, object(), Entry])
 def test_what_has_no_one_form_is_refused(subject: object) -> None:
     for convert in (plain, as_json):
-        with pytest.raises(TypeError, match="cannot record a"):
+        with pytest.raises(TypeError, match="can't record a value of type"):
             convert(subject)
 
 

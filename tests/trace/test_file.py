@@ -76,23 +76,23 @@ def test_a_record(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("change", "line", "message"),
     [
-        ({"schema": "raftsim.trace/9"}, 1, "its schema is 'raftsim.trace/9'; this is read: raftsim.trace/2"),
-        ({"seed": "1"}, 1, "not the first line of a trace"),
-        ({"servers": {"n1": 4}}, 1, "not the first line of a trace"),
-        ({"seq": 2}, 2, "event 2 where event 1 is due"),
-        ({"seq": True}, 2, "not an event"),
-        ({"time": -1}, 2, "its time is before that of the line before"),
-        ({"time": float("nan")}, 2, "not an event"),
-        ({"time": "now"}, 2, "not an event"),
-        ({"more": 1}, 2, "not an event"),
-        ({"kind": "lunch"}, 2, "there is no kind of event 'lunch'"),
-        ({"kind": ["pause"]}, 2, "there is no kind of event ['pause']"),
-        ({"cause": 1}, 2, "the cause of an event is an earlier event, or null"),
-        ({"cause": 0}, 2, "the cause of an event is an earlier event, or null"),
-        ({"fields": {}}, 2, "these are not the fields of the kind 'pause'"),
-        ({"kind": "send"}, 2, "these are not the fields of the kind 'send'"),
-        ({"events": 2}, 3, "not the last line of a trace of 1 events"),
-        ({"digest": None}, 3, "not the last line of a trace of 1 events"),
+        ({"schema": "raftsim.trace/9"}, 1, "unsupported schema 'raftsim.trace/9' (expected 'raftsim.trace/2')"),
+        ({"seed": "1"}, 1, "not a valid trace header"),
+        ({"servers": {"n1": 4}}, 1, "not a valid trace header"),
+        ({"seq": 2}, 2, "expected event 1, got event 2"),
+        ({"seq": True}, 2, "not a valid event"),
+        ({"time": -1}, 2, "the event's time is earlier than the previous event's"),
+        ({"time": float("nan")}, 2, "not a valid event"),
+        ({"time": "now"}, 2, "not a valid event"),
+        ({"more": 1}, 2, "not a valid event"),
+        ({"kind": "lunch"}, 2, "unknown event kind 'lunch'"),
+        ({"kind": ["pause"]}, 2, "unknown event kind ['pause']"),
+        ({"cause": 1}, 2, "an event's cause must be an earlier event or null"),
+        ({"cause": 0}, 2, "an event's cause must be an earlier event or null"),
+        ({"fields": {}}, 2, "invalid fields for event kind 'pause'"),
+        ({"kind": "send"}, 2, "invalid fields for event kind 'send'"),
+        ({"events": 2}, 3, "expected an event, or a closing line with an event count of 1"),
+        ({"digest": None}, 3, "expected an event, or a closing line with an event count of 1"),
     ],
 )
 def test_what_is_wrong_is_told_with_its_line(
@@ -109,12 +109,12 @@ def test_what_is_wrong_is_told_with_its_line(
     [
         (b"", "1: error: not a trace"),
         (b"{", "1: error: not a trace"),
-        (b"hello\n", "1: error: not JSON"),
-        (b"\xff\xff\n", "1: error: not JSON"),
+        (b"hello\n", "1: error: invalid JSON"),
+        (b"\xff\xff\n", "1: error: invalid JSON"),
         (b"[1]\n", "1: error: not a JSON object"),
-        (b"{}\n", "1: error: not the first line of a trace"),
-        (b"[" * 100_000 + b"\n", "1: error: not JSON"),
-        (b'{"seed":' + b"9" * 10_000 + b"}\n", "1: error: not JSON"),
+        (b"{}\n", "1: error: not a valid trace header"),
+        (b"[" * 100_000 + b"\n", "1: error: invalid JSON"),
+        (b'{"seed":' + b"9" * 10_000 + b"}\n", "1: error: invalid JSON"),
     ],
 )
 def test_what_is_no_trace(text: bytes, message: str, tmp_path: Path) -> None:
@@ -124,8 +124,8 @@ def test_what_is_no_trace(text: bytes, message: str, tmp_path: Path) -> None:
 
 
 def test_what_is_not_there(tmp_path: Path) -> None:
-    assert complaint(f"{tmp_path}/none") == f"{tmp_path}/none: cannot be read: No such file or directory"
-    assert "cannot be read: Is a directory" in complaint(str(tmp_path))
+    assert complaint(f"{tmp_path}/none") == f"{tmp_path}/none: can't read the file: No such file or directory"
+    assert "can't read the file: Is a directory" in complaint(str(tmp_path))
 
 
 def test_a_line_has_a_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -137,7 +137,7 @@ def test_a_line_has_a_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
 
 def test_more_after_the_end(tmp_path: Path) -> None:
     path = write(tmp_path / "t", FIRST, PAUSE, END, PAUSE)
-    assert complaint(path) == f"{path}:4: error: there is more after the last line of the trace"
+    assert complaint(path) == f"{path}:4: error: unexpected data after the end of the trace"
 
 
 @pytest.mark.parametrize("pack", [lambda data: data, lambda data: gzip.compress(data, mtime=0)])

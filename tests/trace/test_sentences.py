@@ -16,7 +16,7 @@ from raftsim.machine.acl_commands import bootstrap_command
 from raftsim.machine.autopilot_config import AUTOPILOT
 from raftsim.machine.sessions import close_command, register_command, session_command
 from raftsim.machine.variable_commands import delete_command, put_command
-from raftsim.raft import config, log, messages, output
+from raftsim.raft import config, log, messages, output, vote_refusals
 from raftsim.server import peer_messages, requests
 from raftsim.server.peer_messages import Packet, PeerMessage
 from raftsim.trace.command_text import command
@@ -37,15 +37,15 @@ TOLD: Final = {
     PUT: 'put default app/db {"10":"ä\\n","9":"b"}',
     put_command("default", "x", {}, 0, NOW): "put default x {} 0",
     put_command("default", "x", {"a": "b" * 5000}, 70_000, NOW): f'put default x {{"a":"{"b" * 80}…',
-    put_command("default", "x", {"a": "b" * 50_000}, None, NOW): "a command of 50031 bytes",
+    put_command("default", "x", {"a": "b" * 50_000}, None, NOW): "a 50031-byte command",
     delete_command("default", "x", 300): "delete default x 300",
     variable_commands.release_command("default", "x", NOW, "an id"): "release default x an id",
     locks.acquire_command("door", "anna"): "acquire door anna",
     session_command(17, 3, PUT): 'put default app/db {"10":"ä\\n","9":"b"}',
-    register_command(NOW): "a command about sessions",
-    close_command(17): "a command about sessions",
-    AUTOPILOT.command(AUTOPILOT.default, None): "a command about autopilot",
-    bootstrap_command(0, "an accessor", "a secret", NOW): "a command about acl",
+    register_command(NOW): "a session command",
+    close_command(17): "a session command",
+    AUTOPILOT.command(AUTOPILOT.default, None): "an internal command (autopilot)",
+    bootstrap_command(0, "an accessor", "a secret", NOW): "an internal command (acl)",
     # commands of other state machines
     msgpack.packb(["add", 5, -5, -40_000, -(10**12), True, None, ["a", "b"]]): 'add 5 -5 -40000 true ["a","b"]',
     b"\x93\xa3add\xd3" + b"\xff" * 8 + b"\xcf" + b"\0" * 7 + b"\7": "add -1 7",  # some encoders always use 8 bytes
@@ -53,19 +53,19 @@ TOLD: Final = {
         ["mix", 1.0, 1e300, {"a": 1}, [["a"]], b"a", msgpack.ExtType(5, b"abc"), {b"a": "b"}, "end"]
     ): "mix end",
     msgpack.packb(["\ufeff\U0001f600" * 101]): "\ufeff\U0001f600" * 50 + "…",
-    msgpack.packb([7, "put"]): "a command of 6 bytes",
-    msgpack.packb({"put": "x"}): "a command of 7 bytes",
-    msgpack.packb("put"): "a command of 4 bytes",
-    b"": "a command of 0 bytes",
+    msgpack.packb([7, "put"]): "a 6-byte command",
+    msgpack.packb({"put": "x"}): "a 7-byte command",
+    msgpack.packb("put"): "a 4-byte command",
+    b"": "a 0-byte command",
     b"INCR counter": "INCR counter",
     session_command(17, 3, b"sell"): "sell",
-    b"sell\n": "a command of 5 bytes",
-    b"\xc1": "a command of 1 bytes",
-    b"\x91\xa1\xff": "a command of 3 bytes",  # invalid UTF-8
-    b"\x91\xa1a\0": "a command of 4 bytes",  # more than one value
-    b"\x92\xa1a\x81\1\1": "a command of 6 bytes",  # a key that is not text
-    b"\x92\xa1a\xdd\xff\xff\xff\xff": "a command of 8 bytes",  # a list without its items
-    b"\x91" * 9999: "a command of 9999 bytes",
+    b"sell\n": "a 5-byte command",
+    b"\xc1": "a 1-byte command",
+    b"\x91\xa1\xff": "a 3-byte command",  # invalid UTF-8
+    b"\x91\xa1a\0": "a 4-byte command",  # more than one value
+    b"\x92\xa1a\x81\1\1": "a 6-byte command",  # a key that is not text
+    b"\x92\xa1a\xdd\xff\xff\xff\xff": "a 8-byte command",  # a list without its items
+    b"\x91" * 9999: "a 9999-byte command",
 }
 
 
@@ -75,7 +75,7 @@ def test_commands_in_words(data: bytes, words: str) -> None:
 
 
 def test_what_is_not_even_hexadecimal() -> None:
-    assert command("zz") == "a command of 1 bytes"
+    assert command("zz") == "a 1-byte command"
 
 
 def test_no_kind_and_no_message_is_forgotten() -> None:
@@ -83,6 +83,11 @@ def test_no_kind_and_no_message_is_forgotten() -> None:
     assert set(FIELDS) == set(WORDS["event"]) - {"drop by sender"} == kinds
     sent = {recorded_name(message) for message in get_args(PeerMessage | Packet | CustomMessage)}
     assert set(MESSAGES) == set(WORDS["message"]) == sent
+
+
+def test_every_vote_refusal_has_a_description() -> None:
+    reasons = {value for name, value in vars(vote_refusals).items() if name.isupper()}
+    assert set(WORDS["refusal"]) == reasons
 
 
 def test_shapes_ask_for_what_there_is() -> None:
@@ -156,4 +161,4 @@ def test_links_that_are_cut_at_the_same_time_are_one_highlight(tmp_path: Path) -
     records = runs.read(path)
     told = [sentence(record, Names(runs.header().servers)) for record in highlights(records) if record.kind == "fault"]
     assert len([record for record in records if record.kind == "fault"]) == 5
-    assert [text.split(" ", 1)[1] for text in told] == ["is cut off from the others", "cut links work again"]
+    assert [text.split(" ", 1)[1] for text in told] == ["is isolated from the other servers", "cut links are healed"]

@@ -95,8 +95,8 @@ def test_every_loss_has_words_at_both_ends(tmp_path: Path) -> None:
             for server in ("n1", "n2"):
                 trace(Event(0.0, server, DROP, (message, reason)))
         trace.end("pass", "")
-    asked = "a vote request for term 2 (log up to entry 3 of term 1)"
-    ends = (f"n1 does not reach n2 with {asked}", f"n2 does not receive from n1 {asked}")
+    asked = "a vote request for term 2 (last entry 3, term 1)"
+    ends = (f"n1 fails to deliver {asked} to n2", f"n2 doesn't receive {asked} from n1")
     told = [f"{end}: {WORDS['loss'][reason]}" for reason in reasons for end in ends]
     assert page_output("sentences", path) == told
     assert [sentence(record, Names(servers)) for record in runs.read(path)] == told
@@ -117,18 +117,18 @@ def test_the_story_says_why_a_candidate_lost(tmp_path: Path) -> None:
         trace.end("pass", "")
     told = [sentence(record, Names(servers)) for record in highlights(runs.read(path))]
     assert page_output("story", path) == told
-    lost = "n1 is a follower in term 1, without a leader"
-    assert told[1] == f"{lost}: n2 has a newer log, n3 has voted for another"
-    assert told[4] == "n1 is a follower in term 2, without a leader"
+    lost = "n1 is a follower in term 1, with no leader"
+    assert told[1] == f"{lost}: n2 has a newer log, n3 already voted for another candidate"
+    assert told[4] == "n1 is a follower in term 2, with no leader"
 
 
 SEPARATED = {
-    ("n1 n2", "n2 n1", "n1 n3", "n3 n1"): "n1 is cut off from the others",
-    ("n1 n3", "n3 n1", "n2 n3", "n3 n2"): "n3 is cut off from the others",
-    ("n1 n2", "n2 n1"): "n1 is cut off from n2",
+    ("n1 n2", "n2 n1", "n1 n3", "n3 n1"): "n1 is isolated from the other servers",
+    ("n1 n3", "n3 n1", "n2 n3", "n3 n2"): "n3 is isolated from the other servers",
+    ("n1 n2", "n2 n1"): "n1 is isolated from n2",
     ("n1 n2", "n1 n3"): "2 links are cut",
     ("n1 n2", "n2 n1", "n1 n3", "n3 n1", "n2 n3", "n3 n2"): "6 links are cut",
-    ("n1 n3", "n1 n4", "n2 n3", "n2 n4", "n3 n1", "n3 n2", "n4 n1", "n4 n2"): "n1, n2 are cut off from n3, n4",
+    ("n1 n3", "n1 n4", "n2 n3", "n2 n4", "n3 n1", "n3 n2", "n4 n1", "n4 n2"): "n1, n2 are isolated from n3, n4",
 }
 
 
@@ -147,7 +147,7 @@ def test_active_faults(troubled: Path, tmp_path: Path) -> None:
     faults = [record for record in runs.read(troubled) if record.kind == FAULT]
     looks = page_output("faults", troubled, *(str(record.seq) for record in faults))
     assert looks[9] == {
-        "n1": ["its disk hangs and takes 50 times as long", "its clock runs 2 times as fast"],
+        "n1": ["its disk hangs and is 50x slower", "its clock runs 2 times as fast"],
         "n2": ["its clock is 500 ms ahead", "it takes 50 ms to apply an entry"],
         "n3": [],
         "links": "The link between n1 and n2 takes 300 ms. The link from n3 to n1 loses 10 %, carries 200 kbit/s. "
@@ -180,7 +180,7 @@ def test_the_event_that_broke_an_invariant_is_found(tmp_path: Path) -> None:
     event = json.loads(path.read_text().splitlines()[found["seq"]])
     assert (found["invariant"], event["node"], event["kind"]) == ("commit quorum", "n1", "commit")
     assert event["fields"]["index"] == 3
-    assert found["sentence"] == "n1, leader of term 3, committed index 3, whose entry is of term 1"
+    assert found["sentence"] == "n1, the leader in term 3, committed index 3, whose entry is from term 1"
 
 
 Spoil = Callable[[list[bytes]], list[bytes]]

@@ -55,7 +55,7 @@ def test_a_failed_search_gives_the_reason(address: str) -> None:
 
 def test_an_invalid_trace_is_not_judged(address: str) -> None:
     answer = do(address, json.dumps({"search": "judge", "trace": '{"schema": 1}'}), path="/ui/search")
-    assert json.loads(answer.body) == {"error": "the trace:1: error: not the first line of a trace"}
+    assert json.loads(answer.body) == {"error": "the trace:1: error: not a valid trace header"}
 
 
 @pytest.mark.slow

@@ -83,7 +83,10 @@ def test_dns_rebinding_is_rejected(address: str) -> None:
 
 def test_a_file_that_is_no_trace_is_rejected(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tmp_path / "other.json").write_text("{}\n")
-    for name, why in (("none", ": cannot be read: No such file"), ("other.json", ":1: error: not the first line")):
+    for name, why in (
+        ("none", ": can't read the file: No such file"),
+        ("other.json", ":1: error: not a valid trace header"),
+    ):
         assert main(["ui", str(tmp_path / name)]) == 2
         assert f"{tmp_path / name}{why}" in capsys.readouterr().err
 

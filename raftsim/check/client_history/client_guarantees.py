@@ -204,8 +204,8 @@ def _writes(history: list[Operation], model: Model) -> dict[str, list[_Write]]:
 def _lost(key: str, value: Value, write: _Write, at: float) -> Violation:
     index = f" at index {write.index}" if write.index else ""
     message = (
-        f"the write of {shown(write.value)} was {write.observed_as} at {write.known:.6f} s{index} but lost by {at:.6f} s: "
-        f"{key!r} holds {shown(value)}"
+        f"the write of {shown(write.value)} was {write.observed_as} at {write.known:.6f} s{index} "
+        f"but lost by {at:.6f} s: {key!r} holds {shown(value)}"
     )
     return Violation(DURABILITY, at, write.operation.process, message)
 

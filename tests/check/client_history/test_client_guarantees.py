@@ -44,7 +44,7 @@ def test_a_stale_read_names_the_violated_guarantee(kind: str, history: list[Oper
 def test_a_stale_read_is_reported_with_the_newer_value() -> None:
     (violation,) = freshness(STALE[READ_YOUR_WRITES], Map())
     assert str(violation) == (
-        "read your writes, at 5.000000 s: [a: get('x') = 'old', 4.000000 to 5.000000 s] found 'old', which was over: "
+        "read your writes, at 5.000000 s: [a: get('x') = 'old', 4.000000 to 5.000000 s] read 'old', which was already stale after "
         "[a: put('x', 'new'), 2.000000 to 3.000000 s]"
     )
 
@@ -69,7 +69,8 @@ def test_a_write_applied_twice_is_at_two_indexes() -> None:
     history = [OLD, NEW, at(9, op("b", "get", "x", None, "old", 4, 5))]
     (violation,) = exactly_once(history, Map())
     assert violation.sentence == (
-        "'old' of 'x' is at index 5 by [a: put('x', 'old'), 0.000000 to 1.000000 s] and at another by "
+        "value 'old' of key 'x' is at index 5 according to [a: put('x', 'old'), 0.000000 to 1.000000 s], "
+        "which contradicts "
         "[b: get('x') = 'old', 4.000000 to 5.000000 s at index 9]"
     )
 
@@ -82,13 +83,13 @@ def test_two_writes_at_one_index_cannot_be() -> None:
 def test_a_value_is_replaced_once_by_check_and_set() -> None:
     takers = [op(name, "cas", "x", ("old", name), DONE, 2, 3) for name in "bc"]
     (violation,) = exactly_once([OLD, *takers], Map())
-    assert violation.sentence.startswith("'old' of 'x' was replaced twice: [b: cas(")
+    assert violation.sentence.startswith("value 'old' of key 'x' was replaced twice, by [b: cas(")
 
 
 def test_a_lost_write_is_reported_with_the_time_of_its_answer() -> None:
     (violation,) = lost_writes([OLD, NEW], {"x": "old"}, 9.0, Map())
     assert str(violation) == (
-        "durability, at 9.000000 s: write 'new' acknowledged at 3.000000 s at index 7, gone at 9.000000 s: "
+        "durability, at 9.000000 s: the write of 'new' was acknowledged at 3.000000 s at index 7 but lost by 9.000000 s: "
         "'x' holds 'old'"
     )
     assert len(lost_writes([OLD, NEW], {}, 9.0, Map())) == 2
@@ -107,10 +108,10 @@ def test_a_value_that_was_read_must_be_durable_too() -> None:
     read = op("b", "get", "x", None, "maybe", 3, 4)
     assert lost_writes([OLD, unknown], {"x": "old"}, 9.0, Map()) == []
     assert [v.sentence for v in lost_writes([OLD, unknown, read], {"x": "old"}, 9.0, Map())] == [
-        "write 'maybe' read at 4.000000 s, gone at 9.000000 s: 'x' holds 'old'"
+        "the write of 'maybe' was read at 4.000000 s but lost by 9.000000 s: 'x' holds 'old'"
     ]
     assert lost_writes([OLD, op("c", "delete", "x", None, None, 2)], {}, 9.0, Map()) == []
-    assert "nobody wrote" in str(lost_writes([OLD], {"x": "strange"}, 9.0, Map()))
+    assert "was never written" in str(lost_writes([OLD], {"x": "strange"}, 9.0, Map()))
 
 
 @pytest.mark.parametrize("seed", range(3))

@@ -58,22 +58,22 @@ def test_check_and_set_keys_and_the_nemesis() -> None:
     ("text", "message"),
     [
         ("\n{:type :ok\n{:type :ok}\n", '2: "{" is never closed'),
-        ("\n#_", "2: the file ends here, before the history does"),
-        ('{:type "ok}', "1: a text in quotes has no end"),
+        ("\n#_", "2: unexpected end of file: the history is incomplete"),
+        ('{:type "ok}', "1: unterminated string"),
         ("\n]", "2: unexpected ']'"),
         ("{:type}", "1: a map has a key without a value"),
-        ("[" * 99, "1: nested more than 32 deep"),
-        ("{:a 1}", "1: not an operation with :type, :process and :f: {:a 1}"),
-        ("\n{:type :ok :f :read :process 1}", "2: process 1 completes an operation that it did not invoke"),
-        (STALE.replace(":%s", ":invoke"), "4: the last operation of process 1 has no completion yet"),
-        ("{:type :done :f :read :process 1}", "1: the :type is one of :invoke, :ok, :fail, :info, got :done"),
+        ("[" * 99, "1: nested more than 32 levels deep"),
+        ("{:a 1}", "1: expected an operation with :type, :process, and :f, got {:a 1}"),
+        ("\n{:type :ok :f :read :process 1}", "2: process 1 completes an operation that it never invoked"),
+        (STALE.replace(":%s", ":invoke"), "4: process 1 invokes an operation before its previous one has completed"),
+        ("{:type :done :f :read :process 1}", "1: :type must be one of :invoke, :ok, :fail, :info, got :done"),
         (
             "{:type :invoke :f :write :process 1 :value 1}\n{:type :ok :f :read :process 1 :value 1}",
             "2: process 1 completes :read, but invoked :write in line 1",
         ),
-        ("{:type :invoke :f :add :process 1}", "1: a register has :read, :write and :cas, got :add"),
-        ("{:type :invoke :f :cas :process 1}", "1: the value of :cas is [expected new], got nil"),
-        ("{:type :invoke :f :txn :process 1 :value [[:r 1 nil] [:r 2 nil]]}", "1: a transaction of several"),
+        ("{:type :invoke :f :add :process 1}", "1: :f must be :read, :write, or :cas, got :add"),
+        ("{:type :invoke :f :cas :process 1}", "1: the value of :cas must be [expected new], got nil"),
+        ("{:type :invoke :f :txn :process 1 :value [[:r 1 nil] [:r 2 nil]]}", "1: transactions with multiple"),
     ],
 )
 def test_mistakes_are_told_with_their_line(text: str, message: str) -> None:
@@ -100,8 +100,8 @@ def test_porcupine() -> None:
     assert linearizable(porcupine_reader.read_porcupine(text).operations, Map()).verdict == OK
     with pytest.raises(BadHistory) as bad:
         porcupine_reader.read_porcupine(text + '{"ClientId":0}')
-    assert (bad.value.line, str(bad.value)) == (5, "not an operation of Porcupine: 'Input' is missing")
-    with pytest.raises(BadHistory, match="a register has the Op read and write, got 'append'"):
+    assert (bad.value.line, str(bad.value)) == (5, "invalid Porcupine operation: 'Input' is missing")
+    with pytest.raises(BadHistory, match="Op must be 'read' or 'write', got 'append'"):
         porcupine_reader.read_porcupine(line % ("append", "null", 0, done, 1))
     with pytest.raises(BadHistory, match="Return 1 is before Call 5"):
         porcupine_reader.read_porcupine(line % ("write", "null", 5, done, 1))

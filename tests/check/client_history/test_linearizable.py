@@ -186,13 +186,13 @@ def test_the_counterexample_of_a_stale_read_in_words() -> None:
     assert judgement.counterexample is not None
     assert judgement.counterexample.states == ({"x": "new"}, {"x": None})
     assert str(judgement).splitlines() == [
-        "not linearizable. The history of key 'x' is not linearizable as soon as its operation 4 is there:",
+        "not linearizable. The history of key 'x' stops being linearizable at operation 4:",
         "  c2: get('x') = 'old', 4.000000 to 5.000000 s",
-        "No order of what came before allows it. Just before, there could have been:",
+        "No ordering of the earlier operations allows this result. Possible values just before it:",
         "  'new'",
         "  nothing",
-        "Under way at that time:",
-        "  c3: delete('x'), asked at 3.500000 s, unknown",
+        "Operations in progress at the time:",
+        "  c3: delete('x'), called at 3.500000 s, outcome unknown",
     ]
 
 
@@ -210,12 +210,12 @@ def test_a_wrong_order_of_the_system_is_reported() -> None:
     ]
     judgement = linearizable(history, Map())
     assert judgement.verdict == OK
-    assert judgement.order == "in the order, 'x' holds 2 at [c: get('x') = 1, 5.000000 to 6.000000 s]"
+    assert judgement.order == "in this order, 'x' holds 2 at [c: get('x') = 1, 5.000000 to 6.000000 s]"
     early = [op("a", "put", "x", 1, None, 0, 1), op("a", "put", "x", 2, None, 2, 3)]
     assert linearizable(early, Map(), order=[0, 1]).decided_by == {"witness": 1}
-    assert "had returned when" in linearizable(early, Map(), order=[1, 0]).order
-    assert "every answered operation once" in linearizable(early, Map(), order=[0]).order
-    assert "every answered operation once" in linearizable(early, Map(), order=[0, 1, 1]).order
+    assert "returned before the former" in linearizable(early, Map(), order=[1, 0]).order
+    assert "every completed operation exactly once" in linearizable(early, Map(), order=[0]).order
+    assert "every completed operation exactly once" in linearizable(early, Map(), order=[0, 1, 1]).order
 
 
 def test_an_exhausted_budget_is_unknown_and_no_pass() -> None:
@@ -223,7 +223,7 @@ def test_an_exhausted_budget_is_unknown_and_no_pass() -> None:
     judgement = linearizable(good, Map(), budget=NOTHING)
     assert judgement.verdict == UNKNOWN
     assert judgement.undecided == (("k0",), ("k1",), ("k2",), ("k3",), ("k4",))
-    assert str(judgement).startswith("unknown: too much was under way at once to decide 2000 operations, on k0; k1")
+    assert str(judgement).startswith("unknown: too much concurrency to check 2000 operations (undecided keys: k0; k1")
     assert linearizable(good, Map()).verdict == OK
 
 
@@ -254,10 +254,10 @@ def test_long_histories_are_decided_within_the_budget(mix: Mix, stage: str) -> N
 @pytest.mark.parametrize(
     ("broken", "reason"),
     [
-        (op("a", "pop", "x", None, None, 0, 1), "a map has no function 'pop'"),
+        (op("a", "pop", "x", None, None, 0, 1), "unknown function 'pop' for a map"),
         (op("a", "get", "x", None, None, 2, 1), "returned before it was called"),
-        (op("a", "cas", "x", "ab", None, 0, 1), "the argument of cas is a pair"),
-        (op("a", "cas", "x", 5, None, 0, 1), "the argument of cas is a pair"),
+        (op("a", "cas", "x", "ab", None, 0, 1), "the argument of cas must be a pair"),
+        (op("a", "cas", "x", 5, None, 0, 1), "the argument of cas must be a pair"),
     ],
 )
 def test_an_invalid_history_is_refused(broken: Operation, reason: str) -> None:

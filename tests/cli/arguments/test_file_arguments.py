@@ -60,5 +60,5 @@ def test_a_bad_file_is_one_line(
     assert main([*args, *files, *more]) == 2
     printed, err = capsys.readouterr()
     assert not printed
-    assert re.fullmatch(rf"{re.escape(str(bad))}:\d+: error: the file ends here, before the trace does\n", err)
+    assert re.fullmatch(rf"{re.escape(str(bad))}:\d+: error: unexpected end of file: the trace is incomplete\n", err)
     assert not out.exists()

@@ -29,8 +29,8 @@ def test_two_traces(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[st
     assert [int(line.split()[1]) for line in found[1:4]] == [number - 3, number - 2, number - 1]
     half = found.index(f"In {other} (seed 5):")
     assert found[4] == f"In {crash} (seed 5):"
-    assert f"has committed up to entry {index}" in found[5]
-    assert "has committed up to entry 4999" in found[half + 1]
+    assert f"commits up to entry {index}" in found[5]
+    assert "commits up to entry 4999" in found[half + 1]
     assert found[6:half] == found[half + 2 :]
     assert half > 8
 

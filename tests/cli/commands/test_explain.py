@@ -24,7 +24,7 @@ def test_key_events(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
     told = [line[19:] for line in lines]
     for text in ("is the leader in term 1", "is the leader in term 2", "is killed"):
         assert sum(text in line for line in told) == 1
-    assert [line for line in told if re.fullmatch(r"n\d has committed up to entry 100, as leader of term 2", line)]
+    assert [line for line in told if re.fullmatch(r"n\d commits up to entry 100 as leader in term 2", line)]
 
 
 def test_the_causes_of_an_event(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
@@ -34,14 +34,14 @@ def test_the_causes_of_an_event(crash: str, capsys: pytest.CaptureFixture[str]) 
     assert main(["explain", crash, str(answer["seq"])]) == 0
     lines = capsys.readouterr().out.splitlines()
     words = [
-        "answers ok",
+        "responds with ok",
         "applies entry 3",
-        "has committed up to entry 3",
-        "its answer",
-        "its answer",
-        "on its disk",
-        "writes to its disk",
-        "receives from",
+        "commits up to entry 3",
+        "an acknowledgment",
+        "an acknowledgment",
+        "has synced its disk",
+        "writes to disk",
+        "receives entry",
         "sends",
         "receives a request: put default scenario/",
     ]

@@ -28,10 +28,10 @@ def test_failure_is_avoidable_until_the_step_that_causes_it(tmp_path: Path, caps
     assert main(["inevitable", str(file), "-seed=3"]) == 0
     told = [line[17:].lstrip(" 0123456789") for line in capsys.readouterr().out.splitlines()]
     assert told[1:-1] == [
-        "all cut links work again",
+        "all cut links are healed",
         "The run can still pass from here if the remaining steps are skipped.",
         "n1 is killed",
-        "n1 is down; its disk has all writes up to write 3",
+        "n1 is down (disk intact up to write 3)",
         "From this point on, every continuation failed.",
     ]
     assert main(["inevitable", str(file), "-seed=3", "-json"]) == 0

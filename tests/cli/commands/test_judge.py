@@ -13,7 +13,7 @@ from raftsim.cli.main import main
 
 def test_judge(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["judge", crash]) == 0
-    assert capsys.readouterr().out.startswith("Linearizable: clients could not tell the cluster from one machine (")
+    assert capsys.readouterr().out.startswith("Linearizable: to clients, the cluster behaved like a single server (")
     trap = trap_file(CATALOGUE["read-before-own-commit"])
     stale = str(tmp_path / "stale.jsonl")
     assert main(["run", str(trap), "-seed=1", "-mutant=read-before-own-commit", "-trace", stale]) == 1
@@ -22,7 +22,7 @@ def test_judge(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -
     *lines, rules = capsys.readouterr().out.splitlines()
     assert re.match(r"Invariant violated at \d\.\d+ s: read index\. ", rules)
     assert [re.sub(r" +\d\.\d+s  ", "", line) for line in lines] == [
-        "Not linearizable. No order explains these 2 operations:",
+        "Not linearizable. No ordering explains these 2 operations:",
         "client 1 writes default/scenario/put-1/key-0: 1-0",
         "client 1 reads default/scenario/put-1/key-0: nothing",
     ]

@@ -63,7 +63,7 @@ def test_a_report_on_real_servers(work: Path) -> None:
     (run,) = json.loads((work / "run.json").read_text())["runs"]
     assert run["trace"] is None
     assert run["facts"]["steps"][0]["told"]
-    assert "real processes" in (work / "run.html").read_text()
+    assert "<dd>live</dd>" in (work / "run.html").read_text()
 
 
 @pytest.mark.parametrize(

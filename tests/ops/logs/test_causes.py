@@ -27,7 +27,7 @@ from tests.ops.logs.logs import (
 
 TRUTH = {  # the cause, and words of the answer
     "consul-damaged": ("damaged-data", "n1 cannot use its data"),
-    "consul-leader-cut-off": ("leader-cut-off", "leader n1 is cut off"),
+    "consul-leader-cut-off": ("leader-cut-off", "leader n1 is isolated"),
     "consul-leader-frozen": ("leader-frozen", "leader n3 stood still"),
     "consul-leader-killed": ("leader-ended", "leader n2 ended. It started again"),
     "consul-two-killed": ("no-quorum", "n3 cannot reach"),
@@ -49,7 +49,7 @@ TRUTH = {  # the cause, and words of the answer
     "nomad-json-leader-frozen": ("leader-frozen", "leader n1 stood still"),
     "nomad-json-leader-killed": ("leader-ended", "leader n2 ended"),
     "nomad-json-two-killed": ("no-quorum", "majority"),
-    "nomad-leader-cut-off": ("leader-cut-off", "leader n1 is cut off"),
+    "nomad-leader-cut-off": ("leader-cut-off", "leader n1 is isolated"),
     "nomad-leader-frozen": ("leader-frozen", "leader n3 stood still"),
     "nomad-leader-killed": ("leader-ended", "leader n2 ended"),
     "nomad-leader-stopped": ("leader-stopped", "leader n2 is stopped"),
@@ -57,9 +57,9 @@ TRUTH = {  # the cause, and words of the answer
     "nomad-transfer": ("transfer", "leader n3 began to hand over"),
     "nomad-two-killed": ("no-quorum", "n3 cannot reach n1 and n2 (the port refuses connections"),
     "vault-first-start": ("first-election", "elected a leader"),
-    "vault-follower-cut-off": ("cut-off", "n1 is cut off from n2"),
+    "vault-follower-cut-off": ("cut-off", "n1 is isolated from n2"),
     "vault-follower-frozen": ("peer-away", "n2 cannot reach n1"),
-    "vault-leader-cut-off": ("leader-cut-off", "leader n1 is cut off"),
+    "vault-leader-cut-off": ("leader-cut-off", "leader n1 is isolated"),
     "vault-leader-killed": ("leader-ended", "leader n1 ended"),
     "vault-leader-stopped": ("leader-stopped", "leader n1 is stopped"),
     "vault-peer-removed": ("removed", "n3 is no member"),
@@ -235,7 +235,7 @@ WRITTEN = {
     ),
     "cut off": (
         {"a": [*CUT_OFF, *stands(1, 3), at(5, failed(2, NO_ROUTE))], "b": WINS},
-        ("leader-cut-off", "leader a is cut off"),
+        ("leader-cut-off", "leader a is isolated"),
     ),
     "one lost election proves no cut": ({"a": [*CUT_OFF, *stands(1, 3)], "b": WINS}, ("late-answers", "do not tell")),
     "a server of Vault listens at another address than it tells": (

@@ -149,7 +149,7 @@ def test_a_change_of_members_in_etcd_is_no_start(tmp_path):
 
 def test_a_leader_that_is_cut_off_may_have_a_follower_beside_it(tmp_path):
     logs = {"a": [*CUT_OFF, *stands(1, 3), at(5, failed(2, NO_ROUTE))], "b": WINS}
-    assert "is cut off from the majority" in explained(tmp_path, logs)[0].says
+    assert "is isolated from the majority" in explained(tmp_path, logs)[0].says
 
 
 def test_a_peer_that_is_down_is_not_the_other_side_of_a_cut(tmp_path):
@@ -157,7 +157,7 @@ def test_a_peer_that_is_down_is_not_the_other_side_of_a_cut(tmp_path):
     follower = [*stands(2, 1), *misses(2, 3)]
     assert "cut-off" not in causes(tmp_path, {"a": leader, "b": follower})
     both = explained(tmp_path, {"a": leader, "b": [*follower, at(3, failed(1, NO_ROUTE))]})
-    assert both[0].says.startswith("b is cut off from a (there is no route to the host) and")
+    assert both[0].says.startswith("b is isolated from a (there is no route to the host) and")
 
 
 def test_a_peer_that_is_away_denies_no_new_leader(tmp_path):

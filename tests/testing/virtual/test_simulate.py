@@ -201,7 +201,7 @@ def test_a_request_without_an_answer_is_a_highlight(trace: Path, records: list[R
     names = Names({"n1": "127.0.1.1:24647", "n2": "127.0.1.2:24647", "n3": "127.0.1.3:24647"})
     story = [sentence(record, names) for record in highlights(records)]
     [lost] = [line for line in story if line.startswith("client")]
-    assert lost == f"client receives from n1 the end of its data on connection 1, without an answer to POST {PATH}"
+    assert lost == f"client receives EOF on connection 1 (no response to POST {PATH}) from n1"
     assert lost in page_output("story", trace)
 
 

@@ -33,7 +33,7 @@ def open_run(page: Page, *args: str) -> None:
 
 def figure_8(page: Page) -> None:
     open_run(page, "figure-8", "-seed=1", "-mutant=commit-prior-term")
-    expect(page.locator("#what")).to_have_text("n1 has committed up to entry 3, as leader of term 3")
+    expect(page.locator("#what")).to_have_text("n1 commits up to entry 3 as leader in term 3")
     page.screenshot(path=FOLDER / "figure-8.png")
 
 
@@ -43,7 +43,7 @@ def rule(page: Page) -> None:
     page.keyboard.press("d")
     page.get_by_label("What if a rule were broken?").select_option("commit-prior-term")
     page.get_by_role("button", name="Play it again").click()
-    expect(page.locator("#what")).to_have_text("n1 has committed up to entry 3, as leader of term 3")
+    expect(page.locator("#what")).to_have_text("n1 commits up to entry 3 as leader in term 3")
     page.screenshot(path=FOLDER / "rule.png")
 
 

@@ -26,7 +26,7 @@ def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 @pytest.mark.slow
 async def test_a_client_beside_the_servers(visit: Visit, address: str) -> None:
     page = await visit(address)
-    await page.locator("#story li", has_text="without an answer to POST").click()
+    await page.locator("#story li", has_text="no response to POST").click()
     await expect(page.locator("#facts")).to_contain_text("3 servers")
     await expect(page.locator("#logs th[scope=col]")).to_have_text(["Index", "n1", "n2", "n3"])
     client = page.get_by_role("button", name="client, program")

@@ -99,7 +99,7 @@ async def test_time_without_a_leader_and_lost_messages(visit: Visit, alone: str)
     page = await visit(f"{alone}#event=400")
     judges = page.locator("#verdict")
     await expect(judges).to_contain_text("Nobody has led for 153 ms.")
-    await expect(judges).to_contain_text("Lost: 18 messages (dropped by hand), 14 messages (the receiver is down")
+    await expect(judges).to_contain_text("Lost: 18 messages (dropped manually), 14 messages (the receiver is down")
     await page.keyboard.press("Shift+ArrowLeft")
     await expect(judges).to_contain_text("Nobody has led for 53 ms.")
     await page.keyboard.press("Shift+ArrowRight")
@@ -128,10 +128,8 @@ async def test_pressing_an_entry_finds_its_events(visit: Visit, alone: str) -> N
     await expect(index).to_be_focused()
     await expect(index).to_have_attribute("aria-pressed", "true")
     await expect(page.get_by_role("searchbox")).to_have_value("entry:2")
-    await expect(told.first).to_contain_text(
-        "n1 writes to its disk: entry 2 of term 1: the empty entry of a new leader"
-    )
-    for what in ("n1 sends n2 entry 2", "n2 receives from n1 entry 2", "applies entry 2"):
+    await expect(told.first).to_contain_text("n1 writes to disk: entry 2 (term 1): a new leader's no-op")
+    for what in ("n1 sends n2 entry 2", "n2 receives entry 2", "applies entry 2"):
         await expect(told.filter(has_text=what).first).to_be_attached()
     await assert_accessible(page)
     await page.locator("#rows tr", has=index).locator("td").first.click()

@@ -88,7 +88,7 @@ async def test_actions_of_the_page_can_be_replayed(
     # The events of a server can reach the page later than its response.
     await expect(page.get_by_text("Requests until now: 2 ok, 0 refused, 0 unknown, 0 open.")).to_be_visible()
     await page.get_by_role("button", name="Check the client history").click()
-    await expect(page.locator("#seen")).to_contain_text("could not tell the cluster from one machine (2 operations).")
+    await expect(page.locator("#seen")).to_contain_text("the cluster behaved like a single server (2 operations).")
     await assert_accessible(page)
 
     await page.get_by_text("What you did, as a scenario").click()

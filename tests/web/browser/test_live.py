@@ -74,7 +74,7 @@ async def test_the_past_of_a_cluster_stays_after_its_end(visit: Visit) -> None:
     with PageServer(0, feed=lambda: (lines for lines in [[header, event]])) as server:
         page = await visit(server.url)
         await expect(page.locator("#headline")).to_contain_text("The cluster is gone, its past is still here")
-        await expect(page.locator("#what")).to_have_text("n1 is frozen")
+        await expect(page.locator("#what")).to_have_text("n1 is paused")
 
 
 async def test_the_end_of_a_cluster(visit: Visit) -> None:

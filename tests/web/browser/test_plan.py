@@ -65,7 +65,7 @@ async def test_the_failure_is_one_click_away(visit: Visit, tmp_path: Path, repor
     await found.get_by_role("link", name="The failure").click()
     await expect(found.locator("#headline")).to_contain_text("No leader")
     await expect(found.locator("#plan code")).to_have_text("raftsim run written.yaml -seed=7")
-    await found.get_by_role("link", name="The report").click()
+    await found.get_by_role("link", name="View report").click()
     await expect(found.get_by_role("heading", level=1)).to_have_text(f"Not safe: {EVIL}")
     await expect(found.get_by_role("table", name="The plan")).to_contain_text("0 may fail")
 

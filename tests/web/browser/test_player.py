@@ -62,10 +62,10 @@ async def at_event(page: Page, number: int | str) -> None:
 async def test_figure_8_explains_itself(visit: Visit, address: str) -> None:
     page = await visit(address)
     await expect(page.get_by_role("alert")).to_contain_text(
-        "commit quorum is broken at 302 ms: n1, leader of term 3, committed index 3, whose entry is of term 1"
+        "commit quorum is broken at 302 ms: n1, the leader in term 3, committed index 3, whose entry is from term 1"
     )
     what = page.locator("#what")
-    await expect(what).to_have_text("n1 has committed up to entry 3, as leader of term 3")
+    await expect(what).to_have_text("n1 commits up to entry 3 as leader in term 3")
     third = page.get_by_role("row", name="3 ", exact=False).filter(
         has=page.get_by_role("rowheader", name="3", exact=True)
     )
@@ -78,8 +78,8 @@ async def test_figure_8_explains_itself(visit: Visit, address: str) -> None:
         before = await what.text_content()
         await page.keyboard.press("w")
         await expect(what).not_to_have_text(before or "")
-    await expect(what).to_have_text("n1 sends n3 a heartbeat in term 3 (after entry 3 of term 1; committed up to 0)")
-    await expect(page.locator("#why .root")).to_have_text("a timer expired, or a connection began or ended")
+    await expect(what).to_have_text("n1 sends n3 a heartbeat in term 3 (previous entry 3, term 1; commit index 0)")
+    await expect(page.locator("#why .root")).to_have_text("a timer expired, or a connection opened or closed")
 
 
 @pytest.mark.slow
@@ -90,10 +90,10 @@ async def test_the_moment_when_a_failure_became_inevitable(visit: Visit, entranc
     found = page.locator(".found")
     await expect(found.get_by_role("listitem")).to_have_text(
         [
-            "88 msn5 has all writes up to write 4 on its disk",
+            "88 msn5 has synced its disk up to write 4",
             "The run could still pass from here: without further steps.",
             "90 msn5 is killed",
-            "90 msn5 is down; its disk has all writes up to write 4",
+            "90 msn5 is down (disk intact up to write 4)",
             "From here on every run failed.",
         ]
     )
@@ -151,10 +151,8 @@ async def test_replay_with_a_planted_bug(visit: Visit, entrance: str) -> None:
     treated = re.compile("^A leader treats an entry of an earlier term as committed")
     await expect(rule).to_have_accessible_description(treated)
     await again.click()
-    await expect(page.locator("#pair-events .B").first).to_contain_text(
-        "n1 has committed up to entry 3"
-    )  # due to the bug
-    await expect(page.locator("#what")).to_have_text("n1 has committed up to entry 3, as leader of term 3")
+    await expect(page.locator("#pair-events .B").first).to_contain_text("n1 commits up to entry 3")  # due to the bug
+    await expect(page.locator("#what")).to_have_text("n1 commits up to entry 3 as leader in term 3")
     await expect(page.get_by_role("alert")).to_contain_text("commit quorum is broken at 302 ms")
     await expect(page).to_have_title(f"figure-8, planted bug {MUTANT} · raftsim")
     await assert_accessible(page)
@@ -178,13 +176,13 @@ async def test_every_way_through_time(visit: Visit, address: str) -> None:
     await expect(page.locator("#what")).to_have_text("n1 is the leader in term 1")
     await page.get_by_role("button", name="Jump to").click()
     await page.get_by_role("button", name="fault", exact=True).click()
-    await expect(page.locator("#what")).to_contain_text("messages (append) from n1 to n3, n4, n5 are held back")
+    await expect(page.locator("#what")).to_contain_text("messages (append) from n1 to n3, n4, n5 are held")
     await page.get_by_role("button", name="n1 is down;").first.click()
     await expect(page.get_by_role("button", name="n1, down")).to_be_visible()
     await page.keyboard.press("Home")
     await expect(page.locator("#what")).to_have_text("Nothing has happened yet.")
     await page.keyboard.press("v")
-    await expect(page.locator("#what")).to_have_text("n1 has committed up to entry 3, as leader of term 3")
+    await expect(page.locator("#what")).to_have_text("n1 commits up to entry 3 as leader in term 3")
     await page.get_by_role("slider", name="Moment of the run").fill("0")
     await at_event(page, 10)  # all events at the start of the run
     await page.get_by_label("Speed").select_option("1000")
@@ -201,9 +199,9 @@ async def test_the_next_fault_says_what_happened(visit: Visit, tmp_path: Path) -
         await expect(page.locator("#what")).to_have_text("n4 is the leader in term 1")
         await page.keyboard.press("Home")
         await page.keyboard.press("f")
-        await expect(page.locator("#what")).to_have_text("n4 is cut off from the others")
+        await expect(page.locator("#what")).to_have_text("n4 is isolated from the other servers")
         await page.keyboard.press("f")
-        await expect(page.locator("#what")).to_have_text("all cut links work again")
+        await expect(page.locator("#what")).to_have_text("all cut links are healed")
         await visit.leave()
 
 
@@ -282,7 +280,7 @@ async def test_the_client_history_is_judged(visit: Visit, tmp_path: Path) -> Non
         page = await visit(server.url)
         await page.get_by_role("button", name="Check the client history").click()
         seen = page.locator("#seen")
-        await expect(seen.locator("p")).to_have_text("✖ Not linearizable. No order explains these 2 operations:")
+        await expect(seen.locator("p")).to_have_text("✖ Not linearizable. No ordering explains these 2 operations:")
         wrote, read = await seen.get_by_role("button").all()
         await expect(read).to_have_text(re.compile("✖ client 1 reads default/scenario/put-1/key-0: nothing$"))
         await assert_accessible(page)

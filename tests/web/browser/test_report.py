@@ -83,7 +83,7 @@ async def test_its_runs_can_be_played(visit: Visit, tmp_path: Path) -> None:
     await found.keyboard.press("d")
     await found.get_by_label("What if a rule were broken?").select_option("half of the votes is enough")
     await expect(found.locator("#replayed code")).to_contain_text("-seed=17 -mutant=half-of-the-votes")
-    await found.get_by_role("link", name="The report").click()
+    await found.get_by_role("link", name="View report").click()
     await expect(found.get_by_role("heading", level=1)).to_have_text("2 scenarios: 1 VACUOUS, 1 FAIL")
     await found.go_back()
     await expect(found.get_by_role("heading", level=1)).to_have_text("figure-8")
@@ -105,7 +105,7 @@ async def test_the_page_of_a_sweep(visit: Visit, tmp_path: Path) -> None:
     file = tmp_path / "sweep.html"
     file.write_text(index(found, {7: "sweep-seed-7.html"}))
     shown = await visit(file, width=360, dark=True)
-    await expect(shown.get_by_role("link", name="What happened with seed 7")).to_have_count(2)
+    await expect(shown.get_by_role("link", name="View the report for seed 7")).to_have_count(2)
     await expect(shown.locator("script, img")).to_have_count(0)
     await assert_fits(shown)
     await assert_accessible(shown)

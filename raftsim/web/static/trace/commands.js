@@ -21,7 +21,7 @@ export function command(data) {
     if (size <= READ) words = commandWords(bytes(data));
   } catch {} // not MessagePack
   const letters = [...words];
-  return (letters.length > LONG ? `${letters.slice(0, LONG).join("")}…` : words) || `a command of ${size} bytes`;
+  return (letters.length > LONG ? `${letters.slice(0, LONG).join("")}…` : words) || `a ${size}-byte command`;
 }
 
 /**
@@ -57,10 +57,9 @@ function commandWords(data) {
   let inner = data;
   if (data[0] === PREFIX) {
     const name = NAME.exec(String.fromCharCode(...data.subarray(1)));
-    if (name) return `a command about ${name[0]}`;
+    if (name) return `an internal command (${name[0]})`;
     const parts = unpacked(data.subarray(1));
-    if (!Array.isArray(parts) || parts.length !== 4 || !(parts[3] instanceof Uint8Array))
-      return "a command about sessions";
+    if (!Array.isArray(parts) || parts.length !== 4 || !(parts[3] instanceof Uint8Array)) return "a session command";
     inner = parts[3];
   }
   const text = String.fromCharCode(...inner);

@@ -30,6 +30,6 @@ export class Names {
 
   /** @param {readonly string[]} ids */
   all(ids) {
-    return ids.map((id) => this.of(id)).join(", ") || "nobody";
+    return ids.map((id) => this.of(id)).join(", ") || "none";
   }
 }

@@ -27,7 +27,7 @@ export const messageText = (message, names) => phrase("message", message.type, m
 /** The reason why a message was lost. @param {string} reason */
 export const lossText = (reason) => WORDS.loss[reason] ?? reason;
 
-/** Describes a disk fault as in "takes 50 times as long". @param {readonly string[]} words of a `fault` event */
+/** Describes a disk fault as in "is 50x slower". @param {readonly string[]} words of a `fault` event */
 export const diskText = (words) => phrase("disk", words[2], words);
 
 /** Explains an event without a cause. @param {TraceEvent} event */
@@ -84,9 +84,10 @@ const FORMS = {
   loss: lossText,
   members: (words) => words.slice(2).join(", "),
   message: messageText,
+  refusal: (reason) => phrase("refusal", reason),
   refusals: (refusals, names) =>
     Object.entries(refusals)
-      .map(([voter, reason]) => `${names.of(voter)} ${reason}`)
+      .map(([voter, reason]) => `${names.of(voter)} ${phrase("refusal", reason)}`)
       .join(", "),
   request({ type, ...others }, names) {
     if (Object.hasOwn(WORDS.request, type)) return phrase("request", type, others, names);
@@ -101,7 +102,7 @@ const FORMS = {
   words: (words) => words.map(word).join(" "),
   write(write, names) {
     const parts = Object.keys(WORDS.write).filter((part) => !isEmpty(write[part]));
-    return parts.map((part) => phrase("write", part, write, names)).join("; ") || "nothing new";
+    return parts.map((part) => phrase("write", part, write, names)).join("; ") || "no changes";
   },
 };
 
