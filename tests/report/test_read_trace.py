@@ -83,7 +83,7 @@ def test_faults_by_their_names(steps: str, server: str, text: str) -> None:
 def test_one_way_cuts() -> None:
     steps = "  - until: {leader: one}\n  - link: {from: n1, to: n2, cut: true}\n  - run: 1s\n"
     (fault,) = trace(from_text(steps)).faults
-    assert (fault.server, fault.what, fault.detail, fault.to_s) == ("n1", "cut off", "cannot reach n2", None)
+    assert (fault.server, fault.what, fault.detail, fault.to_s) == ("n1", "cut off", "can't reach n2", None)
 
 
 def test_scenes_show_the_interesting_events() -> None:

@@ -139,7 +139,7 @@ def test_a_page_is_bounded() -> None:
     run = broken()
     many = tuple(Span("n1", "down", "", number / 1000, number / 1000 + 0.0005) for number in range(10_000))
     document = page([replace(run, trace=replace(trace(run), faults=many))])
-    assert "the first 500 of 10,000" in document
+    assert "first 500 of 10,000" in document
     assert len(document) < 2_000_000
 
 

@@ -132,7 +132,7 @@ def test_a_line_has_a_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(file, "MAX_LINE_BYTES", 1 << 20)
     path = tmp_path / "t.gz"
     path.write_bytes(gzip.compress(b" " * (2 << 20)))
-    assert complaint(str(path)) == f"{path}:1: error: longer than 1 MiB"
+    assert complaint(str(path)) == f"{path}:1: error: the line is longer than 1 MiB"
 
 
 def test_more_after_the_end(tmp_path: Path) -> None:

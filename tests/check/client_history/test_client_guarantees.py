@@ -44,7 +44,8 @@ def test_a_stale_read_names_the_violated_guarantee(kind: str, history: list[Oper
 def test_a_stale_read_is_reported_with_the_newer_value() -> None:
     (violation,) = freshness(STALE[READ_YOUR_WRITES], Map())
     assert str(violation) == (
-        "read your writes, at 5.000000 s: [a: get('x') = 'old', 4.000000 to 5.000000 s] read 'old', which was already stale after "
+        "read your writes, at 5.000000 s: [a: get('x') = 'old', 4.000000 to 5.000000 s] "
+        "read 'old', which was already stale after "
         "[a: put('x', 'new'), 2.000000 to 3.000000 s]"
     )
 
@@ -77,7 +78,7 @@ def test_a_write_applied_twice_is_at_two_indexes() -> None:
 
 def test_two_writes_at_one_index_cannot_be() -> None:
     (violation,) = exactly_once([OLD, replace(NEW, index=5)], Map())
-    assert violation.sentence.startswith("index 5 is 'old' of 'x' by [")
+    assert violation.sentence.startswith("index 5 holds value 'old' of key 'x' according to [")
 
 
 def test_a_value_is_replaced_once_by_check_and_set() -> None:
@@ -89,7 +90,8 @@ def test_a_value_is_replaced_once_by_check_and_set() -> None:
 def test_a_lost_write_is_reported_with_the_time_of_its_answer() -> None:
     (violation,) = lost_writes([OLD, NEW], {"x": "old"}, 9.0, Map())
     assert str(violation) == (
-        "durability, at 9.000000 s: the write of 'new' was acknowledged at 3.000000 s at index 7 but lost by 9.000000 s: "
+        "durability, at 9.000000 s: the write of 'new' was acknowledged at 3.000000 s at index 7 "
+        "but lost by 9.000000 s: "
         "'x' holds 'old'"
     )
     assert len(lost_writes([OLD, NEW], {}, 9.0, Map())) == 2

@@ -69,7 +69,7 @@ def test_check_and_set_keys_and_the_nemesis() -> None:
         ("{:type :done :f :read :process 1}", "1: :type must be one of :invoke, :ok, :fail, :info, got :done"),
         (
             "{:type :invoke :f :write :process 1 :value 1}\n{:type :ok :f :read :process 1 :value 1}",
-            "2: process 1 completes :read, but invoked :write in line 1",
+            "2: process 1 completes :read, but it invoked :write on line 1",
         ),
         ("{:type :invoke :f :add :process 1}", "1: :f must be :read, :write, or :cas, got :add"),
         ("{:type :invoke :f :cas :process 1}", "1: the value of :cas must be [expected new], got nil"),
