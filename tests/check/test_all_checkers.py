@@ -1,4 +1,4 @@
-"""All checkers together: each invariant has a trace that breaks it, and counts as checked only when it was."""
+"""Tests that every invariant has a trace that violates it, and counts as checked only once it's exercised."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def test_a_server_that_contradicts_itself_is_named_once() -> None:
 
 
 def test_an_invariant_counts_as_checked_from_its_first_relevant_event() -> None:
-    """And not earlier: without a relevant event it proves nothing that the invariant holds."""
+    """Before the first relevant event, the invariant holds only vacuously."""
     story = Story()
 
     def apply(name: str) -> None:
@@ -90,5 +90,5 @@ def test_an_invariant_counts_as_checked_from_its_first_relevant_event() -> None:
     assert before == {invariant.name for invariant in INVARIANTS}
 
 
-def test_every_invariant_has_a_trace_that_breaks_it() -> None:
+def test_every_invariant_has_a_trace_that_violates_it() -> None:
     assert set(BREAKING.values()) == {invariant.name for invariant in INVARIANTS}

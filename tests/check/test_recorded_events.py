@@ -1,4 +1,4 @@
-"""`raftsim judge` checks the rules in traces of any Raft, as far as they are written down."""
+"""Tests that `raftsim judge` checks any Raft implementation's trace, as far as the recorded events allow."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def leads(node, term):
 
 
 def judged(*events, started=NAMES, **options):
-    """The run with these events, after the starts of its servers."""
+    """Return a run that starts its servers and then has these events."""
     starts = [(name, "start", disk()) for name in started]
     configs = [(name, "config", {"type": "ConfigChanged", "index": 0, "config": CONFIG}) for name in started]
     run = RecordedRun("run.jsonl", dict(zip(NAMES, NAMES, strict=True)), **options)
@@ -46,21 +46,21 @@ def test_votes_are_checked_once_a_trace_has_them() -> None:
     assert violation.invariant == "voters only"
 
 
-def test_missing_reports_do_not_end_the_check() -> None:
-    """Without `commit` events each of these breaks "ordering", which does not count."""
+def test_missing_events_do_not_stop_the_check() -> None:
+    """Without `commit` events, each of these would violate "ordering", so that invariant is ignored."""
     entry = {"type": "Entry", "term": 1, "data": "x"}
     applied = [("n1", "apply", [index, entry]) for index in range(1, 1100)]
     assert judged(*applied).result()[0] is None
     assert judged(*applied, leads("n1", 1), leads("n2", 1)).result()[0].invariant == "election safety"
 
 
-def test_a_rule_that_is_broken_second_has_not_held() -> None:
+def test_a_second_violated_invariant_is_not_listed_as_held() -> None:
     reply = {"type": "VoteReply", "src": "n2", "dst": "n1", "term": 1, "granted": False, "pre": False, "reason": ""}
     violation, held, _ = judged(("n2", "send", reply), leads("n1", 1), leads("n2", 1)).result()
     assert (violation.invariant, "election safety" in held) == ("voters only", False)
 
 
-def test_an_unknown_past_is_not_judged() -> None:
+def test_invariants_that_need_missing_history_are_skipped() -> None:
     assert judged(leads("n1", 1), leads("n2", 1), started=("n1",)).unknown.endswith(
         "n2 was already running when the trace started"
     )
@@ -69,8 +69,8 @@ def test_an_unknown_past_is_not_judged() -> None:
     )
 
 
-def test_of_real_servers_only_rules_without_an_order_are_judged() -> None:
-    """The vote of n2 comes after the election that it decided: a busy server reports late, or leaves messages out."""
+def test_live_traces_check_only_order_independent_invariants() -> None:
+    """n2's vote is recorded after the election it decided, because a busy server reports late or skips messages."""
     reply = {"type": "VoteReply", "src": "n3", "dst": "n1", "term": 1, "granted": False, "pre": False, "reason": ""}
     events = ("n3", "send", reply), leads("n1", 1)
     assert judged(*events).result()[0].invariant == "voters only"
@@ -81,7 +81,7 @@ def test_of_real_servers_only_rules_without_an_order_are_judged() -> None:
     assert judged(*events, leads("n2", 1), merged=True).result()[0].invariant == "election safety"
 
 
-def test_an_event_that_does_not_fit_names_its_line() -> None:
+def test_an_inconsistent_event_reports_its_line() -> None:
     commit = {"type": "Committed", "index": 5, "role": "leader"}
     with pytest.raises(BadTrace, match=r"run\.jsonl:8: error: this 'commit' event is inconsistent"):
         judged(("n1", "commit", commit))

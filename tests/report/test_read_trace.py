@@ -1,4 +1,4 @@
-"""The content of a report agrees with the run."""
+"""Tests that a report's content matches the run."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def test_an_isolated_leader() -> None:
     assert found.traffic.lost["cut"] > 0
 
 
-def test_waits_and_outcomes_of_clients() -> None:
+def test_client_waits_and_outcomes() -> None:
     clients = played("leader-isolated", 7).clients
     assert clients is not None
     assert clients.verdict == "ok"
@@ -75,7 +75,7 @@ def test_configurations() -> None:
         ("  - link: {from: n1, to: [n2, n3], loss: 50%}\n  - run: 2s\n", "n1", "link to n2, n3 is degraded"),
     ],
 )
-def test_faults_by_their_names(steps: str, server: str, text: str) -> None:
+def test_fault_descriptions(steps: str, server: str, text: str) -> None:
     (fault,) = trace(from_text(steps)).faults
     assert (fault.server, f"{fault.what} {fault.detail}".strip()) == (server, text)
 
@@ -96,7 +96,7 @@ def test_scenes_show_the_interesting_events() -> None:
 
 
 def test_a_long_run_is_bounded() -> None:
-    """Many leaders are lost one after the other. Each time is a scene, and those in the middle are left out."""
+    """Many leaders fail in succession. Each failure is a scene, and the middle ones are omitted."""
     again = "  - crash: leader\n    as: old\n  - run: 2s\n  - restart: old\n  - run: 1s\n"
     found = trace(from_text("  - until: {leader: one}\n" + again * 20))
     assert found.scenes_left_out > 0

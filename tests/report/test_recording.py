@@ -1,4 +1,4 @@
-"""The trace inside a report: complete, an excerpt, or none."""
+"""Tests for the trace embedded in a report, which can be complete, an excerpt, or absent."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def test_a_large_trace_becomes_an_excerpt(trace: Path, monkeypatch: pytest.Monke
 
 
 def test_an_excerpt_is_a_trace(trace: Path, tmp_path: Path) -> None:
-    """An excerpt lacks only messages. Deliveries have their send, and elections their votes."""
+    """An excerpt omits only messages. Every delivery keeps its send, and every election keeps its votes."""
     path = tmp_path / "excerpt.jsonl"
     path.write_text("".join(f"{line}\n" for line in excerpt(str(trace))))
     whole, part = runs.read(trace), runs.read(path)

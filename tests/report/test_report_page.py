@@ -1,4 +1,4 @@
-"""The HTML page of a report: all texts are escaped, and it needs no other file."""
+"""Tests that the HTML report escapes all text and is self-contained."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ HOSTILE = (
 
 
 class Structure(HTMLParser):
-    """The elements of a page with the names of their attributes, and all texts."""
+    """A page's elements, their attribute names, and its text."""
 
     def __init__(self, document: str) -> None:
         super().__init__()
@@ -51,8 +51,8 @@ def run() -> Run:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("hostile", HOSTILE)
-def test_all_texts_are_escaped(run: Run, hostile: str) -> None:
-    """The page has the same elements and attributes for any texts."""
+def test_all_text_is_escaped(run: Run, hostile: str) -> None:
+    """The page has the same elements and attributes regardless of its text."""
     found = Structure(page([saying(run, hostile)]))
     harmless = Structure(page([saying(run, "x" * len(hostile))]))
     assert found.elements == harmless.elements
@@ -65,7 +65,7 @@ def test_control_characters_are_replaced() -> None:
     assert tag("p", "<", title='"') == '<p title="&quot;">&lt;</p>'
 
 
-def test_the_page_needs_no_other_file(run: Run) -> None:
+def test_the_page_is_self_contained(run: Run) -> None:
     document = page([run])
     assert re.findall(r'(?:src|href|action)="(?!#|data:)', document) == []
     assert re.findall(r"url\(|@import|<script| style=| on\w+=", document) == []
@@ -73,8 +73,8 @@ def test_the_page_needs_no_other_file(run: Run) -> None:
 
 
 @pytest.mark.slow
-def test_playing_a_run_needs_no_other_file() -> None:
-    """A report can be read without a script. Elements that need one are hidden until it runs."""
+def test_the_player_is_self_contained() -> None:
+    """A report is readable without JavaScript. Elements that require it stay hidden until the script runs."""
     document = page([played("leader-isolated", 7)])
     scripts = [attributes for name, *attributes in Structure(document).elements if name == "script"]
     assert scripts == [["type"], ["type", "id", "data-seen"], ["type"]]
@@ -84,7 +84,7 @@ def test_playing_a_run_needs_no_other_file() -> None:
 
 
 def test_the_order_of_sections(run: Run) -> None:
-    """From the story to the counters."""
+    """The event summary comes first, and the statistics come last."""
     document = page([run])
     titles = re.findall(r"<h2[^>]*>([^<]+)</h2>", document)
     assert titles == [
@@ -119,7 +119,7 @@ def test_several_runs_have_an_index(run: Run) -> None:
 
 
 def test_the_schedule_says_where_a_run_ended() -> None:
-    """At the step, or at the final expectation."""
+    """A run ends either at a step or at the final expectation."""
     steps = "  - until: {leader: one}\n  - check: {voters: 4}\n  - run: 1s\n"
     *_, check, rest = from_text(steps).facts.steps
     assert [line.wrong for line in check.told] == [True]
@@ -128,14 +128,14 @@ def test_the_schedule_says_where_a_run_ended() -> None:
     assert (expected.source, [line.wrong for line in expected.told]) == ("expect: {voters: 4}", [True])
 
 
-def test_a_run_on_real_processes_has_a_client_part() -> None:
-    """Such runs have no trace."""
+def test_a_live_run_has_client_results() -> None:
+    """Live runs have no trace."""
     titles = re.findall(r"<h2[^>]*>([^<]+)</h2>", page([replace(broken(), trace=None)]))
     assert titles == ["Scenario", "What clients saw", "Events", "Statistics"]
 
 
 def test_a_page_is_bounded() -> None:
-    """A long list is cut, and its caption says so."""
+    """A long list is truncated, and its caption says so."""
     run = broken()
     many = tuple(Span("n1", "down", "", number / 1000, number / 1000 + 0.0005) for number in range(10_000))
     document = page([replace(run, trace=replace(trace(run), faults=many))])

@@ -1,4 +1,4 @@
-"""The story of a run in sentences: faults, times without a leader, and broken invariants."""
+"""Tests for a run's event summary: faults, periods without a leader, and violated invariants."""
 
 from __future__ import annotations
 
@@ -48,17 +48,17 @@ def test_a_killed_leader() -> None:
     ("peers", "both_ways", "leads"),
     [(("n2", "n3"), True, False), (("n2", "n3"), False, False), (("n3",), True, True)],
 )
-def test_a_leader_without_a_majority_is_none(peers: tuple[str, ...], both_ways: bool, leads: bool) -> None:
+def test_a_leader_without_a_majority_counts_as_no_leader(peers: tuple[str, ...], both_ways: bool, leads: bool) -> None:
     cut = replace(QUIET, faults=(Span("n1", "cut off", "", 2.0, 4.0, cut_from=peers, cut_both_ways=both_ways),))
     assert (told(cut)[-1] == "No leader for 2.00 s, until n1 resumes as leader.") != leads
 
 
-def test_equal_faults_share_a_sentence() -> None:
+def test_identical_faults_share_a_sentence() -> None:
     faults = tuple(Span(name, "down", "", 2.0, None) for name in ("n1", "n3"))
     assert told(replace(QUIET, faults=faults))[1] == "n1 (the leader) and n3 are down until the end of the run."
 
 
-def test_a_long_story_is_cut() -> None:
+def test_a_long_summary_is_truncated() -> None:
     faults = tuple(Span("n3", "frozen", "", start, start + 0.01 * start) for start in range(2, 9) for _ in range(9))
     faults += tuple(Span("n2", "frozen", "", float(start), start + 0.001) for start in range(2, 9))
     sentences, left_out = story(replace(QUIET, faults=faults))
@@ -72,7 +72,7 @@ def test_quiet_runs_and_runs_without_a_leader() -> None:
     assert summary(replace(QUIET, roles=(), elections=()), None) == "No leader was ever elected."
 
 
-def test_without_a_trace_the_steps_tell_the_story() -> None:
+def test_without_a_trace_the_summary_uses_the_steps() -> None:
     steps = "  - until: {leader: one}\n  - say: It dies.\n  - put: 2\n  - crash: leader\n  - until: {leader: one}\n"
     facts = from_text(steps).facts
     lines = [line.text for line in live_summary(facts)[0]]
@@ -80,8 +80,8 @@ def test_without_a_trace_the_steps_tell_the_story() -> None:
     assert lines[1].startswith("crash leader")
 
 
-def test_writes_stand_still_while_a_client_waits() -> None:
-    """From the success before, or from the next request, until the next success. Reads do not count."""
+def test_writes_are_stalled_while_a_client_waits() -> None:
+    """A stall lasts from the previous success, or the request after it, to the next success. Reads don't count."""
     busy = [
         TimedRequest("put", 0.0, 0.1, OK),
         TimedRequest("put", 0.1, 1.0, REFUSED),

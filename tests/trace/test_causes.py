@@ -1,4 +1,4 @@
-"""Tests of the causes of events, in a run with every kind of event."""
+"""Tests for event causes, using a run that has every kind of event."""
 
 from __future__ import annotations
 
@@ -37,11 +37,11 @@ RELAYED = {"Relay": REQUEST, "RelayReply": OUTCOME}
 
 
 def pairs(records: list[Record], kind: str) -> list[tuple[Record, Record]]:
-    """The events of this kind, each with its cause."""
+    """Return each event of this kind along with its cause."""
     return [(record, records[record.cause - 1]) for record in records if record.kind == kind and record.cause]
 
 
-def test_a_message_is_delivered_because_it_was_sent(eventful: list[Record]) -> None:
+def test_a_delivery_is_caused_by_its_send(eventful: list[Record]) -> None:
     for kind in (DELIVER, DROP):
         found = pairs(eventful, kind)
         assert found
@@ -55,7 +55,7 @@ def test_a_message_is_delivered_because_it_was_sent(eventful: list[Record]) -> N
     assert all(record.cause for record in raft)
 
 
-def test_a_message_that_is_doubled_has_one_cause(eventful: list[Record]) -> None:
+def test_a_duplicated_message_has_one_cause(eventful: list[Record]) -> None:
     doubled = {cause.seq for _, cause in pairs(eventful, DUPLICATE)}
     arrived = Counter(cause.seq for _, cause in pairs(eventful, DELIVER) if cause.kind == SEND)
     assert doubled
@@ -63,14 +63,14 @@ def test_a_message_that_is_doubled_has_one_cause(eventful: list[Record]) -> None
     assert max(arrived.values()) == 2
 
 
-def test_a_write_is_durable_because_it_was_made(eventful: list[Record]) -> None:
+def test_a_sync_is_caused_by_its_write(eventful: list[Record]) -> None:
     found = pairs(eventful, SYNCED)
     assert len(found) == sum(record.kind == SYNCED for record in eventful)
     for record, cause in found:
         assert (cause.kind, cause.node, cause.fields["seq"]) == (WRITE, record.node, record.fields)
 
 
-def test_an_entry_is_applied_because_it_was_committed(eventful: list[Record]) -> None:
+def test_an_apply_is_caused_by_its_commit(eventful: list[Record]) -> None:
     found = pairs(eventful, APPLY)
     assert len(found) == sum(record.kind == APPLY for record in eventful)
     for record, cause in found:
@@ -78,7 +78,7 @@ def test_an_entry_is_applied_because_it_was_committed(eventful: list[Record]) ->
         assert cause.fields["index"] >= record.fields[0]
 
 
-def test_what_is_done_to_a_server_follows_from_the_hand_that_did_it(eventful: list[Record]) -> None:
+def test_fault_effects_are_caused_by_the_fault(eventful: list[Record]) -> None:
     for kind in (CRASH, WIPE):
         found = pairs(eventful, kind)
         assert found
@@ -88,8 +88,8 @@ def test_what_is_done_to_a_server_follows_from_the_hand_that_did_it(eventful: li
     assert all(record.cause and record.node in eventful[record.cause - 1].fields for record in again)
 
 
-def test_every_answered_write_goes_back_to_its_request(calm: list[Record]) -> None:
-    """Only for requests to the leader itself, unless a heartbeat sent the entry."""
+def test_every_acknowledged_write_traces_back_to_its_request(calm: list[Record]) -> None:
+    """This applies only to requests sent directly to the leader, and not if a heartbeat sent the entry."""
     chain = Chain()
     for record in calm:
         chain.note(record)
@@ -105,7 +105,7 @@ def test_every_answered_write_goes_back_to_its_request(calm: list[Record]) -> No
     assert back >= 4
 
 
-def test_a_cause_is_earlier_and_of_the_same_server_unless_something_travelled(eventful: list[Record]) -> None:
+def test_a_cause_is_earlier_and_local_unless_a_message_links_them(eventful: list[Record]) -> None:
     for record in eventful:
         if record.cause is not None:
             cause = eventful[record.cause - 1]
@@ -114,7 +114,7 @@ def test_a_cause_is_earlier_and_of_the_same_server_unless_something_travelled(ev
             assert cause.node == record.node or record.kind in (DELIVER, DROP) or cause.kind == FAULT
 
 
-def test_a_chain_is_picked_out_of_the_file(eventful_path: Path, eventful: list[Record]) -> None:
+def test_a_cause_chain_is_read_from_the_file(eventful_path: Path, eventful: list[Record]) -> None:
     chain = Chain()
     for record in eventful:
         chain.note(record)
@@ -126,7 +126,7 @@ def test_a_chain_is_picked_out_of_the_file(eventful_path: Path, eventful: list[R
     assert found[back[-1]].cause is None
 
 
-def test_old_messages_are_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_old_messages_are_evicted(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(causes, "MAX_IN_FLIGHT", 2)
     found: Callable[[int, Event], int | None] = causes.Causes()
     messages = [Vote(term, "a", "b", 0, 0) for term in range(3)]
@@ -135,7 +135,7 @@ def test_old_messages_are_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
     assert [found(seq, Event(1.0, "b", DELIVER, message)) for seq, message in enumerate(messages, 4)] == [None, 2, 3]
 
 
-def test_a_relayed_request_follows_from_that_of_the_client(calm: list[Record]) -> None:
+def test_a_relayed_request_is_caused_by_the_client_request(calm: list[Record]) -> None:
     carried = [(record, cause) for record, cause in pairs(calm, DELIVER) if record.fields["type"] in RELAYED]
     assert {record.fields["type"] for record, _ in carried} == set(RELAYED)
     for record, cause in carried:
@@ -144,7 +144,7 @@ def test_a_relayed_request_follows_from_that_of_the_client(calm: list[Record]) -
         assert cause.fields[1] == record.fields[word]
 
 
-def test_what_a_timer_does_follows_from_nothing() -> None:
+def test_timer_events_have_no_cause() -> None:
     found = causes.Causes()
     vote = Vote(1, "a", "b", 0, 0)
     assert found(1, Event(0.0, "b", DELIVER, vote)) is None
@@ -153,7 +153,7 @@ def test_what_a_timer_does_follows_from_nothing() -> None:
     assert found(4, Event(0.5, "b", SEND, Vote(2, "b", "a", 0, 0))) == 3
 
 
-def test_the_numbers_of_writes_begin_again_with_a_life() -> None:
+def test_write_numbers_reset_on_restart() -> None:
     found = causes.Causes()
     for seq in (1, 2):
         found(seq, Event(0.0, "a", WRITE, Write(seq, None)))
@@ -162,7 +162,7 @@ def test_the_numbers_of_writes_begin_again_with_a_life() -> None:
     assert found(5, Event(0.3, "a", SYNCED, 1)) == 4
 
 
-def test_the_last_messages_of_a_leader_do_not_follow_from_its_stepping_down() -> None:
+def test_a_step_down_does_not_cause_the_leaders_last_messages() -> None:
     found = causes.Causes()
     reply = AppendReply(1, "b", "a", ok=True, index=5)
     found(1, Event(0.0, "a", ROLE, RoleChanged("leader", 1, "a")))

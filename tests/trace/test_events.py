@@ -1,4 +1,4 @@
-"""Tests of the lines and digests of events."""
+"""Tests for event encoding and digests."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ REQUESTS = (
 EVENTS = "Committed ConfigChanged MemoryLost RoleChanged RolledBack"
 
 
-def test_a_line_holds_everything() -> None:
+def test_a_line_includes_every_field() -> None:
     event = Event(0.25, "n1", SEND, Append(2, "n1", "n2", 3, 1, [Entry(2, COMMAND, b"\x00\xff")], commit=3, round=9))
     line = (
         '[0.25,"n1","send",{"type":"Append","term":2,"src":"n1","dst":"n2","prev_index":3,"prev_term":1,'
@@ -74,7 +74,7 @@ VALUES = st.recursive(
 @given(VALUES)
 @example([nan, -inf, 1e300, True, {True: None, "True": 1}, Holder("%s\n"), Holder((1,)), Typed(2), Pair(b"a")])
 @example([Append(2, "n1", "n2", 3, 1, [], commit=3, round=9, lost_by=lost_by) for lost_by in (None, 7)])
-def test_the_fast_json_is_that_of_the_plain_data(value: object) -> None:
+def test_the_fast_encoder_matches_the_plain_encoding(value: object) -> None:
     assert as_json(value) == compact(plain(value))
 
 
@@ -86,16 +86,16 @@ def test_configurations_and_votes_are_plain() -> None:
 
 
 @pytest.mark.parametrize(("union", "names"), [(PeerMessage, MESSAGES), (Request, REQUESTS), (CoreEvent, EVENTS)])
-def test_recorded_names_stay(union: object, names: str) -> None:
+def test_recorded_names_are_stable(union: object, names: str) -> None:
     assert sorted(map(recorded_name, get_args(union))) == names.split()
 
 
-def test_the_recorded_name_of_a_snapshot_for_an_operator_stays() -> None:
+def test_the_recorded_name_of_an_operator_snapshot_is_stable() -> None:
     assert recorded_name(StateSnapshot) == "TakenState"
 
 
 @pytest.mark.parametrize("subject", [{1, 2}, object(), Entry])
-def test_what_has_no_one_form_is_refused(subject: object) -> None:
+def test_values_without_a_canonical_form_are_rejected(subject: object) -> None:
     for convert in (plain, as_json):
         with pytest.raises(TypeError, match="can't record a value of type"):
             convert(subject)

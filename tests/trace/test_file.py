@@ -1,4 +1,4 @@
-"""Tests of trace files: a written file is read back, any other is refused."""
+"""Tests that trace files round-trip and that invalid files are rejected."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def complaint(path: str) -> str:
 
 
 @pytest.mark.slow
-def test_a_run_reads_back_and_has_the_digest_of_the_run(tmp_path: Path) -> None:
+def test_a_run_round_trips_with_the_same_digest(tmp_path: Path) -> None:
     path = tmp_path / "run.jsonl"
     digest = runs.eventful(path)
     again = Digest()
@@ -58,7 +58,7 @@ def test_a_run_reads_back_and_has_the_digest_of_the_run(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_the_same_run_is_the_same_bytes(tmp_path: Path) -> None:
+def test_identical_runs_produce_identical_files(tmp_path: Path) -> None:
     one, two = tmp_path / "one.jsonl.gz", tmp_path / "two.jsonl.gz"
     runs.calm(one)
     runs.calm(two)
@@ -95,9 +95,7 @@ def test_a_record(tmp_path: Path) -> None:
         ({"digest": None}, 3, "expected an event, or a closing line with an event count of 1"),
     ],
 )
-def test_what_is_wrong_is_told_with_its_line(
-    change: dict[str, object], line: int, message: str, tmp_path: Path
-) -> None:
+def test_errors_include_the_line_number(change: dict[str, object], line: int, message: str, tmp_path: Path) -> None:
     documents = [FIRST, PAUSE, END]
     documents[line - 1] = documents[line - 1] | change
     path = write(tmp_path / "t", *documents)
@@ -117,13 +115,13 @@ def test_what_is_wrong_is_told_with_its_line(
         (b'{"seed":' + b"9" * 10_000 + b"}\n", "1: error: invalid JSON"),
     ],
 )
-def test_what_is_no_trace(text: bytes, message: str, tmp_path: Path) -> None:
+def test_a_file_that_is_not_a_trace(text: bytes, message: str, tmp_path: Path) -> None:
     path = tmp_path / "t"
     path.write_bytes(text)
     assert complaint(str(path)) == f"{path}:{message}"
 
 
-def test_what_is_not_there(tmp_path: Path) -> None:
+def test_a_missing_file(tmp_path: Path) -> None:
     assert complaint(f"{tmp_path}/none") == f"{tmp_path}/none: can't read the file: No such file or directory"
     assert "can't read the file: Is a directory" in complaint(str(tmp_path))
 
@@ -135,13 +133,13 @@ def test_a_line_has_a_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
     assert complaint(str(path)) == f"{path}:1: error: the line is longer than 1 MiB"
 
 
-def test_more_after_the_end(tmp_path: Path) -> None:
+def test_trailing_data(tmp_path: Path) -> None:
     path = write(tmp_path / "t", FIRST, PAUSE, END, PAUSE)
     assert complaint(path) == f"{path}:4: error: unexpected data after the end of the trace"
 
 
 @pytest.mark.parametrize("pack", [lambda data: data, lambda data: gzip.compress(data, mtime=0)])
-def test_a_file_that_was_cut_off_anywhere_is_known_as_such(pack: Callable[[bytes], bytes], tmp_path: Path) -> None:
+def test_truncation_is_detected_at_any_offset(pack: Callable[[bytes], bytes], tmp_path: Path) -> None:
     whole = pack("".join(json.dumps(document) + "\n" for document in (FIRST, PAUSE, END)).encode())
     path = tmp_path / ("t.gz" if whole[:1] == b"\x1f" else "t")
     end = len(whole.rstrip(b"\n"))  # an editor may leave out the last line end
@@ -164,7 +162,7 @@ def test_a_file_that_was_cut_off_anywhere_is_known_as_such(pack: Callable[[bytes
         ("with-empty-lines-at-its-end", lambda text: text + b"\n \n"),
     ],
 )
-def test_a_trace_is_known_by_its_content(name: str, saved: Callable[[bytes], bytes], tmp_path: Path) -> None:
+def test_the_format_is_detected_from_the_content(name: str, saved: Callable[[bytes], bytes], tmp_path: Path) -> None:
     path = tmp_path / name
     write(path, FIRST, PAUSE, END)
     path.write_bytes(saved(path.read_bytes()))
@@ -177,7 +175,7 @@ def count(path: Path) -> int:
 
 
 @pytest.mark.slow
-def test_damage_is_an_error_or_a_trace_and_never_anything_else(eventful_path: Path, tmp_path: Path) -> None:
+def test_a_corrupt_file_either_parses_or_raises_bad_trace(eventful_path: Path, tmp_path: Path) -> None:
     path, rng = tmp_path / "t.gz", Random(1)
     whole = eventful_path.read_bytes()
     for _ in range(15):
@@ -198,7 +196,7 @@ FORMATS = ("shiviz", "perfetto", "edn", "elle", "porcupine", "etcd-tla")
 
 
 def places(value: Any, path: tuple[Any, ...] = ()) -> list[tuple[Any, ...]]:
-    """The paths to all values in `value`."""
+    """List the paths to all values in `value`."""
     below = value.items() if isinstance(value, dict) else enumerate(value) if isinstance(value, list) else ()
     return [path, *(found for key, item in below for found in places(item, (*path, key)))]
 

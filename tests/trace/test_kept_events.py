@@ -1,4 +1,4 @@
-"""Tests of following a simulation from its beginning, and from a later point."""
+"""Tests for following a simulation from the start and from a later point."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ HEADER = Header("", "", 1, {"n1": "a"}, "")
 
 
 def take(lines: Iterator[list[str]], count: int) -> list[dict[str, Any]]:
-    """At least `count` next events."""
+    """Return at least the next `count` events."""
     found: list[dict[str, Any]] = []
     while len(found) < count:
         found += map(json.loads, next(lines))
@@ -53,7 +53,7 @@ def test_chapters(monkeypatch: pytest.MonkeyPatch) -> None:
     assert [event["cause"] for event in late[1:5]] == [None, None, None, 3]
 
 
-def test_large_events_are_forgotten_earlier(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_large_events_are_evicted_sooner(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(kept_events, "CHAPTER_BYTES", 100)
     monkeypatch.setattr(kept_events, "MAX_BYTES", 1000)
     told = SimulationBuffer(HEADER, list, dict)

@@ -70,15 +70,15 @@ TOLD: Final = {
 
 
 @pytest.mark.parametrize(("data", "words"), TOLD.items(), ids=range(len(TOLD)))
-def test_commands_in_words(data: bytes, words: str) -> None:
+def test_command_descriptions(data: bytes, words: str) -> None:
     assert command(data.hex()) == words
 
 
-def test_what_is_not_even_hexadecimal() -> None:
+def test_invalid_hexadecimal() -> None:
     assert command("zz") == "a 1-byte command"
 
 
-def test_no_kind_and_no_message_is_forgotten() -> None:
+def test_every_event_kind_and_message_is_covered() -> None:
     kinds = set(TOLD_BY_NODE + TOLD_BY_WORLD)
     assert set(FIELDS) == set(WORDS["event"]) - {"drop by sender"} == kinds
     sent = {recorded_name(message) for message in get_args(PeerMessage | Packet | CustomMessage)}
@@ -90,7 +90,7 @@ def test_every_vote_refusal_has_a_description() -> None:
     assert set(WORDS["refusal"]) == reasons
 
 
-def test_shapes_ask_for_what_there_is() -> None:
+def test_shapes_require_only_existing_fields() -> None:
     rooms = (config, log, messages, output, peer_messages, requests, message_forms)
     found = [value for room in rooms for value in vars(room).values() if isinstance(value, type)]
     classes = {recorded_name(cls): cls for cls in found if is_dataclass(cls)}
@@ -127,12 +127,12 @@ def test_every_event_of_a_run_has_a_sentence(eventful: list[Record]) -> None:
         assert record.fields is None or "127.0.0.1" not in text or record.kind in ("request", "fault"), text
 
 
-def test_no_file_writes_to_the_terminal_what_it_likes() -> None:
+def test_control_characters_are_replaced() -> None:
     record = Record(0.0, 1, "n\x1b[1m", "error", None, "a\nb\x07")
     assert sentence(record, Names({})) == "n\ufffd[1m fails: a\ufffdb\ufffd"
 
 
-def test_the_story_has_what_matters_and_little_else(eventful: list[Record]) -> None:
+def test_highlights_include_the_important_events_and_few_others(eventful: list[Record]) -> None:
     told = list(highlights(eventful))
     assert len(told) < len(eventful) / 8
     leaders = [record for record in eventful if record.kind == "role" and record.fields["role"] == "leader"]

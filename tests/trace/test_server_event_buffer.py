@@ -1,4 +1,4 @@
-"""Tests of the events of a running server, and of several servers merged into one trace."""
+"""Tests for a live server's event buffer, and for merging several servers' events into one trace."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def indexes(told: ServerEventBuffer, since: int) -> list[int]:
     return [json.loads(line)["fields"]["index"] for _, line in told.since(since)]
 
 
-def test_nothing_is_kept_for_nobody(told: ServerEventBuffer) -> None:
+def test_nothing_is_stored_without_clients(told: ServerEventBuffer) -> None:
     commit(told, 1)
     assert told.last == 0
     told.follow(nobody)
@@ -55,7 +55,7 @@ def test_nothing_is_kept_for_nobody(told: ServerEventBuffer) -> None:
     assert told.since(told.last) == []
 
 
-def test_who_comes_back_in_time_misses_nothing(told: ServerEventBuffer, clock: Clock) -> None:
+def test_a_client_that_reconnects_in_time_misses_nothing(told: ServerEventBuffer, clock: Clock) -> None:
     told.follow(nobody)
     commit(told, 1)
     seen = told.last
@@ -73,7 +73,7 @@ def test_who_comes_back_in_time_misses_nothing(told: ServerEventBuffer, clock: C
         told.since(seen)
 
 
-def test_who_is_too_slow_is_told_so(told: ServerEventBuffer, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_slow_client_is_notified_of_missed_events(told: ServerEventBuffer, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(server_event_buffer, "MAX_RECORDS", 3)
     woken: list[int] = []
     wake: Callable[[], None] = lambda: woken.append(told.last)  # noqa: E731
@@ -87,7 +87,7 @@ def test_who_is_too_slow_is_told_so(told: ServerEventBuffer, monkeypatch: pytest
         told.since(begin + 1)
 
 
-def test_a_busy_server_leaves_out_messages_and_nothing_else(told: ServerEventBuffer, clock: Clock) -> None:
+def test_a_busy_server_skips_only_messages(told: ServerEventBuffer, clock: Clock) -> None:
     told.follow(nobody)
     begin = told.last
     for _ in range(server_event_buffer.MAX_MESSAGES_PER_S + 10):
@@ -99,7 +99,7 @@ def test_a_busy_server_leaves_out_messages_and_nothing_else(told: ServerEventBuf
     assert kinds == {SEND: server_event_buffer.MAX_MESSAGES_PER_S + 1, COMMIT: 1}
 
 
-def test_what_follows_at_once_has_a_cause(told: ServerEventBuffer, clock: Clock) -> None:
+def test_events_in_the_same_turn_have_a_cause(told: ServerEventBuffer, clock: Clock) -> None:
     told.follow(nobody)
     begin = told.last
     told.acts[DELIVER](AppendReply(1, "n2", "n1", ok=True, index=3))
@@ -113,7 +113,7 @@ def test_what_follows_at_once_has_a_cause(told: ServerEventBuffer, clock: Clock)
     assert causes == [None, begin + 1, begin + 1, begin + 1, None, None]
 
 
-def test_what_is_asked_for_another_server_follows_from_its_message(told: ServerEventBuffer, clock: Clock) -> None:
+def test_a_relayed_request_is_caused_by_its_message(told: ServerEventBuffer, clock: Clock) -> None:
     told.follow(nobody)
     begin, command = told.last, Command(b"put")
     told.acts[DELIVER](Relay("n2", "n1", 7, command))
@@ -123,7 +123,7 @@ def test_what_is_asked_for_another_server_follows_from_its_message(told: ServerE
     assert [json.loads(line)["cause"] for _, line in told.since(begin)] == [None, begin + 1, None]
 
 
-def test_an_idle_server_leaves_out_heartbeats_unless_a_client_wants_them(told: ServerEventBuffer, clock: Clock) -> None:
+def test_an_idle_server_skips_heartbeats_unless_a_client_wants_them(told: ServerEventBuffer, clock: Clock) -> None:
     def recorded(*entries: Entry) -> int:
         before = told.last
         told.acts[SEND](Append(1, "n1", "n2", 1, 1, [*entries], commit=1, round=1))

@@ -1,4 +1,4 @@
-"""The small checkers of a clients' history: each one reports the history that breaks its rule, and no good one."""
+"""Tests that each client guarantee flags the histories that violate it, and accepts valid ones."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ STALE = {
 
 
 @pytest.mark.parametrize(("kind", "history"), STALE.items(), ids=STALE)
-def test_a_stale_read_names_the_violated_guarantee(kind: str, history: list[Operation]) -> None:
+def test_a_stale_read_reports_the_violated_guarantee(kind: str, history: list[Operation]) -> None:
     (violation,) = freshness(history, Map())
     assert violation.invariant == kind
 
@@ -66,7 +66,7 @@ def test_concurrent_writes_may_be_read_in_any_order() -> None:
     assert [found.invariant for found in freshness([OLD, slow, *reads, later], Map())] == [MONOTONIC_READS]
 
 
-def test_a_write_applied_twice_is_at_two_indexes() -> None:
+def test_a_write_at_two_indexes_is_a_violation() -> None:
     history = [OLD, NEW, at(9, op("b", "get", "x", None, "old", 4, 5))]
     (violation,) = exactly_once(history, Map())
     assert violation.sentence == (
@@ -76,7 +76,7 @@ def test_a_write_applied_twice_is_at_two_indexes() -> None:
     )
 
 
-def test_two_writes_at_one_index_cannot_be() -> None:
+def test_two_writes_at_one_index_are_a_violation() -> None:
     (violation,) = exactly_once([OLD, replace(NEW, index=5)], Map())
     assert violation.sentence.startswith("index 5 holds value 'old' of key 'x' according to [")
 
@@ -87,7 +87,7 @@ def test_a_value_is_replaced_once_by_check_and_set() -> None:
     assert violation.sentence.startswith("value 'old' of key 'x' was replaced twice, by [b: cas(")
 
 
-def test_a_lost_write_is_reported_with_the_time_of_its_answer() -> None:
+def test_a_lost_write_is_reported_with_its_acknowledgment_time() -> None:
     (violation,) = lost_writes([OLD, NEW], {"x": "old"}, 9.0, Map())
     assert str(violation) == (
         "durability, at 9.000000 s: the write of 'new' was acknowledged at 3.000000 s at index 7 "
@@ -117,7 +117,7 @@ def test_a_value_that_was_read_must_be_durable_too() -> None:
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_a_good_history_breaks_no_promise(seed: int) -> None:
+def test_a_valid_history_has_no_violations(seed: int) -> None:
     mix = Mix(10, 3, 2_000, cas=0.3, deletes=0.05 * seed, lists=0.1, open=0, indexed=True)
     history = generate(mix, seed)
     assert freshness(history, Map()) == []

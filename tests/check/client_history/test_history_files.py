@@ -1,4 +1,4 @@
-"""Histories in files: those of Jepsen in EDN, in every form in which they are found, and those of Porcupine."""
+"""Tests for reading history files: Jepsen's EDN in all its variants, and Porcupine's JSON."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ STALE = """\
 
 
 @pytest.mark.parametrize(("ended", "verdict"), [("ok", VIOLATED), ("fail", OK), ("info", OK)])
-def test_a_register_of_knossos(ended: str, verdict: str) -> None:
+def test_knossos_register(ended: str, verdict: str) -> None:
     text = STALE % ended
     for whole in (
         text,
@@ -76,13 +76,13 @@ def test_check_and_set_keys_and_the_nemesis() -> None:
         ("{:type :invoke :f :txn :process 1 :value [[:r 1 nil] [:r 2 nil]]}", "1: transactions with multiple"),
     ],
 )
-def test_mistakes_are_told_with_their_line(text: str, message: str) -> None:
+def test_errors_include_the_line_number(text: str, message: str) -> None:
     with pytest.raises(BadHistory) as bad:
         jepsen_reader.read_jepsen(text)
     assert f"{bad.value.line}: {bad.value}".startswith(message)
 
 
-def test_values_of_edn() -> None:
+def test_edn_values() -> None:
     text = r'{:b #{2 1}, "a\u0062" [nil true 1.5 (x)], #_ignored :a #inst "2026"} ; end'
     ((line, form),) = forms(text)
     assert (line, shown(form)) == (1, '{"ab" [nil true 1.5 [x]], :a "2026", :b #{1 2}}')

@@ -1,4 +1,4 @@
-"""The linearizability checker: against an oracle that tries every order, and on broken and long histories."""
+"""Tests for the linearizability checker, using a brute-force oracle as well as invalid and long histories."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def op(
     "first", [2_000, *(pytest.param(first, marks=pytest.mark.soak) for first in range(0, 5_000, 500) if first != 2_000)]
 )
 def test_the_checker_agrees_with_the_oracle(first: int) -> None:
-    """1,000 small histories of repeated or unique values, with check-and-sets, deletes, lists, open operations."""
+    """Check 1,000 small histories with repeated or unique values, cas, deletes, lists, and open operations."""
     verdicts: Counter[str] = Counter()
     for seed in range(first, first + 500):
         for history in (scramble(Random(seed)), disturb(Random(seed))):
@@ -53,7 +53,7 @@ def test_the_checker_agrees_with_the_oracle(first: int) -> None:
 def check(found: Counterexample) -> None:
     """Compare a counterexample with the oracle.
 
-    No order explains its prefix, but one does without the last answer; its states are all possible ones.
+    The prefix must be illegal only because of its last response, and `states` must list every possible state.
     """
     history = list(found.prefix)
     assert not brute_force(history), str(found)
@@ -153,7 +153,7 @@ def test_violated(history: list[Operation], budget: Budget | None) -> None:
     assert judgement.counterexample is not None
 
 
-def test_registers_are_judged_as_maps_are() -> None:
+def test_registers_are_checked_like_maps() -> None:
     history = registers(generate(Mix(clients=5, keys=2, operations=2_000, cas=0.3), seed=3))
     assert linearizable(history, Register()).verdict == OK
     assert linearizable([op("a", "read", "x", None, 7, 0, 1)], Register(initial=7)).verdict == OK
@@ -173,7 +173,7 @@ def test_every_mutation_of_a_good_history_is_found(seed: int, cas: float) -> Non
         assert judgement.counterexample.last in broken, name
 
 
-def test_the_counterexample_of_a_stale_read_in_words() -> None:
+def test_counterexample_text_for_a_stale_read() -> None:
     history = [
         op("c1", "put", "x", "old", None, 0, 1),
         op("c1", "put", "x", "new", None, 2, 3),
@@ -196,13 +196,13 @@ def test_the_counterexample_of_a_stale_read_in_words() -> None:
     ]
 
 
-def test_a_correct_order_of_the_system_decides() -> None:
+def test_a_valid_claimed_order_proves_linearizability() -> None:
     history = generate(Mix(50, 5, 20_000, cas=0.2, deletes=0.1, lists=0.1, open=0, indexed=True), seed=1)
     assert linearizable(history, Map()).decided_by == {"witness": 1}
 
 
-def test_a_wrong_order_of_the_system_is_reported() -> None:
-    """Clients could not notice the wrong order, but it is reported: the system's account of its operations is false."""
+def test_an_invalid_claimed_order_is_reported() -> None:
+    """The order is reported even though clients couldn't observe it, because the system's claim is false."""
     history = [
         replace(op("a", "put", "x", 1, None, 0, 9), index=2),
         replace(op("b", "put", "x", 2, None, 0, 9), index=3),
@@ -218,7 +218,7 @@ def test_a_wrong_order_of_the_system_is_reported() -> None:
     assert "every completed operation exactly once" in linearizable(early, Map(), order=[0, 1, 1]).order
 
 
-def test_an_exhausted_budget_is_unknown_and_no_pass() -> None:
+def test_an_exhausted_budget_is_unknown_not_a_pass() -> None:
     good = generate(Mix(clients=50, keys=5, operations=2_000, cas=0.3), seed=1)
     judgement = linearizable(good, Map(), budget=NOTHING)
     assert judgement.verdict == UNKNOWN
@@ -227,8 +227,8 @@ def test_an_exhausted_budget_is_unknown_and_no_pass() -> None:
     assert linearizable(good, Map()).verdict == OK
 
 
-def test_a_violation_is_found_beside_an_undecidable_key() -> None:
-    """The search takes turns: the bad key is refuted while the others are still open."""
+def test_a_violation_is_found_despite_an_undecidable_key() -> None:
+    """Searches are interleaved, so the bad key is found while the others are still undecided."""
     history = generate(Mix(clients=50, keys=5, operations=5_000, cas=0.3), seed=1)
     bad = next(n for n, o in enumerate(history) if o.key == "k4" and o.function == "get" and o.output is not None)
     history[bad] = replace(history[bad], output="never written")
@@ -260,6 +260,6 @@ def test_long_histories_are_decided_within_the_budget(mix: Mix, stage: str) -> N
         (op("a", "cas", "x", 5, None, 0, 1), "the argument of cas must be a pair"),
     ],
 )
-def test_an_invalid_history_is_refused(broken: Operation, reason: str) -> None:
+def test_an_invalid_history_is_rejected(broken: Operation, reason: str) -> None:
     with pytest.raises(ValueError, match=reason):
         linearizable([broken], Map())
