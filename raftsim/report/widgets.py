@@ -29,7 +29,7 @@ def table(caption: str, headers: Iterable[str], rows: Iterable[Iterable[Child]],
 
 
 def scroll(content: Html, label: str) -> Html:
-    """Wrap wide content in a keyboard-accessible scrolling container, so that the page doesn't scroll sideways."""
+    """Wrap wide content in a keyboard-accessible scrolling container, so that the report doesn't scroll sideways."""
     return tag("div", content, class_="scroll", tabindex="0", role="group", aria_label=label)
 
 

@@ -156,7 +156,7 @@ def test_active_faults(troubled: Path, tmp_path: Path) -> None:
     assert looks[-1] == {
         "n1": ["its clock is 7.70 s ahead"],
         "n2": ["its clock is 500 ms ahead"],
-        "n3": ["its disk fails to sync (EIO)"],
+        "n3": ["its disk fails every sync with EIO"],
         "links": "The link from n1 to n2 takes 300 ms. The link from n3 to n1 loses 10 %, carries 200 kbit/s. "
         "The link from n1 to n3 is cut.",
     }

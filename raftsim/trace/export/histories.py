@@ -31,7 +31,7 @@ class NoRegister(ValueError):
 class Operation:
     """A read or write of a variable. A deleted variable has the value None.
 
-    `outcome` is "ok", "refused", or "unknown". It's also "unknown" if there was no response.
+    `ended` is "ok", "refused", or "unknown". It's also "unknown" if there was no response.
     """
 
     process: int
