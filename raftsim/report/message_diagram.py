@@ -36,7 +36,9 @@ KINDS: Final = (
 
 def messages(trace: Trace, *, drawn: bool) -> tuple[Html, ...]:
     if not drawn:
-        return (tag("p", "There are too many runs to draw them all. Run this scenario separately to see its messages."),)
+        return (
+            tag("p", "There are too many runs to draw them all. Run this scenario separately to see its messages."),
+        )
     omitted = (
         f" The report skips {count(trace.scenes_left_out, 'scene')} in the middle of the run."
         if trace.scenes_left_out

@@ -141,7 +141,10 @@ def test_a_command_that_a_session_sends_again_is_one_operation() -> None:
 
 
 def test_what_is_no_register_is_refused() -> None:
-    for command, why in ((put_command("a", "b", {}, 3, 0), "check-and-set by index"), (b"x", "command that can't be exported")):
+    for command, why in (
+        (put_command("a", "b", {}, 3, 0), "check-and-set by index"),
+        (b"x", "command that can't be exported"),
+    ):
         record = Record(0.0, 1, "n1", REQUEST, None, [1, {"type": "Command", "data": command.hex()}])
         with pytest.raises(NoRegister, match=f"event 1 is a {why}"):
             operations([record], decode_command)

@@ -110,7 +110,7 @@ def read_logs(paths: Sequence[str], progress: Callable[[str, int], None] = lambd
         try:
             reader.read(path, server, progress)
         except (OSError, EOFError, zlib.error) as error:
-            raise Unreadable(f"{path}: cannot be read: {getattr(error, 'strerror', None) or error}") from None
+            raise Unreadable(f"{path}: can't read the file: {getattr(error, 'strerror', None) or error}") from None
     reader.forget_oldest()
     logs, by_source = reader.logs, defaultdict[tuple[str, str], list[Event]](list)
     _complete_years(logs.events)

@@ -84,7 +84,7 @@ def test_quiet_log_is_accepted_but_other_files_are_not(tmp_path, capsys):
     assert "neither a trace of raftsim nor a log" in capsys.readouterr().err
     for files in ([quiet, "missing.log"], ["missing.log", quiet], ["missing.log", "missing-too.log"]):
         assert main(["explain", *files]) == 2
-        assert "missing.log: cannot be read: No such file" in capsys.readouterr().err
+        assert "missing.log: can't read the file: No such file" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("command", ["why", "run"])
