@@ -1,4 +1,4 @@
-"""The files in `static/`, with their content types and HTTP headers."""
+"""Load the files in `static/` and define their content types and HTTP headers."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ TYPES: Final = {
     ".css": "text/css; charset=utf-8",
     ".svg": "image/svg+xml",
 }
-# Only files of this server: no other site, and no inline script.
+# Allow only files from this server. Other sites and inline scripts are blocked.
 POLICY: Final = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; "
     "form-action 'none'"
@@ -37,7 +37,7 @@ class Asset:
 
 @cache
 def assets() -> dict[str, Asset]:
-    """All files of the page, by their path in `static/`."""
+    """Return all of the web UI's files, keyed by their path in `static/`."""
     files = (path for path in STATIC.rglob("*") if path.suffix in TYPES)
     return {path.relative_to(STATIC).as_posix(): asset(path.read_bytes(), path.suffix) for path in files}
 

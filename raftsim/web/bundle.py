@@ -1,7 +1,7 @@
-"""Bundles the scripts and styles of the page into one file each.
+"""Bundle the web UI into one script and one stylesheet.
 
-Seventy modules, requested one after the other, would take a busy machine seconds. A page that is opened from a disk
-needs the bundle, too, since browsers do not import modules there.
+Loading seventy modules one at a time would take seconds on a busy machine. A page opened from disk also needs the
+bundle, because browsers don't import modules from local files.
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ from raftsim.web.assets import Asset, asset, assets
 _IMPORT: Final = re.compile(r'^import \{([^}]+)\} from "(\.{1,2}/[\w./]+)";$', re.MULTILINE)
 _EXPORT: Final = re.compile(r"^export (?=(?:async )?(?:const|class|function\*?) (\w+))", re.MULTILINE)
 _UNSUPPORTED: Final = re.compile(r"^(?:import|export)\b.*|</script|<!--", re.MULTILINE)
-_COMMENT: Final = re.compile(r"^ *(?:/\*\*(?:(?!\*/).|\n)*\*/|//.*)\n", re.MULTILINE)  # on lines of their own
+_COMMENT: Final = re.compile(r"^ *(?:/\*\*(?:(?!\*/).|\n)*\*/|//.*)\n", re.MULTILINE)  # whole-line comments only
 _STYLE: Final = re.compile(r'<link rel="stylesheet" href="([\w./]+)">\n')
 _ENTRY: Final = '<script type="module" src="main.js">'
 
 
 class Bundle(NamedTuple):
-    """`markup` is the content of the body; `style` and `script` are the texts of elements."""
+    """The HTML inside `<body>`, plus the text for a `<style>` and a `<script>` element."""
 
     markup: str
     style: str
@@ -40,8 +40,9 @@ def bundle() -> Bundle:
 
 @cache
 def served_files() -> dict[str, Asset]:
-    """All files that a browser may request, by path: the page (an empty path), its bundled script and style, and each
-    file.
+    """Return every file that a browser may request, keyed by path.
+
+    The result includes the HTML page (under the empty path), the bundled script and stylesheet, and each source file.
     """
     page = bundle()
     index = _STYLE.sub("", _text("index.html"))
@@ -51,10 +52,10 @@ def served_files() -> dict[str, Asset]:
 
 
 def join_modules(entry: str) -> str:
-    """The module `entry` and all modules that it imports, as one script. Raises ValueError for unsupported syntax.
+    """Combine the module `entry` and everything it imports into one script.
 
-    Each module becomes a function that runs once and returns the exports. Imported modules come first. Without
-    comments the script is smaller by a quarter.
+    Each module becomes a function that runs once and returns its exports. Dependencies come first. Comments are
+    stripped, which makes the script about a quarter smaller. Raises ValueError for unsupported syntax.
     """
     scripts: dict[str, str] = {}
     _add_module(entry, scripts)
@@ -71,8 +72,9 @@ def _add_module(name: str, scripts: dict[str, str]) -> None:
     if other := _UNSUPPORTED.search(text):
         raise ValueError(f"{name} cannot be part of a script: {other[0]}")
     text = _COMMENT.sub("", text)
-    # A module without exports is the entry. It stays outside of functions, because it may use `await` at the top level,
-    # and outside of blocks: after an `await` in one, functions in Safari miss changes of its variables.
+    # The module without exports is the entry point. It can't be wrapped in a function, because it may use top-level
+    # `await`. It can't be wrapped in a block either, because after an `await` in a block, functions in Safari don't see
+    # changes to the block's variables.
     scripts[name] = f'modules["{name}"] = (() => {{\n{text}return {{ {exports} }};\n}})();\n' if exports else text
 
 
@@ -82,7 +84,7 @@ def _import_as_constant(importer: str, statement: re.Match[str]) -> str:
 
 
 def _resolve(importer: str, reference: str) -> str:
-    """The path in `static/` of a module that `importer` imports, such as `../page/dom.js`."""
+    """Resolve a relative import such as `../page/dom.js` to a path in `static/`."""
     return normpath(join(dirname(importer), reference))
 
 

@@ -1,4 +1,4 @@
-"""The interfaces through which the web UI controls a cluster: scenario steps, time travel, and the clock."""
+"""The interfaces that the web UI uses to control a cluster: scenario steps, time travel, and the clock."""
 
 from __future__ import annotations
 
@@ -8,57 +8,57 @@ from typing import Any, Protocol
 
 
 class StepRunner(Protocol):
-    """Runs steps and records them. Several threads may call all methods at the same time."""
+    """Runs steps and records them. All methods are thread-safe."""
 
     @property
     def steps(self) -> Collection[str]:
-        """The names of the steps that it supports."""
+        """The names of the supported steps."""
 
     @property
     def script(self) -> str:
-        """The steps so far, as the text of a scenario."""
+        """The steps run so far, as scenario text."""
 
     @property
     def holds(self) -> Mapping[str, dict[str, Any]]:
-        """Messages that are held back: the words of each step `hold`, by its name. A single held message also has its
-        fields.
+        """The arguments of each active `hold` step, keyed by the hold's name.
+
+        A hold on a single message also includes that message's fields.
         """
 
     def do(self, step: dict[str, Any], *, follows: bool = False) -> Future[str]:
-        """Run one step, such as `{"crash": "leader"}`. The future describes the result in a sentence, or raises
-        Refused.
+        """Run one step, such as `{"crash": "leader"}`.
 
-        `follows`: the step belongs to the same act of the user as the one before, and is undone with it.
+        The future resolves to a description of the result, or raises Refused. If `follows` is true, the step is part of
+        the same user action as the previous step, and the two are undone together.
         """
 
 
 class TimeTravel(Protocol):
-    """The history of a simulated cluster, which can go back in time. Several threads may call all methods at the same
-    time.
-    """
+    """The history of a simulated cluster that can be rewound. All methods are thread-safe."""
 
     def go_back(self, time: float, nth: int, *, otherwise: bool = False) -> Future[str]:
-        """Restore the state after the `nth` event at this time. The future describes what is undone, or raises Refused.
+        """Rewind to just after the `nth` event at `time`.
 
-        `otherwise`: use other random numbers from there on.
+        The future resolves to a description of what was undone, or raises Refused. If `otherwise` is true, the
+        simulation continues with different random numbers.
         """
 
     def undo(self) -> Future[str]:
-        """Go back to the moment before the last act, which may have several steps."""
+        """Rewind to just before the last user action, which may consist of several steps."""
 
     def recorded(self) -> Iterator[list[str]]:
-        """The lines of a trace that ends now."""
+        """Yield the lines of a trace that ends at the current time."""
 
 
 class Clock(Protocol):
-    """The clock of a simulated cluster. Several threads may call all methods at the same time."""
+    """The clock of a simulated cluster. All methods are thread-safe."""
 
     @property
     def speed(self) -> float:
-        """Simulated seconds per second; 0 while the clock is stopped."""
+        """Simulated seconds per real second, or 0 while the clock is stopped."""
 
     def set(self, speed: float) -> None:
-        """Raises ValueError for an invalid speed."""
+        """Set the speed. Raises ValueError if the speed is invalid."""
 
     def step(self, seconds: float | None = None) -> None:
-        """Advance a stopped clock by this time, or with None to the next event. Raises ValueError."""
+        """Advance a stopped clock by `seconds`, or to the next event if `seconds` is None. Raises ValueError."""

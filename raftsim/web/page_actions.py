@@ -1,5 +1,6 @@
-"""The actions that the page can request. Each takes a JSON object and returns one, the trace of a run, or a future of
-these.
+"""The actions that the web UI can request.
+
+Each action takes a JSON object. It returns a JSON object, a trace, or a future that resolves to either.
 """
 
 from __future__ import annotations
@@ -13,16 +14,16 @@ from raftsim.base.errors import Refused
 from raftsim.web.cluster_control import Clock, StepRunner, TimeTravel
 
 Answer = dict[str, Any] | IO[bytes]
-Action = Callable[[dict[str, Any]], Answer | Future[Answer]]  # it or its future raises Refused
-Work = Generator[Future[str], None, dict[str, Any]]  # yields each future that it waits for
+Action = Callable[[dict[str, Any]], Answer | Future[Answer]]  # the call or its future may raise Refused
+Work = Generator[Future[str], None, dict[str, Any]]  # yields each future that it needs to wait for
 
-OFFER: Final = "actions"  # changes nothing
+OFFER: Final = "actions"  # the only read-only action
 
 
 def page_actions(
     runner: StepRunner | None, clock: Clock | None, past: TimeTravel | None, search: Action | None
 ) -> dict[str, Action]:
-    """The available actions by the path that the page requests."""
+    """Return the available actions, keyed by request path."""
     actions: dict[str, Action] = {}
     if search is not None:
         actions["search"] = search
@@ -37,9 +38,12 @@ def page_actions(
 
 
 def _result(work: Work) -> Future[Answer]:
-    """The result of `work`, which goes on in the threads that complete its futures."""
+    """Return a future for the result of `work`.
+
+    Each time a future that `work` yielded completes, `work` resumes in the thread that completed it.
+    """
     result: Future[Answer] = Future()
-    result.set_running_or_notify_cancel()  # steps that have begun cannot be cancelled
+    result.set_running_or_notify_cancel()  # steps can't be canceled once they've started
 
     def go_on(_: object = None) -> None:
         try:
@@ -54,18 +58,21 @@ def _result(work: Work) -> Future[Answer]:
 
 
 def _offer(runner: StepRunner, clock: Clock | None) -> dict[str, Any]:
-    """The steps that `runner` supports, its state, and the speed of the clock."""
+    """Return the steps that `runner` supports, its current state, and the clock speed."""
     speed = {} if clock is None else {"speed": clock.speed}
     return {"steps": list(runner.steps), **_so_far(runner), **speed}
 
 
 def _so_far(runner: StepRunner) -> dict[str, Any]:
-    """The recorded steps, and the messages that are held back."""
+    """Return the recorded steps and the held messages."""
     return {"script": runner.script, "holds": runner.holds}
 
 
 def _do(runner: StepRunner, wish: dict[str, Any]) -> Work:
-    """Run a step such as `{"crash": "n1"}`, or several with `{"steps": [...]}`, which a slow page does not delay."""
+    """Run one step, such as `{"crash": "n1"}`, or a batch, `{"steps": [...]}`.
+
+    Sending steps as a batch keeps a slow browser from adding delays between them.
+    """
     steps = wish.get("steps", [wish])
     if not isinstance(steps, list) or not all(isinstance(step, dict) for step in steps):
         raise Refused("steps must be a list of steps")
@@ -83,8 +90,10 @@ def _do(runner: StepRunner, wish: dict[str, Any]) -> Work:
 
 
 def _pass_time(clock: Clock, wish: dict[str, Any]) -> dict[str, Any]:
-    """Set the speed with `{"speed": 0.1}`. Advance a stopped clock with `{"step_ms": 10}`, or to the next event with
-    `{"step": "event"}`.
+    """Change the clock's speed or advance a stopped clock.
+
+    `{"speed": 0.1}` sets the speed. `{"step_ms": 10}` advances the clock by 10 ms, and `{"step": "event"}` advances it
+    to the next event.
     """
     speed = wish.get("speed")
     step_ms = wish.get("step_ms")
@@ -103,8 +112,10 @@ def _pass_time(clock: Clock, wish: dict[str, Any]) -> dict[str, Any]:
 
 
 def _go_back(past: TimeTravel, runner: StepRunner, clock: Clock, wish: dict[str, Any]) -> Work:
-    """Go back to the first event at a time with `{"time": 1.5, "nth": 1}`, or undo the last act with `{"undo":
-    "deed"}`. With `"otherwise": true` the future gets other random numbers.
+    """Rewind the cluster or undo the last user action.
+
+    `{"time": 1.5, "nth": 1}` rewinds to the first event at 1.5 s. Add `"otherwise": true` to continue with different
+    random numbers. `{"undo": "deed"}` undoes the last action.
     """
     time = wish.get("time")
     nth = wish.get("nth")

@@ -1,7 +1,7 @@
-"""Serves the page on a port of 127.0.0.1, for a trace or for a running cluster, which the page can control.
+"""Serve the web UI on 127.0.0.1, either for a trace or for a running cluster that the UI can control.
 
-Actions need a token. It is in the fragment of the URL, which browsers do not send to any server. It is not in a cookie,
-because other sites could make a browser send that.
+Actions require a token. The token is passed in the URL fragment, which browsers never send to a server. A cookie
+wouldn't be safe, because other sites could make the browser send it.
 """
 
 from __future__ import annotations
@@ -37,16 +37,17 @@ from raftsim.web.trace_parts import TraceParts
 
 PAGE: Final = "/ui/"
 MAX_VIEWERS: Final = 16
-MAX_CALLS: Final = 32  # actions, and runs of the tour
-WINDOW_S: Final = 0.03  # events of this time are sent together
+MAX_CALLS: Final = 32  # concurrent actions and tour runs
+WINDOW_S: Final = 0.03  # events within this window are sent as one batch
 MAX_STEP_BYTES: Final = 1 << 16
-MAX_HISTORY_BYTES: Final = 1 << 25  # of a client history that is checked
+MAX_HISTORY_BYTES: Final = 1 << 25  # largest client history that can be checked
 TRACE_TYPE: Final = "application/octet-stream"
-PATIENCE_S: Final = 60  # for a browser that sends or reads nothing
-STOP_S: Final = 0.1  # after which unfinished responses are cancelled when the server stops
+PATIENCE_S: Final = 60  # how long to wait for a browser that has stopped sending or reading
+STOP_S: Final = 0.1  # on shutdown, responses that are still unfinished after this long are canceled
 
-Feed = Callable[[], Generator[list[str], None, None]]  # yields new lines of a trace, or an empty list at once
-Tour = Callable[[str], bytes | None]  # returns the trace of a run of the guided tour by name
+# A feed yields new trace lines. It never blocks, and yields an empty list if there are none.
+Feed = Callable[[], Generator[list[str], None, None]]
+Tour = Callable[[str], bytes | None]  # returns the trace of the tour run with the given name
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
 LOGGER: Final = logging.getLogger(__name__)
@@ -54,12 +55,16 @@ LOGGER.addFilter(is_own_error)
 
 
 class PageServer:
-    """Listens on a port of 127.0.0.1, 0 for any, and answers inside a `with` block, in a thread. Raises OSError.
+    """An HTTP server for the web UI that runs in a background thread for the duration of a `with` block.
 
-    The page opens `trace`, compared with `other` if that is given, or it follows `feed`. Without either it begins the
-    guided tour or asks for a file. `runner` runs steps for requests with the token. `tour` plays the runs of the tour.
-    `search` replays a run with changes, or searches many runs; it may take long. `document`: HTML with a policy of its
-    own, such as a report, which is shown in place of the page.
+    It listens on 127.0.0.1 at `port`, or on any free port if `port` is 0. Raises OSError if it can't listen.
+
+    The UI opens `trace` and compares it with `other`, if given, or else follows `feed`. With neither a trace nor a
+    feed, it starts the guided tour or asks for a file.
+
+    `runner` runs steps for requests that carry the token. `tour` simulates the tour's runs. `search` reruns a scenario
+    with changes or searches across many runs, which can be slow. `document` is an HTML page, such as a report, to serve
+    instead of the UI. It must set its own Content Security Policy.
     """
 
     def __init__(
@@ -92,7 +97,7 @@ class PageServer:
 
     @property
     def url(self) -> str:
-        """The URL of the page, with a parameter for its content and the token for actions."""
+        """The web UI's URL, including a query that selects what to show and the token for actions."""
         shown = "&".join(self._traces) or ("live" if self._feed else "")
         token = f"#token={self._token}" if self._actions and not self._document else ""
         query = f"?{shown}" if shown else ""
@@ -114,7 +119,7 @@ class PageServer:
             application,
             access_log=None,
             logger=LOGGER,
-            handler_cancellation=True,  # ends an event stream with its browser
+            handler_cancellation=True,  # ends an event stream when its browser disconnects
             keepalive_timeout=PATIENCE_S,
             shutdown_timeout=STOP_S,
         )
@@ -146,12 +151,12 @@ class PageServer:
 
     @web.middleware
     async def _check_host(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        if foreign_header(request.headers.get("Host", ""), "", self._port):  # DNS rebinding by another site
+        if foreign_header(request.headers.get("Host", ""), "", self._port):  # blocks DNS rebinding attacks
             raise web.HTTPMisdirectedRequest(text="this page is for this machine only\n")
         return await handler(request)
 
     async def _follow(self, feed: Feed, request: web.Request) -> web.StreamResponse:
-        """Send lines as server-sent events, until the browser closes the connection."""
+        """Stream trace lines as server-sent events until the browser disconnects."""
         if self._viewers.locked():
             raise web.HTTPServiceUnavailable(text="too many look already\n")
         response = web.StreamResponse(headers={"Content-Type": "text/event-stream"})
@@ -161,8 +166,8 @@ class PageServer:
                 with closing(feed()) as batches:
                     await self._send_lines(batches, response)
             except ConnectionError:
-                pass  # the page was closed
-            except TimeoutError:  # the browser reads no more
+                pass  # the tab was closed
+            except TimeoutError:  # the browser has stopped reading
                 if request.transport is not None:
                     request.transport.abort()
         return response
@@ -171,7 +176,7 @@ class PageServer:
         is_past = False
         for lines in batches:
             if lines or is_past:
-                is_past = len(lines) >= AT_ONCE  # more of the past follows at once
+                is_past = len(lines) >= AT_ONCE  # a full batch means that more history is waiting
                 kind = "event: past\n" if is_past else ""
                 text = "".join(f"data: {line}\n" for line in lines) or "data:\n"
                 async with asyncio.timeout(PATIENCE_S):
@@ -185,7 +190,7 @@ class PageServer:
         return web.Response(body=lines.encode(errors="backslashreplace"), content_type="application/x-ndjson")
 
     async def _send_parts(self, request: web.Request) -> web.Response:
-        """The overview of a long trace, or the part with the event `around`."""
+        """Send the overview of a long trace, or the part that contains the event number `around`."""
         if self._parts is None:
             return _tell(200, parts=[])
         around = request.query.get("around", "")
@@ -232,11 +237,11 @@ class PageServer:
         try:
             result: Answer = await self._calls.result(action, wish)
         except Refused as refused:
-            return _tell(200, error=str(refused))  # browsers log every other status as an error
+            return _tell(200, error=str(refused))  # browsers log any other status as an error
         return _tell(200, **result) if isinstance(result, dict) else _stream(result)
 
     def _forbids(self, request: web.Request) -> str | None:
-        """The reason if the request does not come from the page itself, or has no token."""
+        """Return an error message if the request didn't come from the web UI or lacks the token, otherwise None."""
         headers = request.headers
         if (
             foreign_header(headers.get("Host", ""), headers.get("Origin", ""), self._port)
@@ -258,7 +263,8 @@ async def _redirect(_: web.Request) -> web.Response:
 
 
 async def _send_document(document: str, _: web.Request) -> web.Response:
-    headers = {"Content-Security-Policy": "frame-ancestors 'none'"}  # the only rule that a document cannot have itself
+    # This is the only directive that a document can't set for itself.
+    headers = {"Content-Security-Policy": "frame-ancestors 'none'"}
     return web.Response(text=document, content_type="text/html", headers=headers)
 
 
@@ -273,7 +279,10 @@ async def _send_file(request: web.Request) -> web.Response:
 
 
 async def _send_trace(path: Path, _: web.Request) -> web.Response:
-    """A compressed trace is sent as it is. The browser decompresses it in another process, while the page reads."""
+    """Send a trace file.
+
+    A compressed trace is sent as is, so the browser can decompress it in a separate process while the UI parses it.
+    """
     try:
         trace = path.open("rb")
         answer = _stream(trace)

@@ -1,4 +1,4 @@
-"""Lets request handlers await long-running calls, and limits how many calls are pending."""
+"""Let request handlers await long-running calls, and limit how many calls can be pending."""
 
 from __future__ import annotations
 
@@ -16,13 +16,16 @@ T = TypeVar("T")
 
 
 class PendingCalls:
-    """Requests wait for at most `most` results at once."""
+    """Limits the number of calls that requests can be waiting on at the same time."""
 
     def __init__(self, most: int) -> None:
-        self._free = BoundedSemaphore(most)  # threads release it
+        self._free = BoundedSemaphore(most)  # released from other threads
 
     async def result(self, call: Callable[..., T | Future[T]], *args: Any) -> T:
-        """What the call returns, or its future. Raises HTTPServiceUnavailable, and the exceptions of both."""
+        """Return the result of `call`, awaiting it if it's a future.
+
+        Raises HTTPServiceUnavailable if too many calls are pending. Exceptions from the call or its future propagate.
+        """
         if not self._free.acquire(blocking=False):
             raise web.HTTPServiceUnavailable(text="too much is asked at once\n")
         try:
@@ -42,13 +45,13 @@ class PendingCalls:
 
 
 def in_thread(call: Callable[..., T], *args: Any) -> Future[T]:
-    """Run the call in a daemon thread of its own.
+    """Run `call` in a dedicated daemon thread.
 
-    The process ends without waiting for it. It would wait for a thread of `asyncio.to_thread`, and a call can take
-    minutes.
+    Calls can take minutes. The process can exit without waiting for a daemon thread, whereas it would wait for a thread
+    started by `asyncio.to_thread`.
     """
     result: Future[T] = Future()
-    result.set_running_or_notify_cancel()  # a thread cannot be cancelled
+    result.set_running_or_notify_cancel()  # threads can't be canceled
     Thread(target=_work, args=(result, partial(call, *args)), daemon=True).start()
     return result
 
@@ -61,6 +64,6 @@ def _work(result: Future[T], call: Callable[[], T]) -> None:
 
 
 def _close_file(result: Future[Any]) -> None:
-    """Close a file that a call returns after its request was given up."""
+    """Close the file that a call returned after its request was abandoned."""
     if not result.cancelled() and result.exception() is None and isinstance(file := result.result(), IOBase):
         file.close()

@@ -1,6 +1,6 @@
-"""Builds the command lines for the `search` action, and converts their errors for the web UI.
+"""Build the command lines for the `search` action, and adapt their errors for the web UI.
 
-The Web Worker imports this module, so it must not start processes: Pyodide lacks the modules for that.
+The Web Worker imports this module, so it must not start processes. Pyodide lacks the modules needed for that.
 """
 
 from __future__ import annotations
@@ -16,9 +16,9 @@ COMMANDS: Final = ("inevitable", "shrink", RUN)
 
 
 class SearchCommand(NamedTuple):
-    """Reads `file`: a scenario or a trace. The command line `arguments` prints a JSON object.
+    """A command that reads `file` (a scenario or a trace) and prints a JSON object.
 
-    The command `run` also writes `trace`, which is the answer then.
+    The `run` command also writes the file `trace`, which is sent as the response instead.
     """
 
     name: str
@@ -37,17 +37,17 @@ class SearchCommand(NamedTuple):
         return arguments
 
     def refusal(self, error: str) -> Refused:
-        """The exception for the output on stderr of a command that has failed."""
+        """Convert a failed command's stderr into an exception."""
         subject = "trace" if self.name == JUDGE else "scenario"
         line = error.partition("\n")[0].replace(f" {self.trace}", "")
         return Refused(line.replace(f"{self.file}:", f"the {subject}:"))
 
 
 def search_command(wish: dict[str, Any], folder: str) -> SearchCommand:
-    """The command for `{"search": "shrink", "scenario": "name: …", "seed": "7", "mutant": ""}`.
+    """Build the command for a request such as `{"search": "shrink", "scenario": "name: …", "seed": "7", "mutant": ""}`.
 
-    `{"search": "judge", "trace": "…"}` checks whether the requests in a trace are linearizable. The files of the
-    command are in `folder`. Raises Refused.
+    `{"search": "judge", "trace": "…"}` checks whether the client history in a trace is linearizable. The command's
+    files go in `directory`. Raises Refused for an unknown search.
     """
     search, scenario, seed, mutant = (str(wish.get(key, "")) for key in ("search", "scenario", "seed", "mutant"))
     if search not in (*COMMANDS, JUDGE):

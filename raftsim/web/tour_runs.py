@@ -1,14 +1,14 @@
-"""The runs that the guided tour, its decisions, and the bundled lectures can request."""
+"""The runs that the guided tour, the decision exercises, and the bundled lectures can request."""
 
 from __future__ import annotations
 
 from pathlib import Path
 from typing import Final
 
-LECTURES: Final = "lectures"  # a group of scenarios
-TOUR: Final = Path(__file__).parent / "tour"  # scenarios that only the page plays
+LECTURES: Final = "lectures"  # the name of a scenario group
+TOUR: Final = Path(__file__).parent / "tour"  # scenarios that only the web UI uses
 WRONG: Final = ("decide-vote/any-log-gets-the-vote", "decide-append/any-append-cuts", "decide-commit/commit-prior-term")
-EARLIER: Final = (  # runs of the tour of 0.2.0, to which links may lead
+EARLIER: Final = (  # Runs from the tour in 0.2.0, kept so that old links still work.
     "delayed-append",
     "delayed-append/any-append-cuts",
     "figure-8",
@@ -19,11 +19,11 @@ EARLIER: Final = (  # runs of the tour of 0.2.0, to which links may lead
     "remove-dead-peer",
     "split-vote",
 )
-MEANWHILE: Final = "leader-crash"  # plays while a browser loads its cluster
+MEANWHILE: Final = "leader-crash"  # plays while the browser loads the simulator
 
 
 def run_names() -> list[str]:
-    """The names of all runs that the page can ask for."""
+    """Return the names of all runs that the web UI can request."""
     from raftsim.scenario.library import groups
 
     return sorted({MEANWHILE, *WRONG, *EARLIER, *(path.stem for path in TOUR.glob("*.yaml")), *groups()[LECTURES]})

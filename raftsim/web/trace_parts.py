@@ -1,4 +1,4 @@
-"""Reads a long trace one part at a time. Each part is a complete trace that starts with the state so far."""
+"""Read a long trace one part at a time. Each part is a self-contained trace that starts with the state so far."""
 
 from __future__ import annotations
 
@@ -14,12 +14,15 @@ from raftsim.trace.event_json import compact
 from raftsim.trace.file import GZIP, Ending, TraceReader
 from raftsim.trace.trace_parts import SCHEMA, Part, parts_file, tail
 
-AT_ONCE: Final = 2  # parts
-ROOM: Final = 1 << 28  # bytes of them after decompression; the rest is cut off
+AT_ONCE: Final = 2
+ROOM: Final = 1 << 28  # limit on the decompressed size of one read; anything beyond it is truncated
 
 
 class TraceParts:
-    """The parts that were written beside `trace`. Raises OSError, EOFError, zlib.error, ValueError and KeyError."""
+    """A trace and the index of its parts, which is stored next to it.
+
+    Raises OSError, EOFError, zlib.error, ValueError, or KeyError if the index is missing or invalid.
+    """
 
     def __init__(self, trace: Path) -> None:
         head, *lines = gzip.decompress(parts_file(trace).read_bytes()).splitlines()
@@ -34,19 +37,21 @@ class TraceParts:
 
     @classmethod
     def find(cls, trace: Path) -> Self | None:
-        """The parts of a trace, if it has any."""
+        """Return the parts of `trace`, or None if it has no valid index."""
         with suppress(OSError, EOFError, zlib.error, ValueError, KeyError, TypeError):
             return cls(trace)
         return None
 
     @property
     def overview(self) -> dict[str, Any]:
-        """The number of events, the events that matter, and the first event and the time of each part."""
+        """A summary of the run: its event count, its elections and faults, and the event and time where each part
+        starts.
+        """
         keys = ("events", "end_s", "verdict", "marks")
         return {key: self._run[key] for key in keys} | {"parts": [[part.before, part.time] for part in self._parts]}
 
     def read(self, event: int) -> bytes:
-        """The part with this event and the next one, as a trace. Raises OSError and zlib.error."""
+        """Return a trace made of the part that contains `event` and the next part. Raises OSError or zlib.error."""
         place = max(0, bisect_left(self._places, event) - 1)
         part = self._parts[place]
         following = self._parts[place + AT_ONCE : place + AT_ONCE + 1]
@@ -61,6 +66,6 @@ class TraceParts:
         return f"{header}\n".encode(errors="backslashreplace") + lines + end.encode(errors="backslashreplace")
 
     def _end(self, events: int) -> str:
-        """The last line for a trace that ends earlier than the run."""
+        """Return the closing line for a trace that ends before the run does."""
         reason = self._run["reason"] and f"later in this run: {self._run['reason']}"
         return Ending(events, "", self._run["verdict"], reason, {}).line()

@@ -1,7 +1,9 @@
-"""Compiles modules for Pyodide. This runs inside Pyodide, because other Python versions have different bytecode.
+"""Compile modules for Pyodide.
 
-The archive also stores the code that modules generate on import, such as dataclass methods. Python would otherwise
-compile that code at every start, which takes a third of the worker's import time.
+This module runs inside Pyodide, because bytecode differs between Python versions.
+
+The archive also caches the code that modules generate at import time, such as dataclass methods. Python would otherwise
+compile that code on every startup, which takes a third of the worker's import time.
 """
 
 from __future__ import annotations
@@ -17,17 +19,19 @@ from types import CodeType, ModuleType
 from typing import Any, Final, cast
 from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
 
-_HEADER: Final = MAGIC_NUMBER + (1).to_bytes(4, "little") + bytes(8)  # Python never compares the module with its source
-_WITHOUT_DOCSTRINGS: Final = 2  # the level of `compile`; the download of Python's own modules is a sixth smaller
+# This header tells Python never to check the bytecode against its source.
+_HEADER: Final = MAGIC_NUMBER + (1).to_bytes(4, "little") + bytes(8)
+# The `optimize` level for `compile` that strips docstrings. It makes the standard library download a sixth smaller.
+_WITHOUT_DOCSTRINGS: Final = 2
 
-PATH: Final = "raftsim/web/static_site/generated_code.marshal"  # in the archive
+PATH: Final = "raftsim/web/static_site/generated_code.marshal"  # path inside the archive
 
 
 def write_archive(needed: str, names: Sequence[str], file: str, tell: Callable[[str], None]) -> None:
-    """Import the modules and write a ZIP archive of all that are loaded then, also those of the standard library.
+    """Import the given modules, then write every loaded module to a ZIP archive, including the standard library's.
 
-    The archive also has the code that the import of the `needed` module generates. Other modules that need what a
-    browser lacks, such as processes, are left out.
+    The archive also caches the code that's generated while importing `required`. Any other module is skipped if it
+    needs something that browsers lack, such as processes.
     """
     codes: dict[str, CodeType] = {}
     with compiled_once(codes):
@@ -44,7 +48,7 @@ def write_archive(needed: str, names: Sequence[str], file: str, tell: Callable[[
 
 
 def _compiled() -> Iterator[tuple[str, Any]]:
-    """The path and the code of each module that has a file."""
+    """Yield the archive path and compiled code of each loaded module that has a source file."""
     specs = {module.__spec__.name: module.__spec__ for module in [*sys.modules.values()] if module.__spec__}
     for name, spec in specs.items():
         if spec.origin and spec.origin.endswith(".py"):
@@ -57,7 +61,10 @@ def _compiled() -> Iterator[tuple[str, Any]]:
 
 @contextmanager
 def compiled_once(codes: dict[str, CodeType]) -> Iterator[None]:
-    """Let `exec` take the code of a text from `codes`, and add it if it is missing. Each call must name its globals."""
+    """Patch `exec` to cache the compiled code of source strings in `codes`.
+
+    While the patch is active, every call to `exec` must pass its globals explicitly.
+    """
     plain = builtins.exec
 
     def run(source: Any, *scopes: Any, **options: Any) -> None:
@@ -73,7 +80,7 @@ def compiled_once(codes: dict[str, CodeType]) -> Iterator[None]:
 
 
 def import_from_archive(name: str) -> ModuleType:
-    """Import a module with the code that the archive has."""
+    """Import a module, reusing the generated code that's cached in the archive."""
     loader = cast("Any", __spec__).loader
     with compiled_once(marshal.loads(loader.get_data(PATH))):
         return import_module(name)

@@ -15,13 +15,13 @@ from raftsim.web.page_actions import page_actions
 
 Send = Callable[[str], None]
 
-BEGUN_S: Final = 2.0  # the age of the cluster when the page first shows it: it has a leader then
+BEGUN_S: Final = 2.0  # simulated up front, so the cluster already has a leader when the UI first shows it
 
 
 class LiveCluster:
-    """A simulated cluster that goes on with each `turn`. `send` gets the new lines of its trace.
+    """A simulated cluster that advances on each call to `turn` and passes new trace lines to `send`.
 
-    Raises ValueError for a wrong number of nodes.
+    Raises ValueError if `nodes` is out of range.
     """
 
     def __init__(self, nodes: int, seed: int, send: Send) -> None:
@@ -37,14 +37,14 @@ class LiveCluster:
         self._send = send
 
     def turn(self) -> float:
-        """Let the cluster go on for a moment. Returns how many seconds the worker may rest until the next turn."""
+        """Advance the cluster a little, and return how many seconds the worker can sleep before the next turn."""
         rest_s = self._cluster.turn()
         while lines := next(self._lines):
             self._send("\n".join(lines))
         return rest_s
 
     def ask(self, path: str, body: str, send: Send) -> None:
-        """Send the answer to the request with this path and JSON text, perhaps later."""
+        """Handle a request for `path` with a JSON `body`, and pass the response to `send`, possibly asynchronously."""
         if path == "recorded":
             send("".join(f"{line}\n" for lines in self._cluster.recorded() for line in lines))
         else:
@@ -52,7 +52,7 @@ class LiveCluster:
 
 
 def send_result(result: Callable[[], Any], send: Send) -> None:
-    """Send a result when it is there: a trace, or an object as JSON text."""
+    """Send a result once it's ready. A trace is sent as is, and anything else is encoded as JSON."""
     try:
         found = result()
     except Refused as refused:

@@ -1,4 +1,4 @@
-"""Replaces the files of a static site in its directory, and protects files that raftsim didn't write."""
+"""Replace the static site in a directory without overwriting files that raftsim didn't write."""
 
 from __future__ import annotations
 
@@ -12,14 +12,14 @@ from typing import Final
 
 from raftsim.base.errors import BAD_INPUT, Failure
 
-LIST: Final = "SHA256SUMS"  # the files of a site with their digests, as sha256sum reads them
+LIST: Final = "SHA256SUMS"  # lists the site's files and their digests, in sha256sum format
 
 
 @contextmanager
 def new_site(folder: Path) -> Iterator[Path]:
-    """Yield an empty folder. If the block succeeds, its files replace those of the site in `folder`.
+    """Yield an empty staging directory. If the block succeeds, its files replace the site in `directory`.
 
-    Raises Failure if `folder` has other files, except hidden ones such as those of git.
+    Raises Failure if `directory` contains files that aren't part of the site. Hidden files, such as Git's, are ignored.
     """
     try:
         folder.mkdir(parents=True, exist_ok=True)
@@ -40,7 +40,7 @@ def new_site(folder: Path) -> Iterator[Path]:
 
 
 def _former_files(folder: Path) -> Iterator[Path]:
-    """The files of the site that the folder has. Raises Failure if there are others."""
+    """Yield the files of the existing site. Raises Failure if a file was modified or isn't part of the site."""
     listed = _listed(folder / LIST)
     for root, folders, names in os.walk(folder):
         folders[:] = [name for name in folders if not name.startswith(".")]
@@ -53,7 +53,7 @@ def _former_files(folder: Path) -> Iterator[Path]:
 
 
 def _listed(path: Path) -> dict[str, str]:
-    """The digests by name."""
+    """Read the checksum file and return the digests, keyed by filename."""
     lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
     return {name: digest for digest, _, name in (line.partition("  ") for line in lines)}
 

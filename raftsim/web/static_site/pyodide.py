@@ -1,4 +1,4 @@
-"""Adds a live cluster to a static site: Pyodide, the Web Worker's script, the compiled modules, and their licenses."""
+"""Add a live cluster to a static site: Pyodide, the Web Worker's script, the compiled modules, and their licenses."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from typing import Final
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.web.static_site.python_archive import write_modules
 
-VERSION: Final = "314"  # of Pyodide, with CPython 3.14
-FOLDER: Final = "pyodide"  # in the site
+VERSION: Final = "314"  # the Pyodide release that ships CPython 3.14
+FOLDER: Final = "pyodide"  # relative to the site's root
 _COPIED: Final = ("pyodide.mjs", "pyodide.asm.mjs", "pyodide.asm.wasm", "pyodide-lock.json")
 _DISTRIBUTIONS: Final = ("raftsim", "click", "msgpack", "ruamel.yaml")
 _HERE: Final = Path(__file__).parent
@@ -28,7 +28,7 @@ python.zip has compiled modules of Python, of raftsim, and of the packages that 
 
 
 def add_live_cluster(site: Path, package: Path, tell: Callable[[str], None]) -> None:
-    """Add the files from the npm package `pyodide`, and tell the progress. Raises Failure, OSError."""
+    """Copy Pyodide from its npm package into the site and compile the modules. Raises Failure or OSError."""
     version = _version(package)
     folder = site / FOLDER
     folder.mkdir(exist_ok=True)
@@ -40,7 +40,7 @@ def add_live_cluster(site: Path, package: Path, tell: Callable[[str], None]) -> 
 
 
 def _version(package: Path) -> str:
-    """The version of the npm package in this folder. Raises Failure if it is another package or version."""
+    """Return the version of the npm package at `package`. Raises Failure unless it's a usable copy of Pyodide."""
     install = f"npm install pyodide@{VERSION}"
     try:
         about = json.loads((package / "package.json").read_text(encoding="utf-8"))
@@ -60,7 +60,7 @@ def _version(package: Path) -> str:
 
 
 def _licenses(version: str) -> Iterator[str]:
-    """The notices and licenses of all software in the folder."""
+    """Yield the notices and licenses for all bundled software."""
     yield _NOTICE.format(version=version)
     for name in ("pyodide", "python"):
         yield f"{name}\n\n{(_HERE / 'licenses' / name).with_suffix('.txt').read_text(encoding='utf-8')}"

@@ -1,4 +1,4 @@
-"""Builds python.zip: the modules that the Web Worker may import, compiled by the Pyodide that will load them."""
+"""Build python.zip, which holds the modules that the Web Worker may import, compiled by the Pyodide that loads them."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _ENTRIES: Final = (
     *(f"raftsim.cli.commands.{command}" for command in (*COMMANDS, JUDGE)),
     *(f"encodings.{codec}" for codec in ("utf_8_sig", "utf_16", "utf_16_le", "utf_16_be")),  # see `decode_text`
 )
-_LEFT_OUT: Final = (  # they start processes, or write output that the page does not ask for
+_LEFT_OUT: Final = (  # These modules start processes or produce output that the web UI never requests.
     "ctypes",
     "raftsim.local_cluster.cluster",
     "raftsim.cli.printing.go_template",
@@ -53,7 +53,7 @@ write_archive(needed, JSON.parse(names), `/target/${archive}`, (text) => console
 
 
 def write_modules(package: Path, folder: Path, tell: Callable[[str], None]) -> None:
-    """Have the Pyodide of this npm package write python.zip into `folder`, and tell the progress. Raises Failure."""
+    """Run the Pyodide in the npm package `package` to write python.zip into `directory`. Raises Failure."""
     names = sorted(_imported_modules())
     packages = {name: _folder_of(name) for name in _PACKAGES}
     url = (package / "pyodide.mjs").resolve().as_uri()
@@ -64,11 +64,14 @@ def write_modules(package: Path, folder: Path, tell: Callable[[str], None]) -> N
             tell(line.strip())
     if compiler.returncode:
         raise Failure("-pyodide: Pyodide has failed to compile the modules")
-    (folder / ARCHIVE).chmod(0o644)  # Pyodide lets everybody write it
+    (folder / ARCHIVE).chmod(0o644)  # Pyodide creates the file world-writable
 
 
 def _imported_modules() -> set[str]:
-    """The modules that the worker may import, also later. The modules of other packages import theirs by themselves."""
+    """Return every module that the worker may import, including lazy imports.
+
+    Only raftsim's modules are scanned. Modules from other packages load their own dependencies when they're imported.
+    """
     found: set[str] = set()
     waiting = list(_ENTRIES)
     while waiting:
@@ -80,7 +83,7 @@ def _imported_modules() -> set[str]:
 
 
 def _imports(name: str) -> Iterator[str]:
-    """The modules that a module of raftsim imports, also inside functions."""
+    """Yield the modules that a raftsim module imports, including imports inside functions."""
     source = _source(name)
     if source is None:
         return
@@ -96,7 +99,7 @@ def _imports(name: str) -> Iterator[str]:
 
 
 def _source(name: str) -> Path | None:
-    """The file of a module of raftsim."""
+    """Return the source file of a raftsim module, or None for any other name."""
     package, *rest = name.split(".")
     if package != "raftsim":
         return None

@@ -1,4 +1,4 @@
-"""The web UI as static files, for a directory that any web host can serve under any path."""
+"""The web UI as static files that any web host can serve under any path."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ _WORKER: Final = POLICY.replace("script-src 'self'", "script-src 'self' 'wasm-un
 
 
 def site_page(*, live: bool) -> dict[str, bytes]:
-    """The files by name. `live`: the folder also has `worker.mjs`, which simulates a cluster with WebAssembly."""
+    """Return the web UI's files, keyed by name.
+
+    Set `live` if the site also includes `worker.mjs`, which simulates a cluster in WebAssembly.
+    """
     files = served_files()
     head = f'<meta http-equiv="Content-Security-Policy" content="{_WORKER if live else POLICY}">\n'
     site = _HEAD.replace(">", f' data-site="{"live" if live else "recorded"}">', 1)

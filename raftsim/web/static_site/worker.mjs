@@ -1,21 +1,24 @@
 /**
- * The script of a Web Worker: starts raftsim in Python, beside the page. With `?search` it plays and searches runs, with
- * `?test` it tests a Raft of the user, else it simulates a cluster, with the `seed` and the number of `nodes` in its URL.
+ * The Web Worker script that runs raftsim in Python, off the UI's main thread.
  *
- * The page sends `{number, path, body}`. The worker answers `{number, text}`. On its own it sends `{lines}` of the live
- * trace, or about the progress of a test, `{progress}` from 0 to 1 until the first of them, and `{failure}` with a
- * sentence if it cannot start.
+ * With `?search`, the worker runs scenarios and searches. With `?test`, it tests the user's Raft implementation.
+ * Otherwise, it simulates a cluster, using the `seed` and `nodes` parameters in its URL.
+ *
+ * The UI sends `{number, path, body}`, and the worker responds with `{number, text}`. The worker also sends:
+ * - `{lines}`: new lines of the live trace, or a test's progress
+ * - `{progress}`: startup progress from 0 to 1, until the first `{lines}` message
+ * - `{failure}`: an error message, if the worker can't start
  */
 
 const wanted = new URLSearchParams(self.location.search);
 const url = (/** @type {string} */ path) => new URL(path, import.meta.url).href;
 const modules = url("pyodide/python.zip");
-const LOADED = 0.7; // the part of the progress that is the download; Pyodide's own files come at the same time
+const LOADED = 0.7; // The download's share of the progress bar. Pyodide's own files download in parallel.
 
 /** @typedef {{number: number, path: string, body: string}} Request */
-/** Requests that came before Python has started. @type {Request[]} */
+/** Requests that arrived before Python started. @type {Request[]} */
 const early = [];
-/** Answers the requests: an object of `worker_entry.py`. @type {any} */
+/** The object from `worker_entry.py` that handles requests. @type {any} */
 let host = null;
 
 /** @param {Request} request */
@@ -25,7 +28,7 @@ function take({ number, path, body }) {
 
 self.onmessage = ({ data }) => (host ? take(data) : early.push(data));
 
-/** Tells how much of a file has arrived. @param {Response} response */
+/** Wrap a response so that it reports its download progress. @param {Response} response */
 function counted(response) {
   const size = Number(response.headers.get("Content-Length"));
   let arrived = 0;
@@ -46,7 +49,7 @@ async function startPython() {
     return String(file) === modules && response.ok ? counted(response) : response;
   };
   const { loadPyodide } = await import(url("pyodide/pyodide.mjs"));
-  const env = { PYTHONHASHSEED: "0" }; // a Raft of the user may depend on the order of a set
+  const env = { PYTHONHASHSEED: "0" }; // the user's Raft may depend on set iteration order
   return loadPyodide({ indexURL: url("pyodide/"), stdLibURL: modules, env });
 }
 
@@ -70,6 +73,6 @@ try {
   }
   early.splice(0).forEach(take);
 } catch (error) {
-  const lines = String(error).trim().split("\n"); // an error of Python ends with its message
+  const lines = String(error).trim().split("\n"); // the last line of a Python traceback is the error message
   postMessage({ failure: `The simulator cannot start: ${lines.at(-1)?.replace(/^[\w.]*Error: /, "")}` });
 }
