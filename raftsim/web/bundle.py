@@ -70,7 +70,7 @@ def _add_module(name: str, scripts: dict[str, str]) -> None:
     exports = ", ".join(_EXPORT.findall(text))
     text = _EXPORT.sub("", _IMPORT.sub(partial(_import_as_constant, name), text))
     if other := _UNSUPPORTED.search(text):
-        raise ValueError(f"{name} cannot be part of a script: {other[0]}")
+        raise ValueError(f"can't bundle {name}: unsupported syntax: {other[0]}")
     text = _COMMENT.sub("", text)
     # The module without exports is the entry point. It can't be wrapped in a function, because it may use top-level
     # `await`. It can't be wrapped in a block either, because after an `await` in a block, functions in Safari don't see

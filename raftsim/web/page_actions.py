@@ -105,7 +105,7 @@ def _pass_time(clock: Clock, wish: dict[str, Any]) -> dict[str, Any]:
         elif wish == {"step": "event"}:
             clock.step()
         else:
-            raise Refused('time takes {"speed": 0.1}, {"step_ms": 10} or {"step": "event"}')
+            raise Refused('invalid clock request: expected {"speed": 0.1}, {"step_ms": 10}, or {"step": "event"}')
     except (ValueError, OverflowError) as error:
         raise Refused(str(error)) from None
     return {"speed": clock.speed}
@@ -128,6 +128,6 @@ def _go_back(past: TimeTravel, runner: StepRunner, clock: Clock, wish: dict[str,
     elif wish == {"undo": "deed"}:
         told = past.undo()
     else:
-        raise Refused('the past takes {"time": 1.5, "nth": 1} or {"undo": "deed"}')
+        raise Refused('invalid rewind request: expected {"time": 1.5, "nth": 1} or {"undo": "deed"}')
     yield told
     return {"told": told.result(), **_so_far(runner), "speed": clock.speed}

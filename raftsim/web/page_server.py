@@ -152,13 +152,13 @@ class PageServer:
     @web.middleware
     async def _check_host(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         if foreign_header(request.headers.get("Host", ""), "", self._port):  # blocks DNS rebinding attacks
-            raise web.HTTPMisdirectedRequest(text="this page is for this machine only\n")
+            raise web.HTTPMisdirectedRequest(text="the web UI is only available from this machine\n")
         return await handler(request)
 
     async def _follow(self, feed: Feed, request: web.Request) -> web.StreamResponse:
         """Stream trace lines as server-sent events until the browser disconnects."""
         if self._viewers.locked():
-            raise web.HTTPServiceUnavailable(text="too many look already\n")
+            raise web.HTTPServiceUnavailable(text="too many viewers; close a tab and try again\n")
         response = web.StreamResponse(headers={"Content-Type": "text/event-stream"})
         async with self._viewers:
             try:
@@ -197,11 +197,11 @@ class PageServer:
         if not around:
             return _tell(200, **self._parts.overview)
         if not (around.isascii() and around.isdigit() and len(around) < 16):
-            raise web.HTTPBadRequest(text="around is the number of an event\n")
+            raise web.HTTPBadRequest(text="'around' must be an event number\n")
         try:
             part = await self._calls.result(in_thread, self._parts.read, int(around))
         except (OSError, zlib.error) as error:
-            raise web.HTTPInternalServerError(text=f"the trace cannot be read: {error}\n") from None
+            raise web.HTTPInternalServerError(text=f"can't read the trace: {error}\n") from None
         return web.Response(body=part, content_type=TRACE_TYPE)
 
     async def _play(self, request: web.Request) -> web.Response:
@@ -222,15 +222,15 @@ class PageServer:
         if why := self._forbids(request):
             return _tell(403, error=why)
         if request.content_type != "application/json":
-            return _tell(415, error="a step is sent as application/json")
+            return _tell(415, error="Content-Type must be application/json")
         if request.content_length is None or request.content_length > most:
-            return _tell(413, error=f"a step has a length, of at most {most} bytes")
+            return _tell(413, error=f"Content-Length is required and must be at most {most} bytes")
         try:
             step = json.loads(await request.read())
         except (ValueError, RecursionError):
             step = None
         if not isinstance(step, dict):
-            return _tell(400, error='a step is an object such as {"crash": "leader"}')
+            return _tell(400, error='the request body must be a JSON object, such as {"crash": "leader"}')
         return await self._answer(action, step)
 
     async def _answer(self, action: Action, wish: dict[str, Any]) -> web.Response:
@@ -247,10 +247,10 @@ class PageServer:
             foreign_header(headers.get("Host", ""), headers.get("Origin", ""), self._port)
             or headers.get("Sec-Fetch-Site", "same-origin") != "same-origin"
         ):
-            return "only this page may act"
+            return "cross-origin requests aren't allowed"
         shown = request.headers.get("Authorization", "").removeprefix("Bearer ")
         if not hmac.compare_digest(shown.encode(errors="replace"), self._token.encode()):
-            return "the token is wrong: open the address that was printed"
+            return "invalid token; open the full URL that raftsim printed"
         return None
 
 

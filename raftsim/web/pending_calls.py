@@ -27,7 +27,7 @@ class PendingCalls:
         Raises HTTPServiceUnavailable if too many calls are pending. Exceptions from the call or its future propagate.
         """
         if not self._free.acquire(blocking=False):
-            raise web.HTTPServiceUnavailable(text="too much is asked at once\n")
+            raise web.HTTPServiceUnavailable(text="too many pending requests; try again later\n")
         try:
             begun = call(*args)
         except BaseException:

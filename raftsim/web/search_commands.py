@@ -44,14 +44,15 @@ class SearchCommand(NamedTuple):
 
 
 def search_command(wish: dict[str, Any], folder: str) -> SearchCommand:
-    """Build the command for a request such as `{"search": "shrink", "scenario": "name: …", "seed": "7", "mutant": ""}`.
+    """Build the command for a `search` request.
 
+    A typical request is `{"search": "shrink", "scenario": "name: …", "seed": "7", "mutant": ""}`.
     `{"search": "judge", "trace": "…"}` checks whether the client history in a trace is linearizable. The command's
     files go in `directory`. Raises Refused for an unknown search.
     """
     search, scenario, seed, mutant = (str(wish.get(key, "")) for key in ("search", "scenario", "seed", "mutant"))
     if search not in (*COMMANDS, JUDGE):
-        raise Refused(f"what can be played is {', '.join(COMMANDS)}")
+        raise Refused(f"unknown search {search!r}; expected one of: {', '.join(COMMANDS)}")
     file = Path(folder, "scenario.yaml")
     if search == JUDGE:
         content = str(wish.get("trace", ""))

@@ -28,7 +28,7 @@ class TraceParts:
         head, *lines = gzip.decompress(parts_file(trace).read_bytes()).splitlines()
         self._run: dict[str, Any] = json.loads(head)
         if self._run["schema"] != SCHEMA or self._run["tail"] != tail(trace):
-            raise ValueError("these are the parts of another trace")
+            raise ValueError("the index belongs to a different trace")
         self._trace = trace
         self._parts = [Part(*json.loads(line)) for line in lines]
         self._places = [part.before for part in self._parts]

@@ -37,12 +37,12 @@ def write_archive(needed: str, names: Sequence[str], file: str, tell: Callable[[
     with compiled_once(codes):
         import_module(needed)
     for number, name in enumerate(names, 1):
-        tell(f"Pyodide reads module {number} of {len(names)}")
+        tell(f"Pyodide: importing module {number} of {len(names)}")
         with suppress(ImportError):
             import_module(name)
     with ZipFile(file, "w", ZIP_DEFLATED, compresslevel=9) as archive:
         for number, (path, code) in enumerate(sorted(_compiled()), 1):
-            tell(f"Pyodide compiles module {number}")
+            tell(f"Pyodide: compiling module {number}")
             archive.writestr(ZipInfo(path), _HEADER + marshal.dumps(code), ZIP_DEFLATED)
         archive.writestr(ZipInfo(PATH), marshal.dumps(codes), ZIP_DEFLATED)
 

@@ -26,7 +26,7 @@ class LiveCluster:
 
     def __init__(self, nodes: int, seed: int, send: Send) -> None:
         if not 1 <= nodes <= MAX_NODES:
-            raise ValueError(f"a simulated cluster has 1 to {MAX_NODES} nodes, not {nodes}")
+            raise ValueError(f"a simulated cluster must have 1 to {MAX_NODES} servers, got {nodes}")
         scenario = headed({"name": "demo", "disks": {"form": "bytes"}, "cluster": {"nodes": nodes}}, "")
         self._cluster = cluster = RewindableCluster(scenario, seed)
         cluster.pace.step(BEGUN_S)

@@ -36,7 +36,7 @@ def new_site(folder: Path) -> Iterator[Path]:
                 (folder / name).parent.mkdir(parents=True, exist_ok=True)
                 (new / name).replace(folder / name)
     except OSError as error:
-        raise Failure(f"{error.filename or folder} cannot be written: {error.strerror}", code=BAD_INPUT) from None
+        raise Failure(f"can't write {error.filename or folder}: {error.strerror}", code=BAD_INPUT) from None
 
 
 def _former_files(folder: Path) -> Iterator[Path]:
@@ -47,8 +47,8 @@ def _former_files(folder: Path) -> Iterator[Path]:
         for path in (Path(root, name) for name in names if not name.startswith(".")):
             name = path.relative_to(folder).as_posix()
             if name != LIST and (name not in listed or listed[name] != _digest(path)):
-                reason = "was changed since" if name in listed else "is not of a site that raftsim has written"
-                raise Failure(f"{path} {reason}. Move it away, or name another folder", code=BAD_INPUT)
+                reason = "was modified after raftsim wrote it" if name in listed else "wasn't written by 'raftsim site'"
+                raise Failure(f"{path} {reason}. Move it, or choose a different directory", code=BAD_INPUT)
             yield path
 
 

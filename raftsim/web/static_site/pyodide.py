@@ -18,12 +18,12 @@ _COPIED: Final = ("pyodide.mjs", "pyodide.asm.mjs", "pyodide.asm.wasm", "pyodide
 _DISTRIBUTIONS: Final = ("raftsim", "click", "msgpack", "ruamel.yaml")
 _HERE: Final = Path(__file__).parent
 _NOTICE: Final = """\
-This folder has Pyodide {version}, unchanged, under the Mozilla Public License 2.0. Its source code is at
-https://github.com/pyodide/pyodide/tree/{version}
+This directory contains an unmodified copy of Pyodide {version}, licensed under the Mozilla Public License 2.0. Its
+source code is available at https://github.com/pyodide/pyodide/tree/{version}
 
-Pyodide contains Python, whose source code is at https://github.com/python/cpython
+Pyodide includes Python, whose source code is available at https://github.com/python/cpython
 
-python.zip has compiled modules of Python, of raftsim, and of the packages that raftsim needs. The licenses follow.
+python.zip contains compiled modules from Python, raftsim, and raftsim's dependencies. Their licenses follow.
 """
 
 
@@ -47,15 +47,15 @@ def _version(package: Path) -> str:
     except (OSError, ValueError):
         about = None
     if not isinstance(about, dict) or about.get("name") != "pyodide":
-        raise Failure(f"-pyodide: {package} is not the npm package pyodide. Get it with: {install}", code=BAD_INPUT)
+        raise Failure(f"-pyodide: {package} isn't the pyodide npm package. Install it with '{install}'", code=BAD_INPUT)
     version = str(about.get("version"))
     if not version.startswith(f"{VERSION}."):
-        reason = f"{package} has version {version}, and raftsim needs {VERSION}"
-        raise Failure(f"-pyodide: {reason}. Get it with: {install}", code=BAD_INPUT)
+        reason = f"{package} is version {version}, but raftsim requires {VERSION}"
+        raise Failure(f"-pyodide: {reason}. Install it with '{install}'", code=BAD_INPUT)
     if missing := [name for name in _COPIED if not (package / name).is_file()]:
-        raise Failure(f"-pyodide: {package} has no {missing[0]}. Install it again: {install}", code=BAD_INPUT)
+        raise Failure(f"-pyodide: {package} is missing {missing[0]}. Reinstall it with '{install}'", code=BAD_INPUT)
     if shutil.which("node") is None:
-        raise Failure("-pyodide: this needs the command node, which comes with npm", code=BAD_INPUT)
+        raise Failure("-pyodide requires Node.js, but 'node' isn't on your PATH", code=BAD_INPUT)
     return version
 
 

@@ -63,7 +63,7 @@ def write_modules(package: Path, folder: Path, tell: Callable[[str], None]) -> N
         for line in compiler.stdout or ():
             tell(line.strip())
     if compiler.returncode:
-        raise Failure("-pyodide: Pyodide has failed to compile the modules")
+        raise Failure("-pyodide: Pyodide failed to compile the modules")
     (folder / ARCHIVE).chmod(0o644)  # Pyodide creates the file world-writable
 
 

@@ -74,5 +74,5 @@ try {
   early.splice(0).forEach(take);
 } catch (error) {
   const lines = String(error).trim().split("\n"); // the last line of a Python traceback is the error message
-  postMessage({ failure: `The simulator cannot start: ${lines.at(-1)?.replace(/^[\w.]*Error: /, "")}` });
+  postMessage({ failure: `The simulator failed to start: ${lines.at(-1)?.replace(/^[\w.]*Error: /, "")}` });
 }
