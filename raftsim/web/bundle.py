@@ -47,8 +47,8 @@ def served_files() -> dict[str, Asset]:
     page = bundle()
     index = _STYLE.sub("", _text("index.html"))
     index = index.replace(_ENTRY, '<link rel="stylesheet" href="page.css">\n<script type="module" src="page.js">')
-    made = {"": (index, ".html"), "page.js": (page.script, ".js"), "page.css": (page.style, ".css")}
-    return {**assets(), **{name: asset(text.encode(), suffix) for name, (text, suffix) in made.items()}}
+    generated = {"": (index, ".html"), "page.js": (page.script, ".js"), "page.css": (page.style, ".css")}
+    return {**assets(), **{name: asset(text.encode(), suffix) for name, (text, suffix) in generated.items()}}
 
 
 def join_modules(entry: str) -> str:
@@ -65,12 +65,12 @@ def join_modules(entry: str) -> str:
 def _add_module(name: str, scripts: dict[str, str]) -> None:
     text = _text(name)
     for _, reference in _IMPORT.findall(text):
-        if (needed := _resolve(name, reference)) not in scripts:
-            _add_module(needed, scripts)
+        if (dependency := _resolve(name, reference)) not in scripts:
+            _add_module(dependency, scripts)
     exports = ", ".join(_EXPORT.findall(text))
     text = _EXPORT.sub("", _IMPORT.sub(partial(_import_as_constant, name), text))
-    if other := _UNSUPPORTED.search(text):
-        raise ValueError(f"can't bundle {name}: unsupported syntax: {other[0]}")
+    if unsupported := _UNSUPPORTED.search(text):
+        raise ValueError(f"can't bundle {name}: unsupported syntax: {unsupported[0]}")
     text = _COMMENT.sub("", text)
     # The module without exports is the entry point. It can't be wrapped in a function, because it may use top-level
     # `await`. It can't be wrapped in a block either, because after an `await` in a block, functions in Safari don't see

@@ -31,9 +31,9 @@ def page_actions(
         actions["time"] = partial(_pass_time, clock)
     if runner is not None:
         actions[OFFER] = lambda _: _offer(runner, clock)
-        actions["do"] = lambda wish: _result(_do(runner, wish))
+        actions["do"] = lambda request: _result(_do(runner, request))
         if clock is not None and past is not None:
-            actions["back"] = lambda wish: _result(_go_back(past, runner, clock, wish))
+            actions["back"] = lambda request: _result(_go_back(past, runner, clock, request))
     return actions
 
 
@@ -45,15 +45,15 @@ def _result(work: Work) -> Future[Answer]:
     result: Future[Answer] = Future()
     result.set_running_or_notify_cancel()  # steps can't be canceled once they've started
 
-    def go_on(_: object = None) -> None:
+    def resume(_: object = None) -> None:
         try:
-            next(work).add_done_callback(go_on)
-        except StopIteration as end:
-            result.set_result(end.value)
+            next(work).add_done_callback(resume)
+        except StopIteration as stop:
+            result.set_result(stop.value)
         except Exception as error:  # noqa: BLE001 - the result raises it
             result.set_exception(error)
 
-    go_on()
+    resume()
     return result
 
 
@@ -68,41 +68,41 @@ def _so_far(runner: StepRunner) -> dict[str, Any]:
     return {"script": runner.script, "holds": runner.holds}
 
 
-def _do(runner: StepRunner, wish: dict[str, Any]) -> Work:
+def _do(runner: StepRunner, request: dict[str, Any]) -> Work:
     """Run one step, such as `{"crash": "n1"}`, or a batch, `{"steps": [...]}`.
 
     Sending steps as a batch keeps a slow browser from adding delays between them.
     """
-    steps = wish.get("steps", [wish])
+    steps = request.get("steps", [request])
     if not isinstance(steps, list) or not all(isinstance(step, dict) for step in steps):
         raise Refused("steps must be a list of steps")
-    told: list[str] = []
+    descriptions: list[str] = []
     for step in steps:
-        sentence = runner.do(step, follows=bool(told))
-        yield sentence
+        outcome = runner.do(step, follows=bool(descriptions))
+        yield outcome
         try:
-            told.append(sentence.result())
-        except Refused as refused:
-            if not told:
+            descriptions.append(outcome.result())
+        except Refused as error:
+            if not descriptions:
                 raise
-            return {"error": str(refused), **_so_far(runner)}
-    return {"told": ", ".join(told), **_so_far(runner)}
+            return {"error": str(error), **_so_far(runner)}
+    return {"told": ", ".join(descriptions), **_so_far(runner)}
 
 
-def _pass_time(clock: Clock, wish: dict[str, Any]) -> dict[str, Any]:
+def _pass_time(clock: Clock, request: dict[str, Any]) -> dict[str, Any]:
     """Change the clock's speed or advance a stopped clock.
 
     `{"speed": 0.1}` sets the speed. `{"step_ms": 10}` advances the clock by 10 ms, and `{"step": "event"}` advances it
     to the next event.
     """
-    speed = wish.get("speed")
-    step_ms = wish.get("step_ms")
+    speed = request.get("speed")
+    step_ms = request.get("step_ms")
     try:
         if isinstance(speed, int | float):
             clock.set(speed)
         elif isinstance(step_ms, int | float):
             clock.step(step_ms / 1000)
-        elif wish == {"step": "event"}:
+        elif request == {"step": "event"}:
             clock.step()
         else:
             raise Refused('invalid clock request: expected {"speed": 0.1}, {"step_ms": 10}, or {"step": "event"}')
@@ -111,23 +111,23 @@ def _pass_time(clock: Clock, wish: dict[str, Any]) -> dict[str, Any]:
     return {"speed": clock.speed}
 
 
-def _go_back(past: TimeTravel, runner: StepRunner, clock: Clock, wish: dict[str, Any]) -> Work:
+def _go_back(past: TimeTravel, runner: StepRunner, clock: Clock, request: dict[str, Any]) -> Work:
     """Rewind the cluster or undo the last user action.
 
     `{"time": 1.5, "nth": 1}` rewinds to the first event at 1.5 s. Add `"otherwise": true` to continue with different
     random numbers. `{"undo": "deed"}` undoes the last action.
     """
-    time = wish.get("time")
-    nth = wish.get("nth")
-    otherwise = wish.get("otherwise", False)
+    time = request.get("time")
+    nth = request.get("nth")
+    otherwise = request.get("otherwise", False)
     if isinstance(time, int | float) and isinstance(nth, int):
         try:
-            told = past.go_back(float(time), nth, otherwise=otherwise is True)
+            outcome = past.go_back(float(time), nth, otherwise=otherwise is True)
         except OverflowError as error:
             raise Refused(str(error)) from None
-    elif wish == {"undo": "deed"}:
-        told = past.undo()
+    elif request == {"undo": "deed"}:
+        outcome = past.undo()
     else:
         raise Refused('invalid rewind request: expected {"time": 1.5, "nth": 1} or {"undo": "deed"}')
-    yield told
-    return {"told": told.result(), **_so_far(runner), "speed": clock.speed}
+    yield outcome
+    return {"told": outcome.result(), **_so_far(runner), "speed": clock.speed}

@@ -98,9 +98,9 @@ class PageServer:
     @property
     def url(self) -> str:
         """The web UI's URL, including a query that selects what to show and the token for actions."""
-        shown = "&".join(self._traces) or ("live" if self._feed else "")
+        content = "&".join(self._traces) or ("live" if self._feed else "")
         token = f"#token={self._token}" if self._actions and not self._document else ""
-        query = f"?{shown}" if shown else ""
+        query = f"?{content}" if content else ""
         return f"http://127.0.0.1:{self._port}{PAGE}{query}{token}"
 
     def __enter__(self) -> Self:
@@ -144,8 +144,8 @@ class PageServer:
             if name == OFFER:
                 yield web.get(PAGE + name, partial(self._list_actions, action))
             else:
-                most = MAX_HISTORY_BYTES if name == "search" else MAX_STEP_BYTES
-                yield web.post(PAGE + name, partial(self._act, action, most))
+                max_bytes = MAX_HISTORY_BYTES if name == "search" else MAX_STEP_BYTES
+                yield web.post(PAGE + name, partial(self._act, action, max_bytes))
         yield web.get(PAGE + "tour/{name:.*}", self._play)
         yield web.get(PAGE + "{file:.*}", _send_file)
 
@@ -173,15 +173,15 @@ class PageServer:
         return response
 
     async def _send_lines(self, batches: Iterator[list[str]], response: web.StreamResponse) -> None:
-        is_past = False
+        catching_up = False
         for lines in batches:
-            if lines or is_past:
-                is_past = len(lines) >= AT_ONCE  # a full batch means that more history is waiting
-                kind = "event: past\n" if is_past else ""
+            if lines or catching_up:
+                catching_up = len(lines) >= AT_ONCE  # a full batch means that more history is waiting
+                kind = "event: past\n" if catching_up else ""
                 text = "".join(f"data: {line}\n" for line in lines) or "data:\n"
                 async with asyncio.timeout(PATIENCE_S):
                     await response.write(f"{kind}{text}\n".encode())
-            await asyncio.sleep(0 if is_past else WINDOW_S)
+            await asyncio.sleep(0 if catching_up else WINDOW_S)
             if self._stopped.done():
                 return
 
@@ -214,17 +214,17 @@ class PageServer:
         return web.Response(body=trace, content_type=TRACE_TYPE)
 
     async def _list_actions(self, offer: Action, request: web.Request) -> web.Response:
-        if why := self._forbids(request):
-            return _tell(403, error=why)
+        if reason := self._forbids(request):
+            return _tell(403, error=reason)
         return await self._answer(offer, {})
 
-    async def _act(self, action: Action, most: int, request: web.Request) -> web.Response:
-        if why := self._forbids(request):
-            return _tell(403, error=why)
+    async def _act(self, action: Action, max_bytes: int, request: web.Request) -> web.Response:
+        if reason := self._forbids(request):
+            return _tell(403, error=reason)
         if request.content_type != "application/json":
             return _tell(415, error="Content-Type must be application/json")
-        if request.content_length is None or request.content_length > most:
-            return _tell(413, error=f"Content-Length is required and must be at most {most} bytes")
+        if request.content_length is None or request.content_length > max_bytes:
+            return _tell(413, error=f"Content-Length is required and must be at most {max_bytes} bytes")
         try:
             step = json.loads(await request.read())
         except (ValueError, RecursionError):
@@ -233,11 +233,11 @@ class PageServer:
             return _tell(400, error='the request body must be a JSON object, such as {"crash": "leader"}')
         return await self._answer(action, step)
 
-    async def _answer(self, action: Action, wish: dict[str, Any]) -> web.Response:
+    async def _answer(self, action: Action, body: dict[str, Any]) -> web.Response:
         try:
-            result: Answer = await self._calls.result(action, wish)
-        except Refused as refused:
-            return _tell(200, error=str(refused))  # browsers log any other status as an error
+            result: Answer = await self._calls.result(action, body)
+        except Refused as error:
+            return _tell(200, error=str(error))  # browsers log any other status as an error
         return _tell(200, **result) if isinstance(result, dict) else _stream(result)
 
     def _forbids(self, request: web.Request) -> str | None:
@@ -248,8 +248,8 @@ class PageServer:
             or headers.get("Sec-Fetch-Site", "same-origin") != "same-origin"
         ):
             return "cross-origin requests aren't allowed"
-        shown = request.headers.get("Authorization", "").removeprefix("Bearer ")
-        if not hmac.compare_digest(shown.encode(errors="replace"), self._token.encode()):
+        token = request.headers.get("Authorization", "").removeprefix("Bearer ")
+        if not hmac.compare_digest(token.encode(errors="replace"), self._token.encode()):
             return "invalid token; open the full URL that raftsim printed"
         return None
 
@@ -285,12 +285,12 @@ async def _send_trace(path: Path, _: web.Request) -> web.Response:
     """
     try:
         trace = path.open("rb")
-        answer = _stream(trace)
+        response = _stream(trace)
         if trace.peek(len(GZIP)).startswith(GZIP):
-            answer.headers["Content-Encoding"] = "gzip"
+            response.headers["Content-Encoding"] = "gzip"
     except OSError as error:
         raise web.HTTPInternalServerError(text=f"{path.name}: {error.strerror}\n") from None
-    return answer
+    return response
 
 
 def _stream(trace: IO[bytes]) -> web.Response:

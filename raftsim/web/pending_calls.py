@@ -18,8 +18,8 @@ T = TypeVar("T")
 class PendingCalls:
     """Limits the number of calls that requests can be waiting on at the same time."""
 
-    def __init__(self, most: int) -> None:
-        self._free = BoundedSemaphore(most)  # released from other threads
+    def __init__(self, limit: int) -> None:
+        self._free = BoundedSemaphore(limit)  # released from other threads
 
     async def result(self, call: Callable[..., T | Future[T]], *args: Any) -> T:
         """Return the result of `call`, awaiting it if it's a future.
@@ -29,18 +29,18 @@ class PendingCalls:
         if not self._free.acquire(blocking=False):
             raise web.HTTPServiceUnavailable(text="too many pending requests; try again later\n")
         try:
-            begun = call(*args)
+            outcome = call(*args)
         except BaseException:
             self._free.release()
             raise
-        if not isinstance(begun, Future):
+        if not isinstance(outcome, Future):
             self._free.release()
-            return begun
-        begun.add_done_callback(lambda _: self._free.release())
+            return outcome
+        outcome.add_done_callback(lambda _: self._free.release())
         try:
-            return await asyncio.wrap_future(begun)
+            return await asyncio.wrap_future(outcome)
         except asyncio.CancelledError:
-            begun.add_done_callback(_close_file)
+            outcome.add_done_callback(_close_file)
             raise
 
 

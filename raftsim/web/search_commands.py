@@ -43,19 +43,19 @@ class SearchCommand(NamedTuple):
         return Refused(line.replace(f"{self.file}:", f"the {subject}:"))
 
 
-def search_command(wish: dict[str, Any], folder: str) -> SearchCommand:
+def search_command(request: dict[str, Any], directory: str) -> SearchCommand:
     """Build the command for a `search` request.
 
     A typical request is `{"search": "shrink", "scenario": "name: …", "seed": "7", "mutant": ""}`.
     `{"search": "judge", "trace": "…"}` checks whether the client history in a trace is linearizable. The command's
     files go in `directory`. Raises Refused for an unknown search.
     """
-    search, scenario, seed, mutant = (str(wish.get(key, "")) for key in ("search", "scenario", "seed", "mutant"))
+    search, scenario, seed, mutant = (str(request.get(key, "")) for key in ("search", "scenario", "seed", "mutant"))
     if search not in (*COMMANDS, JUDGE):
         raise Refused(f"unknown search {search!r}; expected one of: {', '.join(COMMANDS)}")
-    file = Path(folder, "scenario.yaml")
+    file = Path(directory, "scenario.yaml")
     if search == JUDGE:
-        content = str(wish.get("trace", ""))
+        content = str(request.get("trace", ""))
         options = []
     else:
         content = scenario

@@ -52,14 +52,14 @@ class TraceParts:
 
     def read(self, event: int) -> bytes:
         """Return a trace made of the part that contains `event` and the next part. Raises OSError or zlib.error."""
-        place = max(0, bisect_left(self._places, event) - 1)
-        part = self._parts[place]
-        following = self._parts[place + AT_ONCE : place + AT_ONCE + 1]
+        index = max(0, bisect_left(self._places, event) - 1)
+        part = self._parts[index]
+        following = self._parts[index + AT_ONCE : index + AT_ONCE + 1]
         with self._trace.open("rb") as file:
-            packed = file.peek(len(GZIP)).startswith(GZIP)
+            compressed = file.peek(len(GZIP)).startswith(GZIP)
             file.seek(part.offset)
             content = file.read(following[0].offset - part.offset if following else -1)
-        lines = zlib.decompressobj(-zlib.MAX_WBITS).decompress(content, ROOM) if packed else content
+        lines = zlib.decompressobj(-zlib.MAX_WBITS).decompress(content, ROOM) if compressed else content
         so_far = {"before": part.before, "time": part.time, "events": part.so_far}
         header = compact({**self._header, "so_far": so_far})
         end = self._end(following[0].before) if following else ""

@@ -27,7 +27,7 @@ _WITHOUT_DOCSTRINGS: Final = 2
 PATH: Final = "raftsim/web/static_site/generated_code.marshal"  # path inside the archive
 
 
-def write_archive(needed: str, names: Sequence[str], file: str, tell: Callable[[str], None]) -> None:
+def write_archive(required: str, names: Sequence[str], file: str, progress: Callable[[str], None]) -> None:
     """Import the given modules, then write every loaded module to a ZIP archive, including the standard library's.
 
     The archive also caches the code that's generated while importing `required`. Any other module is skipped if it
@@ -35,14 +35,14 @@ def write_archive(needed: str, names: Sequence[str], file: str, tell: Callable[[
     """
     codes: dict[str, CodeType] = {}
     with compiled_once(codes):
-        import_module(needed)
+        import_module(required)
     for number, name in enumerate(names, 1):
-        tell(f"Pyodide: importing module {number} of {len(names)}")
+        progress(f"Pyodide: importing module {number} of {len(names)}")
         with suppress(ImportError):
             import_module(name)
     with ZipFile(file, "w", ZIP_DEFLATED, compresslevel=9) as archive:
         for number, (path, code) in enumerate(sorted(_compiled()), 1):
-            tell(f"Pyodide: compiling module {number}")
+            progress(f"Pyodide: compiling module {number}")
             archive.writestr(ZipInfo(path), _HEADER + marshal.dumps(code), ZIP_DEFLATED)
         archive.writestr(ZipInfo(PATH), marshal.dumps(codes), ZIP_DEFLATED)
 
@@ -65,18 +65,18 @@ def compiled_once(codes: dict[str, CodeType]) -> Iterator[None]:
 
     While the patch is active, every call to `exec` must pass its globals explicitly.
     """
-    plain = builtins.exec
+    original_exec = builtins.exec
 
     def run(source: Any, *scopes: Any, **options: Any) -> None:
         if isinstance(source, str) and source not in codes:
             codes[source] = compile(source, "<string>", "exec", dont_inherit=True)
-        plain(codes.get(source, source), *scopes, **options)
+        original_exec(codes.get(source, source), *scopes, **options)
 
     builtins.exec = run
     try:
         yield
     finally:
-        builtins.exec = plain
+        builtins.exec = original_exec
 
 
 def import_from_archive(name: str) -> ModuleType:

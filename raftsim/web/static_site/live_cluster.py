@@ -38,10 +38,10 @@ class LiveCluster:
 
     def turn(self) -> float:
         """Advance the cluster a little, and return how many seconds the worker can sleep before the next turn."""
-        rest_s = self._cluster.turn()
+        sleep_s = self._cluster.turn()
         while lines := next(self._lines):
             self._send("\n".join(lines))
-        return rest_s
+        return sleep_s
 
     def ask(self, path: str, body: str, send: Send) -> None:
         """Handle a request for `path` with a JSON `body`, and pass the response to `send`, possibly asynchronously."""
@@ -54,10 +54,10 @@ class LiveCluster:
 def send_result(result: Callable[[], Any], send: Send) -> None:
     """Send a result once it's ready. A trace is sent as is, and anything else is encoded as JSON."""
     try:
-        found = result()
-    except Refused as refused:
-        found = {"error": str(refused)}
-    if isinstance(found, Future):
-        found.add_done_callback(lambda done: send_result(done.result, send))
+        value = result()
+    except Refused as error:
+        value = {"error": str(error)}
+    if isinstance(value, Future):
+        value.add_done_callback(lambda future: send_result(future.result, send))
     else:
-        send(found if isinstance(found, str) else json.dumps(found))
+        send(value if isinstance(value, str) else json.dumps(value))

@@ -16,38 +16,40 @@ LIST: Final = "SHA256SUMS"  # lists the site's files and their digests, in sha25
 
 
 @contextmanager
-def new_site(folder: Path) -> Iterator[Path]:
+def new_site(directory: Path) -> Iterator[Path]:
     """Yield an empty staging directory. If the block succeeds, its files replace the site in `directory`.
 
     Raises Failure if `directory` contains files that aren't part of the site. Hidden files, such as Git's, are ignored.
     """
     try:
-        folder.mkdir(parents=True, exist_ok=True)
-        former = list(_former_files(folder))
-        with TemporaryDirectory(dir=folder, prefix=".raftsim-site-") as directory:
-            new = Path(directory)
-            yield new
-            files = sorted(path.relative_to(new) for path in new.rglob("*") if path.is_file())
-            digests = "".join(f"{_digest(new / name)}  {name.as_posix()}\n" for name in files)
-            for path in former:
+        directory.mkdir(parents=True, exist_ok=True)
+        old_files = list(_former_files(directory))
+        with TemporaryDirectory(dir=directory, prefix=".raftsim-site-") as temporary:
+            staging = Path(temporary)
+            yield staging
+            files = sorted(path.relative_to(staging) for path in staging.rglob("*") if path.is_file())
+            digests = "".join(f"{_digest(staging / name)}  {name.as_posix()}\n" for name in files)
+            for path in old_files:
                 path.unlink()
-            (folder / LIST).write_text(digests, encoding="utf-8")
+            (directory / LIST).write_text(digests, encoding="utf-8")
             for name in files:
-                (folder / name).parent.mkdir(parents=True, exist_ok=True)
-                (new / name).replace(folder / name)
+                (directory / name).parent.mkdir(parents=True, exist_ok=True)
+                (staging / name).replace(directory / name)
     except OSError as error:
-        raise Failure(f"can't write {error.filename or folder}: {error.strerror}", code=BAD_INPUT) from None
+        raise Failure(f"can't write {error.filename or directory}: {error.strerror}", code=BAD_INPUT) from None
 
 
-def _former_files(folder: Path) -> Iterator[Path]:
+def _former_files(directory: Path) -> Iterator[Path]:
     """Yield the files of the existing site. Raises Failure if a file was modified or isn't part of the site."""
-    listed = _listed(folder / LIST)
-    for root, folders, names in os.walk(folder):
-        folders[:] = [name for name in folders if not name.startswith(".")]
+    checksums = _listed(directory / LIST)
+    for root, subdirectories, names in os.walk(directory):
+        subdirectories[:] = [name for name in subdirectories if not name.startswith(".")]
         for path in (Path(root, name) for name in names if not name.startswith(".")):
-            name = path.relative_to(folder).as_posix()
-            if name != LIST and (name not in listed or listed[name] != _digest(path)):
-                reason = "was modified after raftsim wrote it" if name in listed else "wasn't written by 'raftsim site'"
+            name = path.relative_to(directory).as_posix()
+            if name != LIST and (name not in checksums or checksums[name] != _digest(path)):
+                reason = (
+                    "was modified after raftsim wrote it" if name in checksums else "wasn't written by 'raftsim site'"
+                )
                 raise Failure(f"{path} {reason}. Move it, or choose a different directory", code=BAD_INPUT)
             yield path
 

@@ -27,28 +27,28 @@ python.zip contains compiled modules from Python, raftsim, and raftsim's depende
 """
 
 
-def add_live_cluster(site: Path, package: Path, tell: Callable[[str], None]) -> None:
+def add_live_cluster(site: Path, package: Path, progress: Callable[[str], None]) -> None:
     """Copy Pyodide from its npm package into the site and compile the modules. Raises Failure or OSError."""
     version = _version(package)
-    folder = site / FOLDER
-    folder.mkdir(exist_ok=True)
+    directory = site / FOLDER
+    directory.mkdir(exist_ok=True)
     for name in _COPIED:
-        shutil.copyfile(package / name, folder / name)
+        shutil.copyfile(package / name, directory / name)
     shutil.copyfile(_HERE / "worker.mjs", site / "worker.mjs")
-    (folder / "LICENSES.txt").write_text("\n\n".join(_licenses(version)), encoding="utf-8")
-    write_modules(package, folder, tell)
+    (directory / "LICENSES.txt").write_text("\n\n".join(_licenses(version)), encoding="utf-8")
+    write_modules(package, directory, progress)
 
 
 def _version(package: Path) -> str:
     """Return the version of the npm package at `package`. Raises Failure unless it's a usable copy of Pyodide."""
     install = f"npm install pyodide@{VERSION}"
     try:
-        about = json.loads((package / "package.json").read_text(encoding="utf-8"))
+        manifest = json.loads((package / "package.json").read_text(encoding="utf-8"))
     except (OSError, ValueError):
-        about = None
-    if not isinstance(about, dict) or about.get("name") != "pyodide":
+        manifest = None
+    if not isinstance(manifest, dict) or manifest.get("name") != "pyodide":
         raise Failure(f"-pyodide: {package} isn't the pyodide npm package. Install it with '{install}'", code=BAD_INPUT)
-    version = str(about.get("version"))
+    version = str(manifest.get("version"))
     if not version.startswith(f"{VERSION}."):
         reason = f"{package} is version {version}, but raftsim requires {VERSION}"
         raise Failure(f"-pyodide: {reason}. Install it with '{install}'", code=BAD_INPUT)

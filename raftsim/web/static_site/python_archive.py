@@ -52,19 +52,19 @@ write_archive(needed, JSON.parse(names), `/target/${archive}`, (text) => console
 """
 
 
-def write_modules(package: Path, folder: Path, tell: Callable[[str], None]) -> None:
+def write_modules(package: Path, directory: Path, progress: Callable[[str], None]) -> None:
     """Run the Pyodide in the npm package `package` to write python.zip into `directory`. Raises Failure."""
     names = sorted(_imported_modules())
     packages = {name: _folder_of(name) for name in _PACKAGES}
     url = (package / "pyodide.mjs").resolve().as_uri()
-    data = (str(folder.resolve()), ARCHIVE, json.dumps(packages), _NEEDED, json.dumps(names))
+    data = (str(directory.resolve()), ARCHIVE, json.dumps(packages), _NEEDED, json.dumps(names))
     command = ("node", "--input-type=module", "--eval", _COMPILE, url, *data)
     with subprocess.Popen(command, stdout=subprocess.PIPE, encoding="utf-8") as compiler:
         for line in compiler.stdout or ():
-            tell(line.strip())
+            progress(line.strip())
     if compiler.returncode:
         raise Failure("-pyodide: Pyodide failed to compile the modules")
-    (folder / ARCHIVE).chmod(0o644)  # Pyodide creates the file world-writable
+    (directory / ARCHIVE).chmod(0o644)  # Pyodide creates the file world-writable
 
 
 def _imported_modules() -> set[str]:
@@ -72,14 +72,14 @@ def _imported_modules() -> set[str]:
 
     Only raftsim's modules are scanned. Modules from other packages load their own dependencies when they're imported.
     """
-    found: set[str] = set()
-    waiting = list(_ENTRIES)
-    while waiting:
-        name = waiting.pop()
-        if name not in found and name not in _LEFT_OUT:
-            found.add(name)
-            waiting += _imports(name)
-    return found
+    modules: set[str] = set()
+    pending = list(_ENTRIES)
+    while pending:
+        name = pending.pop()
+        if name not in modules and name not in _LEFT_OUT:
+            modules.add(name)
+            pending += _imports(name)
+    return modules
 
 
 def _imports(name: str) -> Iterator[str]:

@@ -10,32 +10,32 @@
  * - `{failure}`: an error message, if the worker can't start
  */
 
-const wanted = new URLSearchParams(self.location.search);
+const params = new URLSearchParams(self.location.search);
 const url = (/** @type {string} */ path) => new URL(path, import.meta.url).href;
 const modules = url("pyodide/python.zip");
-const LOADED = 0.7; // The download's share of the progress bar. Pyodide's own files download in parallel.
+const DOWNLOAD_SHARE = 0.7; // The download's share of the progress bar. Pyodide's own files download in parallel.
 
 /** @typedef {{number: number, path: string, body: string}} Request */
 /** Requests that arrived before Python started. @type {Request[]} */
-const early = [];
+const queued = [];
 /** The object from `worker_entry.py` that handles requests. @type {any} */
 let host = null;
 
 /** @param {Request} request */
-function take({ number, path, body }) {
+function handle({ number, path, body }) {
   host.ask(path, body, (/** @type {string} */ text) => postMessage({ number, text }));
 }
 
-self.onmessage = ({ data }) => (host ? take(data) : early.push(data));
+self.onmessage = ({ data }) => (host ? handle(data) : queued.push(data));
 
 /** Wrap a response so that it reports its download progress. @param {Response} response */
-function counted(response) {
+function withProgress(response) {
   const size = Number(response.headers.get("Content-Length"));
-  let arrived = 0;
+  let received = 0;
   const count = new TransformStream({
     transform(bytes, controller) {
-      arrived += bytes.length;
-      if (size) postMessage({ progress: LOADED * Math.min(1, arrived / size) });
+      received += bytes.length;
+      if (size) postMessage({ progress: DOWNLOAD_SHARE * Math.min(1, received / size) });
       controller.enqueue(bytes);
     },
   });
@@ -46,7 +46,7 @@ async function startPython() {
   const fetchFile = self.fetch;
   self.fetch = async (file, options) => {
     const response = await fetchFile(file, options);
-    return String(file) === modules && response.ok ? counted(response) : response;
+    return String(file) === modules && response.ok ? withProgress(response) : response;
   };
   const { loadPyodide } = await import(url("pyodide/pyodide.mjs"));
   const env = { PYTHONHASHSEED: "0" }; // the user's Raft may depend on set iteration order
@@ -64,14 +64,14 @@ try {
   const { import_from_archive } = python.pyimport("raftsim.web.static_site.compile_modules");
   const requests = import_from_archive("raftsim.cli.page.worker_entry");
   const send = (/** @type {string} */ lines) => postMessage({ lines });
-  if (wanted.has("search")) host = requests.Searches();
-  else if (wanted.has("test")) host = requests.OwnRaft(send);
+  if (params.has("search")) host = requests.Searches();
+  else if (params.has("test")) host = requests.OwnRaft(send);
   else {
-    const seed = Number(wanted.get("seed") ?? Math.floor(Math.random() * 2 ** 32));
-    host = requests.LiveCluster(Number(wanted.get("nodes") ?? 5), seed, send);
+    const seed = Number(params.get("seed") ?? Math.floor(Math.random() * 2 ** 32));
+    host = requests.LiveCluster(Number(params.get("nodes") ?? 5), seed, send);
     turn(host);
   }
-  early.splice(0).forEach(take);
+  queued.splice(0).forEach(handle);
 } catch (error) {
   const lines = String(error).trim().split("\n"); // the last line of a Python traceback is the error message
   postMessage({ failure: `The simulator failed to start: ${lines.at(-1)?.replace(/^[\w.]*Error: /, "")}` });
