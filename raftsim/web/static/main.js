@@ -1,4 +1,4 @@
-/** The entry point of the page: opens a trace or follows a cluster, and connects the parts of the page. */
+/** The web UI's entry point. It opens a trace or follows a cluster, and wires the components together. */
 
 import { ActionsPanel } from "./actions/actions_panel.js";
 import { TimeTravel } from "./actions/time_travel.js";
@@ -43,7 +43,7 @@ const presentation = new Presentation(() => viewer?.showPanel("logs"));
 let reading = new AbortController();
 byId("not-started").remove();
 
-/** Closes the present view. Else it would write its moment into the URL of the next one. */
+/** Close the current view so that it doesn't write its position into the next view's URL. */
 function closeView() {
   viewer?.close();
   viewer = null;
@@ -54,7 +54,7 @@ async function show(bytes) {
   tour.leave();
   secondRun.leave();
   closeView();
-  reading.abort(); // the previous trace
+  reading.abort(); // stop reading the previous trace
   const { signal } = (reading = new AbortController());
   welcome("Reading the trace", "");
   setAttributes(byId("progress"), { hidden: false });
@@ -75,7 +75,7 @@ async function show(bytes) {
   }
 }
 
-/** Shows a long trace before it is read completely. @param {import("./run/run.js").Run} run */
+/** Display a long trace while it's still loading. @param {import("./run/run.js").Run} run */
 function grown(run) {
   if (viewer?.run === run) viewer.extend();
   else if (firstEvent(run)) watch(run);
@@ -94,10 +94,11 @@ function welcome(title, text) {
 /** @param {File} file */
 const bytes = (file) => /** @type {ReadableStream<Uint8Array<ArrayBuffer>>} */ (file.stream());
 
-/** Shows the first file, and compares it with the second one if there is one. @param {ArrayLike<File>} files */
+/** Show the first file, and compare it with the second if there is one. @param {ArrayLike<File>} files */
 async function take({ 0: file, 1: other }) {
-  byId("long")?.remove(); // the choice of another run's part
-  if (file && wanted.has("run")) history.replaceState(null, "", location.pathname); // a reload cannot open the file
+  byId("long")?.remove(); // the previous run's part selector
+  // A reload can't reopen a local file.
+  if (file && wanted.has("run")) history.replaceState(null, "", location.pathname);
   if (file) await show(bytes(file));
   if (other) await secondRun.add(bytes(other));
 }
@@ -160,11 +161,12 @@ const tour = new Tour(course, {
   },
   fail: (why) => welcome("The tour cannot go on", why),
 });
-const token = urlValue("token") && `#token=${encodeURIComponent(urlValue("token"))}`; // the tasks of the tour need it
+// The tour's challenges need the token.
+const token = urlValue("token") && `#token=${encodeURIComponent(urlValue("token"))}`;
 for (const link of document.querySelectorAll('a[href^="?"]')) /** @type {HTMLAnchorElement} */ (link).hash = token;
 const notes = new LecturerWindow(() => tour.shown);
 const wanted = new URLSearchParams(location.search);
-const kept = byId("trace"); // the compressed trace of a report, in base64
+const kept = byId("trace"); // a report's embedded trace, compressed and base64-encoded
 const plan = kept?.dataset.plan ? new PlanSteps(JSON.parse(kept.dataset.plan), () => viewer?.player) : null;
 if (plan) document.body.prepend(plan.element);
 if (kept?.dataset.lecture && (urlValue("stop") || !urlValue("event"))) {
@@ -172,11 +174,12 @@ if (kept?.dataset.lecture && (urlValue("stop") || !urlValue("event"))) {
 } else if (kept) {
   await show(embedded(kept));
 } else if (wanted.has("live")) {
-  for (const id of ["again", "lecture", "decide"]) setAttributes(byId(id), { target: "_blank" }); // the live page stays open
+  // Open these links in a new tab so that the live view stays open.
+  for (const id of ["again", "lecture", "decide"]) setAttributes(byId(id), { target: "_blank" });
   const start = watchLoading && new ClusterStart(watchLoading, watch);
   welcome("Looking for the cluster", start ? "It is being loaded." : "It is on this machine.");
   clock = await SimulatedClock.find();
-  let at = start ? "" : urlValue("at"); // a past moment, before the page was loaded again
+  let at = start ? "" : urlValue("at"); // the past time that was displayed before a reload
   followCluster(
     (run) => {
       start?.end();
@@ -187,7 +190,7 @@ if (kept?.dataset.lecture && (urlValue("stop") || !urlValue("event"))) {
     () => viewer?.extend(),
     (title, why) => {
       if (start && !start.isOver) return start.fail(`${title}. ${why}`);
-      if (viewer?.run.count) return viewer.lose(); // its past stays
+      if (viewer?.run.count) return viewer.lose(); // keep showing its history
       welcome(title, why);
     },
   );
@@ -227,5 +230,6 @@ if (kept?.dataset.lecture && (urlValue("stop") || !urlValue("event"))) {
   setAttributes(byId("progress"), { hidden: false });
   await tour.resume();
   setAttributes(byId("progress"), { hidden: true });
-  if (course.lessons.some(({ task }) => task)) prepareRuns?.(); // not earlier, or the first picture would wait for it
+  // Start loading the simulator only now, so that it doesn't delay the first lesson.
+  if (course.lessons.some(({ task }) => task)) prepareRuns?.();
 }

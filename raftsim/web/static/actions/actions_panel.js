@@ -1,6 +1,6 @@
 /**
- * Actions on a running cluster: on its leader or the selected server, on links, and as a client. Shows the script of all
- * actions.
+ * The panel for acting on a running cluster: its leader, the selected server, its links, and client requests. It also
+ * shows the actions so far as a scenario.
  */
 
 import { statusText } from "../drawing/server_status.js";
@@ -18,7 +18,7 @@ import { faultActions, nextLeader, serverActions, timeOut } from "./server_actio
 /** @typedef {import("../run/player.js").Moment} Moment */
 
 export class ActionsPanel {
-  /** The steps that the server of the page supports. @type {Set<string>} */
+  /** The steps that the backend supports. @type {Set<string>} */
   #steps = new Set();
   /** @type {import("./server_actions.js").ServerAction[]} */
   #actions = [];
@@ -33,13 +33,13 @@ export class ActionsPanel {
   #drawn = "";
   #faults = 0;
   #chosen = "";
-  /** The server whose first action gets the focus when it is drawn. */
+  /** The server whose first action should get the focus once it's drawn. */
   #focusServer = "";
 
   /**
-   * @param {() => Moment | undefined} moment the present moment of the page
-   * @param {() => void} now shows the present, where the effect will be visible
-   * @param {(name: string) => void} choose selects a server, or no longer
+   * @param {() => Moment | undefined} moment returns the moment being displayed
+   * @param {() => void} now jumps to the present, where an action's effect is visible
+   * @param {(name: string) => void} choose selects or deselects a server
    */
   constructor(moment, now, choose) {
     this.moment = moment;
@@ -85,7 +85,7 @@ export class ActionsPanel {
     this.#showScript(script, holds);
   }
 
-  /** Also called before every action, because a server that was just selected may not be drawn yet. */
+  /** Redraw the panel. This also runs before every action, because a newly selected server may not be drawn yet. */
   draw() {
     const moment = this.moment();
     if (!this.#steps.size || !moment) return;
@@ -113,8 +113,8 @@ export class ActionsPanel {
   }
 
   /**
-   * After a new fault, perhaps from another page: loads the held messages again.
-   * @param {number} last number of the last fault
+   * Reload the held messages after a new fault, which may have come from another tab.
+   * @param {number} last the event number of the latest fault
    */
   async #reloadHolds(last) {
     if (last === this.#faults) return;
@@ -125,7 +125,8 @@ export class ActionsPanel {
   }
 
   /**
-   * @param {string | null} chosen @param {import("../run/run.js").Run} run @param {string} state of the selected server
+   * @param {string | null} chosen @param {import("../run/run.js").Run} run
+   * @param {string} state the selected server's status
    */
   #drawActions(chosen, run, state) {
     setText(byId("whom"), state && `${chosen}, ${state}`);
@@ -139,7 +140,7 @@ export class ActionsPanel {
     setAttributes(byId("links"), { hidden: !chosen });
   }
 
-  /** Runs the command of a key. Returns whether it belongs to this panel. @param {string} command */
+  /** Run a keyboard command, and return whether this panel handled it. @param {string} command */
   handle(command) {
     if (command === "undo") return cancelLast();
     if (!command.startsWith("do ")) return false;
@@ -170,7 +171,7 @@ export class ActionsPanel {
     );
   }
 
-  /** Enter or the right mouse button on a server leads to its actions. @param {Event} event */
+  /** Move the focus to a server's actions on Enter or right-click. @param {Event} event */
   #openActions = (event) => {
     const server = event.target instanceof Element && event.target.closest(".server");
     if (!server || (event instanceof KeyboardEvent && event.key !== "Enter")) return;
@@ -179,7 +180,7 @@ export class ActionsPanel {
       server.dispatchEvent(new MouseEvent("click", { bubbles: true }));
     }
     this.#focusServer = server.querySelector(".name")?.textContent ?? "";
-    if (this.#focusServer === this.#chosen) this.#focusActions(); // else its actions are not drawn yet
+    if (this.#focusServer === this.#chosen) this.#focusActions(); // otherwise, its actions aren't drawn yet
   };
 
   #focusActions() {
@@ -191,7 +192,7 @@ export class ActionsPanel {
   #changeLink(label, change) {
     this.draw();
     const [from, to] = [this.#chosen, byId("peer").value];
-    const both = byId("both").checked; // two source and two target servers make both directions
+    const both = byId("both").checked; // listing both servers on each side covers both directions
     const ways = both ? { from: [from, to], to: [from, to] } : { from, to };
     void this.#runStep(`${label} ${from} ${both ? "↔" : "→"} ${to}`, { link: { ...ways, ...change } });
   }
@@ -200,7 +201,7 @@ export class ActionsPanel {
     return `/v1/var/${byId("variable").value}`;
   }
 
-  /** Writes the value, and counts it up if it is a number, so that the next write can be told from this one. */
+  /** Write the value. If it's a number, increment it afterward so that consecutive writes are distinguishable. */
   async #write() {
     const field = byId("value");
     const value = field.value;
@@ -208,15 +209,19 @@ export class ActionsPanel {
     if (!error && /^\d{1,9}$/.test(value) && field.value === value) field.value = String(Number(value) + 1);
   }
 
-  /** Asks the selected server, or else the leader. @param {Record<string, unknown>} request */
+  /**
+   * Send a request to the selected server, or to the leader if none is selected.
+   * @param {Record<string, unknown>} request
+   */
   #request(request) {
     this.draw();
     return this.#runStep("Request", { operator: { ...(this.#chosen ? { node: this.#chosen } : {}), ...request } });
   }
 
   /**
-   * Runs the steps of an action one after the other, until one is refused.
-   * @param {string} label @param {(run: import("../run/run.js").Run) => import("./cluster_actions.js").ClusterAction} plan
+   * Run an action's steps in order, stopping at the first one that's rejected.
+   * @param {string} label @param {(run: import("../run/run.js").Run) => import("./cluster_actions.js").ClusterAction}
+   *   plan
    */
   async #onCluster(label, plan) {
     const moment = this.moment();
@@ -236,7 +241,7 @@ export class ActionsPanel {
   };
 
   /**
-   * Shows that an action is running, and then its result.
+   * Show that an action is in progress, then show its result.
    * @param {string} label @param {Promise<import("../page/server_requests.js").Answer>} answer
    */
   async tell(label, answer) {
@@ -249,7 +254,7 @@ export class ActionsPanel {
     return result;
   }
 
-  /** The URL of a page that plays the script in virtual time. @param {string} seed */
+  /** Return a URL that replays the script in virtual time. @param {string} seed */
   #replayUrl(seed) {
     return `?by-hand=${seed}#${new URLSearchParams({ token: urlValue("token"), script: this.#script })}`;
   }

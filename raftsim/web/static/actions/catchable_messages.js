@@ -1,13 +1,13 @@
-/** Selects the messages in flight that a user can catch, and describes held ones. Pure. */
+/** Pure functions that find the in-flight messages a user can intercept and describe held messages. */
 
 /** @typedef {import("../cluster/cluster_state.js").InFlight} InFlight */
 /** @typedef {import("../page/server_requests.js").Holds} Holds */
 
-/** Relayed requests and greetings are sent as over a connection, which cannot be held. */
+/** Relayed requests and handshakes aren't listed, because they travel over connections, which can't be held. */
 const CAUGHT = new Set(["Vote", "VoteReply", "Append", "AppendReply", "Install", "InstallReply", "TimeoutNow"]);
-const LONG = 100; // characters; longer fields, such as parts of a snapshot, are not needed to identify a message
+const LONG = 100; // Longer fields, such as snapshot chunks, aren't needed to identify a message.
 
-/** Kinds of messages: their name in scenarios, and a text. @type {readonly (readonly [string, string])[]} */
+/** Each message kind's scenario keyword and label. @type {readonly (readonly [string, string])[]} */
 export const KINDS = [
   ["", "all messages"],
   ["heartbeat", "heartbeats"],
@@ -20,7 +20,10 @@ export const KINDS = [
   ["timeout-now", "words to stand"],
 ];
 
-/** Messages in flight that are not held, the oldest first. @param {Iterable<InFlight>} flying @param {Holds} holds */
+/**
+ * Return the in-flight messages that aren't already held, oldest first.
+ * @param {Iterable<InFlight>} flying @param {Holds} holds
+ */
 export function catchable(flying, holds) {
   const held = Object.values(holds).flatMap((hold) => hold.catch ?? []);
   const waits = (/** @type {any} */ message) =>
@@ -28,7 +31,10 @@ export function catchable(flying, holds) {
   return [...flying].filter(({ message }) => CAUGHT.has(message.type) && !waits(message));
 }
 
-/** The short and exact fields of a message. The server finds the message by them. @param {any} message */
+/**
+ * Return a message's short, exactly representable fields, which the backend uses to find it.
+ * @param {any} message
+ */
 export const shortFields = (message) =>
   Object.fromEntries(Object.entries(message).filter(([, value]) => isShort(value)));
 
@@ -38,7 +44,7 @@ function isShort(value) {
   return typeof value === "boolean" || Number.isSafeInteger(value);
 }
 
-/** Describes a hold. @param {any} hold */
+/** Describe a hold. @param {any} hold */
 export function holdText({ kind = "", from, to }) {
   const ways = [from && `from ${from}`, to && `to ${to}`].filter(Boolean);
   return [kind || "all messages", ...ways].join(" ");

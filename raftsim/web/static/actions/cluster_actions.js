@@ -1,24 +1,27 @@
-/** Actions on the whole cluster, for which no server has to be chosen. Each takes several steps of a scenario. */
+/** Cluster-wide actions, which don't need a selected server. Each one expands to several scenario steps. */
 
 import { activeFaults } from "../cluster/active_faults.js";
 import { newestConfig } from "../cluster/quorum.js";
 
 /** @typedef {import("../page/server_requests.js").Step} Step */
 /** @typedef {import("../run/run.js").Run} Run */
-/** `says`: the result, if the steps do not say it. @typedef {{steps: Step[], says?: string}} ClusterAction */
+/**
+ * `message` describes the result when the steps' own descriptions don't.
+ * @typedef {{steps: Step[], says?: string}} ClusterAction
+ */
 
-const JUMP = "5s"; // more than an election timeout
-const SLOW = "20ms"; // so that votes cross on their way, even if the clocks do not jump at exactly the same moment
+const JUMP = "5s"; // longer than an election timeout
+const SLOW = "20ms"; // makes the vote requests cross in flight, even if the clocks don't jump at exactly the same time
 
-/** The actions on the leader, while no server is chosen. @type {import("./server_actions.js").ServerAction[]} */
+/** The actions offered when no server is selected. @type {import("./server_actions.js").ServerAction[]} */
 export const LEADER_ACTIONS = [
   { label: "Kill the leader", step: { crash: "leader" }, key: "x" },
   { label: "Cut off the leader", step: { isolate: "leader" }, key: "i" },
 ];
 
 /**
- * Makes all servers but the leader ask for votes at the same moment. Each votes for itself, so nobody gets a majority.
- * The leader is cut off, since its vote could decide.
+ * Make every server except the leader request votes at the same time. Each one votes for itself, so no candidate gets a
+ * majority. The leader is isolated because its vote could break the tie.
  * @param {Run} run @returns {ClusterAction}
  */
 export function splitVote({ present }) {
@@ -33,7 +36,10 @@ export function splitVote({ present }) {
   return others.length > 1 ? { steps, says } : { steps: [], says: "two servers beside the leader are needed" };
 }
 
-/** Mends links, disks and clocks, and thaws and starts all members. @param {Run} run @returns {ClusterAction} */
+/**
+ * Clear all link, disk, and clock faults, and resume or restart every member.
+ * @param {Run} run @returns {ClusterAction}
+ */
 export function repairs({ present, names }) {
   const { servers, faults, cuts, time } = present;
   const config = newestConfig([...servers.values()]);

@@ -1,17 +1,20 @@
 /**
- * Delays actions on real servers that cannot be reversed.
+ * Delays irreversible actions on live servers.
  *
- * Most actions have an opposite and run at once. Removing a server or wiping its disk starts after three seconds, in
- * which the user can cancel. A simulated cluster needs no delay, since it can go back in time.
+ * Most actions can be reversed, so they run immediately. Removing a server or wiping its disk waits three seconds to
+ * give the user a chance to cancel. A simulated cluster doesn't need the delay, because it can be rewound.
  */
 
 import { byId, h, setText, svg } from "../page/dom.js";
 
 const GRACE_S = 3;
-/** Pending actions by label, with the function that cancels each. @type {Map<string, () => void>} */
+/** The cancel function of each pending action, keyed by label. @type {Map<string, () => void>} */
 const due = new Map();
 
-/** Runs an action after three seconds, unless the user cancels it. @param {string} label @param {() => void} act */
+/**
+ * Run an action after three seconds unless the user cancels it.
+ * @param {string} label @param {() => void} act
+ */
 export function doAfterDelay(label, act) {
   if (due.has(label)) return;
   let left = GRACE_S;
@@ -34,7 +37,7 @@ export function doAfterDelay(label, act) {
   byId("due").append(line);
 }
 
-/** Cancels the pending action that was requested last. */
+/** Cancel the most recent pending action, and return whether there was one. */
 export function cancelLast() {
   const stop = [...due.values()].at(-1);
   stop?.();

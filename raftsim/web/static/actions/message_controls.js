@@ -1,8 +1,8 @@
 /**
- * Catches a single message in flight, or holds all messages of a kind.
+ * Controls for intercepting a single in-flight message or holding all messages of one kind.
  *
- * Only simulated clusters allow catching a single one. Its delay is typed: it cannot be dragged to a later place in the
- * timeline, because there are no later events yet.
+ * Single messages can only be intercepted in a simulated cluster. The delay is chosen in a form rather than by dragging
+ * the message along the timeline, because the later events don't exist yet.
  */
 
 import { serverPoints } from "../drawing/geometry.js";
@@ -18,8 +18,8 @@ import { catchable, holdText, KINDS, shortFields } from "./catchable_messages.js
 /** @typedef {import("../run/player.js").Moment} Moment */
 /** @typedef {(label: string, step: import("../page/server_requests.js").Step) => Promise<import("../page/server_requests.js").Answer>} Act */
 
-const NEAR = 20; // units of the diagram; touch is not exact
-const UPON = 11; // the same if there is a server behind the message
+const NEAR = 20; // click radius in diagram units, generous because touch input is imprecise
+const UPON = 11; // click radius when a server is behind the message
 const CATCHING = "To catch one message, stop time (space), and take it on by one event (→) until there is one.";
 const TOO_FAST = "One message of a real server is too fast for a hand. Hold a kind of them:";
 
@@ -33,7 +33,7 @@ export class MessageControls {
 
   /**
    * @param {Act} act @param {() => Moment | undefined} moment
-   * @param {boolean} single whether a single message can be caught
+   * @param {boolean} single whether single messages can be intercepted
    */
   constructor(act, moment, single) {
     this.act = act;
@@ -53,7 +53,7 @@ export class MessageControls {
     if (single) byId("ring").addEventListener("click", this.#chooseNearest, { capture: true });
   }
 
-  /** The element that gets the focus when a key opens these controls. */
+  /** The element to focus when a keyboard shortcut opens these controls. */
   get firstControl() {
     return byId(this.single && this.#catchable.length ? "letter" : "kind");
   }
@@ -91,7 +91,7 @@ export class MessageControls {
     byId("held").replaceChildren(...Object.entries(this.#holds).map(([name, hold]) => held(name, hold)));
   }
 
-  /** Marks the chosen message and the held ones in the diagram. */
+  /** Highlight the selected message and the held messages in the diagram. */
   #drawMarks() {
     const moment = this.moment();
     if (!moment) return;
@@ -102,7 +102,7 @@ export class MessageControls {
     this.#overlay.draw([...ring, ...waiting(this.#holds, points)]);
   }
 
-  /** Chooses the message nearest to a click. @param {MouseEvent} event */
+  /** Select the message closest to a click. @param {MouseEvent} event */
   #chooseNearest = (event) => {
     const moment = this.moment();
     if (!moment || !(event.target instanceof Element)) return;
@@ -117,7 +117,7 @@ export class MessageControls {
       .filter((letter) => far(letter) < reach)
       .sort((one, other) => far(one) - far(other));
     if (!nearest) return;
-    event.stopPropagation(); // else the click would select the server behind it
+    event.stopPropagation(); // otherwise, the click would select the server behind the message
     byId("letter").value = nearest.seq;
     focusInside(byId("letter"));
     this.#drawMarks();
@@ -136,7 +136,10 @@ export class MessageControls {
   }
 }
 
-/** A sign between two servers for each hold. @param {Holds} holds @param {Map<string, Point>} points */
+/**
+ * Yield a marker between the two servers of each hold.
+ * @param {Holds} holds @param {Map<string, Point>} points
+ */
 function* waiting(holds, points) {
   for (const [name, hold] of Object.entries(holds)) {
     const [from, to] = [points.get(hold.from), points.get(hold.to)];

@@ -1,4 +1,4 @@
-/** Partitions the cluster: by a line drawn between the servers, or by checkboxes. */
+/** Controls for partitioning the cluster, either by drawing a line between servers or with checkboxes. */
 
 import { serverPoints, sidesOfLine } from "../drawing/geometry.js";
 import { Overlay, pointAt } from "../drawing/overlay.js";
@@ -7,11 +7,11 @@ import { byId, h, setText, svg } from "../page/dom.js";
 /** @typedef {import("../drawing/geometry.js").Point} Point */
 /** @typedef {import("../run/player.js").Moment} Moment */
 
-const SHORT = 60; // units of the diagram; a shorter line is a click
+const SHORT = 60; // in diagram units; anything shorter is treated as a click
 
 export class PartitionControls {
   #overlay = new Overlay("line");
-  /** The start of the line. @type {Point | null} */
+  /** The line's starting point. @type {Point | null} */
   #from = null;
   #names = "";
 
@@ -32,7 +32,7 @@ export class PartitionControls {
     });
   }
 
-  /** The element that gets the focus when a key opens these controls. */
+  /** The element to focus when a keyboard shortcut opens these controls. */
   get firstControl() {
     return byId("sides").querySelector("input");
   }
@@ -47,7 +47,10 @@ export class PartitionControls {
     );
   }
 
-  /** Touch scrolls the page, so lines are drawn with a mouse or pen only. @param {PointerEvent} event */
+  /**
+   * Dragging a finger scrolls the page, so only a mouse or pen can draw a line.
+   * @param {PointerEvent} event
+   */
   #begin = (event) => {
     const free = event.target instanceof Element && !event.target.closest(".server");
     if (free && event.button === 0 && event.pointerType !== "touch") this.#from = pointAt(event);

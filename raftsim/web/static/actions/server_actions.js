@@ -1,11 +1,11 @@
-/** The actions that fit the present state of a server: a label and the step of a scenario. */
+/** The actions available for a server in its current state. Each has a label and a scenario step. */
 
 import { at } from "../cluster/log.js";
 import { newestConfig } from "../cluster/quorum.js";
 
 /** @typedef {import("../page/server_requests.js").Step} Step */
 /**
- * `lasting`: the action cannot be reversed.
+ * `irreversible` marks an action that can't be undone.
  * @typedef {{label: string, step: Step, key?: string, lasting?: boolean}} ServerAction
  */
 
@@ -39,13 +39,13 @@ export function serverActions(name, run) {
 }
 
 /**
- * Moves a clock forward by more than an election timeout, so that the server starts an election.
+ * Jump a server's clock forward by more than an election timeout, so that it starts an election.
  * @param {string} node @returns {Step}
  */
 export const timeOut = (node) => ({ clock: { node, jump: "5s" } });
 
 /**
- * The server that would win an election alone: the voter with the newest log.
+ * Return the server that would win an uncontested election: the voter with the most up-to-date log.
  * @param {import("../run/run.js").Run} run
  */
 export function nextLeader({ present, names }) {
@@ -57,11 +57,14 @@ export function nextLeader({ present, names }) {
   return first?.[0];
 }
 
-/** @param {string} name @param {import("../trace/names.js").Names} names @param {any} config in force */
+/**
+ * @param {string} name @param {import("../trace/names.js").Names} names
+ * @param {any} config the current configuration
+ */
 const votes = (name, names, config) => !config || config.voters.includes(names.ids.get(name) ?? name);
 
 /**
- * Faults of a server's disk and clock. They can be used on a stopped server, too.
+ * Return the disk and clock faults for a server. They're also available while the server is stopped.
  * @param {string} node @returns {ServerAction[]}
  */
 export const faultActions = (node) => [

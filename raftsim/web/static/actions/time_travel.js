@@ -1,6 +1,6 @@
 /**
- * Takes a simulated cluster back to an earlier moment and lets it continue from there. Later events are lost, but can
- * be saved first.
+ * Rewinds a simulated cluster to an earlier point and continues from there. Later events are discarded, but the user
+ * can save them first.
  */
 
 import { byId, saveFile, setAttributes, setText } from "../page/dom.js";
@@ -10,13 +10,13 @@ import { openRecorded } from "../page/server_requests.js";
 /** @typedef {import("../run/player.js").Moment} Moment */
 /** @typedef {import("../run/simulated_clock.js").SimulatedClock} SimulatedClock */
 
-/** The text shown while a command runs. @type {Record<string, string>} */
+/** The status text to show while each command runs. @type {Record<string, string>} */
 const COMMANDS = { undo: "Undoing", resume: "Going back", otherwise: "Going back" };
 
 export class TimeTravel {
   /**
-   * @param {() => Moment | undefined} moment the present moment of the page
-   * @param {() => SimulatedClock | null} clock the clock, if the cluster is simulated
+   * @param {() => Moment | undefined} moment returns the moment being displayed
+   * @param {() => SimulatedClock | null} clock returns the clock, or null if the cluster isn't simulated
    * @param {(label: string, answer: Promise<import("../page/server_requests.js").Answer>) => void} tell shows the
    *   result
    */
@@ -36,7 +36,7 @@ export class TimeTravel {
     if (past) setText(byId("undone"), `undoes the ${duration(moment.run.end - moment.time)} since`);
   }
 
-  /** Runs the command of a key or a button. Returns whether it belongs here. @param {string} command */
+  /** Run a key or button command, and return whether this class handled it. @param {string} command */
   handle(command) {
     if (!COMMANDS[command]) return false;
     const [moment, clock] = [this.moment(), this.clock()];
@@ -47,7 +47,7 @@ export class TimeTravel {
   }
 }
 
-/** Saves all events since the start of the cluster. The page itself keeps only the last ones. */
+/** Save every event since the cluster started. The UI itself keeps only the most recent events. */
 async function saveRun() {
   const { trace, error } = await openRecorded();
   if (!trace) return { error };
@@ -55,7 +55,10 @@ async function saveRun() {
   return { told: "the run is saved" };
 }
 
-/** Identifies an event for the simulation, which may have other event numbers. @param {Moment} moment */
+/**
+ * Identify an event by its time and position, because the simulation may number its events differently.
+ * @param {Moment} moment
+ */
 function place({ run, seq }) {
   const time = run.time(seq);
   let nth = 1;

@@ -1,7 +1,8 @@
 /**
- * Chooses the lessons of the page. `?tour` is the guided tour, `?lecture` has all lectures, and with `?decide` the user
- * takes the decisions of a server. All three take names, as in `?lecture=election,reads`. A report has the lectures that
- * were recorded for it.
+ * Chooses which lessons to show, based on the URL.
+ *
+ * `?tour` is the guided tour, `?lecture` shows the lectures, and `?decide` lets the user make a server's decisions. All
+ * three accept a list of names, as in `?lecture=election,reads`. A report shows the lectures that are embedded in it.
  */
 
 import { canSearch, openTourRun, playRun } from "../page/server_requests.js";
@@ -13,7 +14,10 @@ import { LESSONS, RENAMED } from "./lessons.js";
 
 /** @typedef {import("./tour.js").Course} Course */
 
-/** The course in the address, and the names there that are no lessons. @returns {Course & {unknown: string[], names: string[]}} */
+/**
+ * Return the course that the URL selects, along with any unrecognized lesson names and all valid ones.
+ * @returns {Course & {unknown: string[], names: string[]}}
+ */
 export function chosenCourse() {
   const recorded = recordedLessons();
   const shown = recorded.findIndex(({ run }) => run === "trace");
@@ -36,7 +40,7 @@ export function chosenCourse() {
   };
 }
 
-/** The trace of a run of the tour or of a lecture. Throws BadTrace. @param {string} name */
+/** Load the trace of a tour or lecture run. Throws BadTrace. @param {string} name */
 export const tourRun = async (name) => opened(await openTourRun(name));
 
 /** @param {import("../page/server_requests.js").Opened} answer */
@@ -45,16 +49,16 @@ function opened({ trace, error }) {
   return trace;
 }
 
-/** The lectures in a report. @returns {import("./stops.js").Lesson[]} */
+/** Return the lectures embedded in a report. @returns {import("./stops.js").Lesson[]} */
 const recordedLessons = () =>
   /** @type {HTMLElement[]} */ ([...document.querySelectorAll("script[data-lecture]")]).map(({ id, dataset }) => ({
     ...{ name: id, title: dataset.lecture ?? "", run: id },
   }));
 
-/** @param {string} id of the element with the compressed trace, in base64 */
+/** @param {string} id the ID of the element that holds the compressed, base64-encoded trace */
 const readRecorded = (id) => readTrace(embedded(/** @type {HTMLElement} */ (document.getElementById(id))), () => {});
 
-/** The trace in an element of a report. @param {HTMLElement} element */
+/** Decode the trace embedded in a report element. @param {HTMLElement} element */
 export function embedded({ textContent }) {
   return new Blob([Uint8Array.from(atob(textContent ?? ""), (letter) => letter.charCodeAt(0))]).stream();
 }

@@ -1,14 +1,16 @@
 /**
- * Decisions that the user takes in place of a server. After a wrong one the same steps are played with a planted bug that
- * decides like that, until a value that was promised to a client is gone. The runs are in raftsim/web/tour.
+ * Exercises in which the user makes a decision as one of the servers.
+ *
+ * After a wrong choice, the same steps run with a mutant that makes that choice, until a value that was promised to a
+ * client is lost. The scenarios are in raftsim/web/tour.
  */
 
 import { stop, stopsOf } from "./stops.js";
 
 /** @typedef {import("./stops.js").Lesson} Lesson */
 /**
- * `right`: the place of the right one among the `choices`, and `why` its reason. `mutant`: the planted bug that takes the
- * other one, and `lost` its damage.
+ * `correct` is the index of the correct choice, and `explanation` says why it's correct. `mutant` is the mutant that
+ * makes the other choice, and `consequence` describes the damage that it does.
  * @typedef {{choices: string[], right: number, why: string, mutant: string, lost: string}} Decision
  */
 

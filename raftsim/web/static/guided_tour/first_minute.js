@@ -1,6 +1,8 @@
 /**
- * The two lessons with which the page opens: one server loses a value, three keep it. The visitor leads on by touching
- * servers. Their runs are in raftsim/web/tour; each note there is one stop here.
+ * The tour's two opening lessons: one server loses a value, and three servers keep it.
+ *
+ * The user advances by clicking servers. The scenarios are in raftsim/web/tour, and each note in them becomes a stop
+ * here.
  */
 
 import { stop } from "./stops.js";
@@ -18,7 +20,7 @@ export function oneServer(run) {
   ];
 }
 
-/** @param {Run} run @param {string} guess the server that the visitor has touched last; empty if there is none */
+/** @param {Run} run @param {string} guess the server that the user clicked last, or "" if none */
 export function threeServers(run, guess) {
   const [waiting, elected, copied, replaced] = run.markers.by.caption;
   const [first, second] = run.markers.by.election.map((seq) => run.node(seq));

@@ -1,4 +1,4 @@
-/** The lessons of the guided tour: the first minute, then the scenes of the lectures. Each ends with a task. */
+/** The guided tour's lessons: the two opening lessons, then the lectures. All but the first end with a challenge. */
 
 import { at } from "../cluster/log.js";
 import { oneServer, threeServers } from "./first_minute.js";
@@ -10,7 +10,7 @@ import { LECTURES } from "./lectures.js";
 /** @param {Facts} facts */
 const stopsWrites = ({ dead, isAnswered }) => dead >= 2 && !isAnswered;
 
-/** Whether the committed log has the value of a write that did not end as ok. @param {Facts} facts */
+/** Return whether a write was committed even though its outcome wasn't ok. @param {Facts} facts */
 function commitsUnanswered({ run, state: { committed }, calls }) {
   const values = Array.from({ length: committed.last }, (_, before) => {
     const place = at(committed, before + 1);
@@ -19,7 +19,7 @@ function commitsUnanswered({ run, state: { committed }, calls }) {
   return calls.some(({ says, outcome }) => outcome !== "ok" && values.includes(says));
 }
 
-/** What the tour adds to a scene, by its name. @type {Record<string, Pick<Lesson, "unnamed" | "task">>} */
+/** What the tour adds to each lecture, keyed by name. @type {Record<string, Pick<Lesson, "unnamed" | "task">>} */
 const SCENES = {
   election: {
     unnamed: ["term", "log"],
@@ -98,7 +98,7 @@ export const LESSONS = [
   ...LECTURES.map((scene) => ({ ...scene, ...SCENES[scene.name] })),
 ];
 
-/** The lessons that have the subjects of earlier releases, whose names are in links. @type {Record<string, string>} */
+/** Maps lesson names from earlier releases to current ones, so old links still work. @type {Record<string, string>} */
 export const RENAMED = {
   "leader-crash": "three-servers",
   "leader-isolated": "conflict",

@@ -1,39 +1,46 @@
 /**
- * The stops of a lesson: the events at which playing pauses, each with a text. Those of a lecture are the captions in its
- * trace, and the requests and answers of its clients.
+ * A lesson's stops: the events where playback pauses to show a caption. A lecture stops at each caption in its trace
+ * and at each client request and response.
  */
 
 import { sceneCalls } from "../drawing/clients.js";
 
 /** @typedef {import("../run/run.js").Run} Run */
 /**
- * `label`: that of the button that leads on. `touch`: the servers that lead on instead. `choices`: the buttons of a
- * decision. `again`: the label of a button that leads back to the decision, or to the beginning of the task.
- * `meanwhile`: the text on the way here, which takes its real time. `isQuestion`: the next stop has the answer. `note`: for
- * the lecturer.
+ * - `label`: the label of the Next button
+ * - `clickable`: the servers that advance the lesson when clicked, replacing the Next button
+ * - `choices`: the button labels for a decision
+ * - `retryLabel`: the label of a button that returns to the decision or restarts the challenge
+ * - `transitionText`: the text shown while playing up to this stop, which then happens in real time
+ * - `isQuestion`: whether the next stop gives the answer
+ * - `note`: the speaker notes
  * @typedef {{seq: number, text: string, label: string, touch: string[], choices: string[], again: string,
  *   meanwhile: string, isQuestion: boolean, note: string}} Stop
  */
 /**
- * `run`: the name of its run. Without `stops` it is a lecture. `isPlain`: the diagram shows only servers and their values.
- * `unnamed`: the signs that are hidden until a text names them.
- * @typedef {{name: string, title: string, run: string, stops?: (run: Run, touched: string) => Stop[], isPlain?: boolean,
- *   unnamed?: ("term" | "log")[], task?: import("./task.js").Goal, decision?: import("./decisions.js").Decision}} Lesson
+ * `run` is the name of the lesson's run. A lesson without `stops` is a lecture. With `isPlain`, the diagram shows only
+ * the servers and their values. `unnamed` lists the parts of the diagram that stay hidden until a caption mentions
+ * them.
+ * @typedef {{name: string, title: string, run: string, stops?: (run: Run, touched: string) => Stop[], isPlain?:
+ *   boolean,
+ *   unnamed?: ("term" | "log")[], task?: import("./task.js").Goal, decision?: import("./decisions.js").Decision}}
+ *   Lesson
  */
 
-/** What most stops have. */
+/** Default values for a stop. */
 const USUAL = { label: "", touch: [], choices: [], again: "", meanwhile: "", isQuestion: false, note: "" };
 
 /** @param {number} seq @param {string} text @param {Partial<Stop>} [more] @returns {Stop} */
 export const stop = (seq, text, more = {}) => ({ ...USUAL, seq, text, ...more });
 
-/** The stops of a lecture. @param {Run} run @returns {Stop[]} */
+/** Return a lecture's stops. @param {Run} run @returns {Stop[]} */
 export function stopsOf(run) {
   const captions = captionStops(run);
   const requests = requestStops(run).filter(({ seq }) => {
-    const isAsked = captions.findLast((caption) => caption.seq < seq)?.isQuestion; // the answer follows its question
+    // Nothing may come between a question and its answer.
+    const isAsked = captions.findLast((caption) => caption.seq < seq)?.isQuestion;
     const next = captions.find((caption) => caption.seq > seq);
-    return !next || (!isAsked && run.time(next.seq) > run.time(seq)); // a caption at the same time takes its place
+    return !next || (!isAsked && run.time(next.seq) > run.time(seq)); // a caption at the same time replaces the request
   });
   return withNotes(
     [...captions, ...requests].sort((one, other) => one.seq - other.seq),
@@ -41,7 +48,7 @@ export function stopsOf(run) {
   );
 }
 
-/** The captions of a lecture, and its violation. @param {Run} run */
+/** Return a stop for each caption, and one for the violation if there is one. @param {Run} run */
 function captionStops(run) {
   const { by, violation } = run.markers;
   const captions = by.caption.map((seq) => ({ seq, fields: run.event(seq).fields }));
@@ -52,7 +59,7 @@ function captionStops(run) {
   return stops.sort((one, other) => one.seq - other.seq);
 }
 
-/** A stop for each request of a client and for each answer. @param {Run} run */
+/** Return a stop for each client request and each response. @param {Run} run */
 const requestStops = (run) =>
   sceneCalls(run).flatMap((call) => {
     const { from, to, node, says, client } = call;
@@ -68,7 +75,7 @@ export function answerText({ node, answer }) {
   return answer === "refused" ? `${node} refuses the request.` : `${node} answers: ${answer}.`;
 }
 
-/** Adds each note to the stop before it. @param {Stop[]} stops @param {Run} run */
+/** Attach each note to the preceding stop. @param {Stop[]} stops @param {Run} run */
 function withNotes(stops, run) {
   for (const seq of run.markers.by.caption) {
     const [kind, text] = run.event(seq).fields;

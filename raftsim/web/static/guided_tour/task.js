@@ -1,6 +1,8 @@
 /**
- * "Now you": the visitor goes on with the cluster of a lesson. Each move adds steps to the scenario of the lesson, which
- * is then simulated again with the same seed. So the past stays as it was, and the move has its real consequences.
+ * The challenge at the end of a lesson, in which the user takes over the lesson's cluster.
+ *
+ * Each move appends steps to the lesson's scenario, which is then simulated again with the same seed. That keeps the
+ * history unchanged and gives the move real consequences.
  */
 
 import { newestConfig } from "../cluster/quorum.js";
@@ -10,24 +12,30 @@ import { answerText } from "./stops.js";
 /** @typedef {import("../run/run.js").Run} Run */
 /** @typedef {import("../cluster/cluster_state.js").State} State */
 /**
- * The cluster after a move. `start`: the servers that ran when the task began, and `since` that time. `calls`: the
- * requests since then. `isAnswered`: the request of this move ended as ok. `mostDead`: at one time during the task.
+ * The state of a challenge after a move.
+ * - `start`: the servers that were up when the challenge started
+ * - `since`: the time when it started
+ * - `calls`: the requests since then
+ * - `isAnswered`: whether this move's request succeeded
+ * - `mostDead`: the most servers that were down at the same time during the challenge
  * @typedef {{run: Run, state: State, start: Set<string>, since: number, dead: number, mostDead: number,
  *   calls: import("../run/linearization_points.js").Call[], isAnswered: boolean}} Facts
  */
 /**
- * `cuts`: a touch cuts a server off, else it kills it. `reads`: after each move a client reads, else it writes.
- * @typedef {{says: string, cuts?: boolean, reads?: boolean, isSolved: (facts: Facts) => boolean, moral: string}} Goal
+ * If `isolates` is set, clicking a server isolates it instead of killing it. If `reads` is set, a client reads after
+ * each move instead of writing.
+ * @typedef {{prompt: string, isolates?: boolean, reads?: boolean, isSolved: (facts: Facts) => boolean,
+ *   takeaway: string}} Goal
  */
 
-const MAX_MOVES = 15; // a scenario has at most 200 steps
-const FIRST_VALUE = 11; // the lessons write smaller ones
-const SETTLED = "5x"; // election timeouts, in which an election is nearly always over
+const MAX_MOVES = 15; // scenarios are limited to 200 steps
+const FIRST_VALUE = 11; // larger than any value that the lessons write
+const SETTLED = "5x"; // an election almost always finishes within this many election timeouts
 
-/** The event after the last step of a lesson or of a move. @param {Run} run */
+/** Return the event that follows the last step of a lesson or move. @param {Run} run */
 export const lastStep = ({ markers }) => markers.by.caption.at(-1) ?? 0;
 
-/** The task and its rules, in words. @param {Goal} goal */
+/** Describe a challenge and how to play it. @param {Goal} goal */
 export const taskText = ({ says, cuts, reads }) =>
   `Now you: ${says} Touch a server to ${cuts ? "cut its cable or to mend all cables" : "kill or start it"}. After each
   move a client ${reads ? "reads" : "writes"} x.`;
@@ -38,7 +46,8 @@ export class Task {
   #mostDead = 0;
 
   /**
-   * @param {Goal} goal @param {Run} run of the lesson; its scenario ends with a caption, and perhaps with `expect`
+   * @param {Goal} goal
+   * @param {Run} run the lesson's run, whose scenario ends with a caption and an optional `expect` section
    * @param {(scenario: string, seed: string) => Promise<Run>} play
    */
   constructor(goal, run, play) {
@@ -50,7 +59,10 @@ export class Task {
     this.start = new Set(running(run.stateAfter(this.began)));
   }
 
-  /** Plays the move on this server into `run`, and returns its result in words. Throws BadTrace. @param {string} name */
+  /**
+   * Simulate a move on the given server, update `run`, and return a description of the result. Throws BadTrace.
+   * @param {string} name
+   */
   async move(name) {
     if (this.#moves >= MAX_MOVES) throw new BadTrace(`${MAX_MOVES} moves are the limit. Start again.`);
     const before = lastStep(this.run);
@@ -71,7 +83,11 @@ export class Task {
     return this.isSolved ? `Solved! ${result} ${this.goal.moral}` : `${result} Go on: ${this.goal.says}`;
   }
 
-  /** The fault, and the request of the client. That goes to the leader at once, or waits for an election. @param {string} name */
+  /**
+   * Build the steps for a move: a fault and a client request. The request goes to the leader immediately if there is
+   * one. Otherwise, it waits for an election.
+   * @param {string} name
+   */
   #steps(name) {
     const { names } = this.run;
     const state = this.run.stateAfter(lastStep(this.run));
@@ -93,7 +109,10 @@ export class Task {
 /** @param {State} state */
 const running = ({ servers }) => [...servers].filter(([, { up }]) => up).map(([name]) => name);
 
-/** The step for a touch, and its description. @param {string} name @param {State} state @param {boolean} cuts @returns {[object, string]} */
+/**
+ * Return the step for a click on a server, and its description.
+ * @param {string} name @param {State} state @param {boolean} cuts @returns {[object, string]}
+ */
 function faultOf(name, state, cuts) {
   const isAlone = [...state.servers.keys()].every((other) => other === name || state.cuts.has(`${name} ${other}`));
   if (cuts) return isAlone ? [{ heal: "all" }, "All cables are mended."] : [{ isolate: name }, `${name} is cut off.`];

@@ -1,4 +1,4 @@
-/** The guided tour and lectures: a card with text and a way to the next stop. Other controls keep working. */
+/** The card for the guided tour and lectures, with a caption and navigation buttons. Other controls keep working. */
 
 import { byId, h, setAttributes, setText } from "../page/dom.js";
 import { setUrlValues, urlValue } from "../page/url_state.js";
@@ -11,34 +11,34 @@ import { lastStep, Task, taskText } from "./task.js";
 /** @typedef {import("./stops.js").Lesson} Lesson */
 /** @typedef {import("./stops.js").Stop} Stop */
 /**
- * `first`: the lesson to begin with. `load`: loads the run of a lesson. `play`: simulates a scenario; without it there are
- * no tasks. A lecture keeps its last stop.
+ * `first` is the lesson to start with, and `load` loads a lesson's run. `play` simulates a scenario. Without it, there
+ * are no challenges. A lecture stays on its last stop instead of ending.
  * @typedef {{lessons: Lesson[], first: number, isLecture: boolean, load: (run: string) => Promise<Run>,
  *   play?: (scenario: string, seed: string) => Promise<Run>}} Course
  */
 /**
- * `watch` shows a run. `present` begins or ends presentation mode. `end` is called after the last lesson.
+ * `watch` displays a run. `present` enters or exits presentation mode. `end` is called after the last lesson.
  * @typedef {{watch: (run: Run) => RunView, present: (isShown: boolean) => void, end: () => void,
  *   fail: (why: string) => void}} Page
  */
 
-const LAST = 1e6; // a place behind all stops
-const MOVE_S = 3; // duration of playing a move of a task
+const LAST = 1e6; // an index past the last stop of any lesson
+const MOVE_S = 3; // playback time for one move in a challenge
 
 export class Tour {
   #lesson = 0;
   #place = 0;
-  /** Those of the present lesson. @type {Stop[]} */
+  /** The current lesson's stops. @type {Stop[]} */
   #stops = [];
-  /** Null outside of a tour. @type {RunView | null} */
+  /** Null when no tour is active. @type {RunView | null} */
   #viewer = null;
-  /** Counts requests, so that a run that arrives too late is not shown. */
+  /** A request counter, used to ignore runs that finish loading too late. */
   #request = 0;
-  /** The runs by name, including the next one, which is loaded in advance. @type {Map<string, Promise<Run>>} */
+  /** Cached runs by name, including the prefetched next one. @type {Map<string, Promise<Run>>} */
   #runs = new Map();
-  /** The run after a wrong decision; empty before it. */
+  /** The run to show after a wrong decision, or "" if there hasn't been one. */
   #wrongRun = "";
-  /** The task at the present stop. @type {Task | null} */
+  /** The challenge at the current stop. @type {Task | null} */
   #task = null;
 
   /** @param {Course} course @param {Page} page */
@@ -56,18 +56,22 @@ export class Tour {
     );
   }
 
-  /** The present stop, and the one after it; null outside of a tour. */
+  /** The current and next stops, or null when no tour is active. */
   get shown() {
     return this.#viewer && { stop: this.#stops[this.#place], next: this.#stops[this.#place + 1] ?? null };
   }
 
-  /** Continues at the stop in the address. */
+  /** Resume at the stop given in the URL. */
   resume() {
     const [, lesson, place] = /(\d+)\.(\d+)/.exec(urlValue("stop")) ?? [0, this.course.first, 0];
     return this.go(Math.min(Number(lesson), this.course.lessons.length - 1), Number(place));
   }
 
-  /** @param {number} number of the lesson @param {number} place of the stop @param {string} [touched] the server that led here */
+  /**
+   * @param {number} number the lesson's index
+   * @param {number} place the stop's index
+   * @param {string} [touched] the server that the user clicked to get here
+   */
   async go(number, place, touched = "") {
     const lesson = this.course.lessons[number];
     const turn = ++this.#request;
@@ -88,7 +92,7 @@ export class Tour {
       this.#play(run, from, meanwhile ? run.time(seq) - run.time(from) : undefined);
       setUrlValues({ stop: `${number}.${lesson.decision ? 0 : this.#place}` });
       const following = this.course.lessons[number + 1];
-      if (following) this.#load(following.run).catch(() => {}); // while the user reads
+      if (following) this.#load(following.run).catch(() => {}); // prefetch while the user reads
     } catch (error) {
       if (!(error instanceof BadTrace)) throw error;
       this.leave();
@@ -96,7 +100,11 @@ export class Tour {
     }
   }
 
-  /** Shows the present stop. @param {Run} run @param {number} from the event to play from; 0: jump @param {number} [seconds] */
+  /**
+   * Show the current stop.
+   * @param {Run} run @param {number} from the event to play from, or 0 to jump straight to the stop
+   * @param {number} [seconds]
+   */
   #play(run, from, seconds) {
     const isNew = this.#viewer?.run !== run;
     const viewer = (this.#viewer = isNew || !this.#viewer ? this.page.watch(run) : this.#viewer);
@@ -119,22 +127,22 @@ export class Tour {
     setAttributes(byId("tour"), { hidden: true });
     setAttributes(document.body, { "data-tour": null, "data-unnamed": null });
     setUrlValues({ stop: "" });
-    // A reload shows the same moment.
+    // Update the URL so that a reload shows the same point in the run.
     const run = this.#wrongRun || this.course.lessons[this.#lesson].run;
     if (location.protocol !== "file:") history.replaceState(null, "", `?run=${run}${location.hash}`);
     this.draw();
   }
 
-  /** Goes to another stop if the command is that of a presenter. @param {string} command */
+  /** Handle a presenter's next or previous command. @param {string} command */
   handle(command) {
     if (!this.#viewer || (command !== "advance" && command !== "return")) return false;
     if (command === "return") this.#back();
-    // The last stop stays: a presenter may press a key too often.
+    // Stay on the last stop, in case the presenter presses the key once too often.
     else if (this.#hasNext && !this.#stops[this.#place].choices.length) this.#next();
     return true;
   }
 
-  /** Shows the text of the stop or of the way there, and marks the servers to touch. Called after each update of the page. */
+  /** Show the stop's caption or transition text, and highlight the clickable servers. Called after every redraw. */
   draw() {
     const touchable = this.#touchable;
     for (const server of /** @type {NodeListOf<SVGElement>} */ (document.querySelectorAll(".server"))) {
@@ -145,7 +153,7 @@ export class Tour {
     setText(byId("tour-text"), this.#isComing ? meanwhile : text);
   }
 
-  /** Whether the page is on its way to a stop whose text would tell the outcome too early. */
+  /** Whether playback is still approaching a stop whose caption would give away the outcome. */
   get #isComing() {
     return !!this.#viewer?.player.playing && !!this.#viewer.player.goal && !!this.#stops[this.#place].meanwhile;
   }
@@ -154,14 +162,17 @@ export class Tour {
     return this.#viewer && !this.#isComing ? this.#stops[this.#place].touch : [];
   }
 
-  /** Returns whether the tour takes this touch of a server, which else selects it. @param {string} name */
+  /**
+   * Return whether the tour handles this click on a server. If it doesn't, the click selects the server.
+   * @param {string} name
+   */
   #touch(name) {
     if (!this.#touchable.includes(name)) return !!this.course.lessons[this.#lesson].isPlain;
     void (this.#task ? this.#move(this.#task, name) : this.go(this.#lesson, this.#place + 1, name));
     return true;
   }
 
-  /** @param {Task} task @param {string} name of the touched server */
+  /** @param {Task} task @param {string} name the server that was clicked */
   async #move(task, name) {
     const turn = ++this.#request;
     const { seq, touch } = this.#stops[this.#place];
@@ -206,7 +217,7 @@ export class Tour {
     else if (this.#lesson) void this.go(this.#lesson - 1, isDecision ? 0 : LAST);
   }
 
-  /** The label of the button that leads on; empty if there is none. */
+  /** The label of the Next button, or "" to hide it. */
   get #nextLabel() {
     const { lessons, isLecture, play } = this.course;
     const { label, touch, choices, again } = this.#stops[this.#place];
@@ -245,7 +256,8 @@ export class Tour {
     }
     if (byId("tour").hidden) this.page.present(true);
     setAttributes(byId("tour"), { hidden: false });
-    if (hadFocus) byId(label ? "tour-next" : "tour-text").focus({ preventScroll: true }); // buttons come and go
+    // The focused button may have been removed.
+    if (hadFocus) byId(label ? "tour-next" : "tour-text").focus({ preventScroll: true });
     this.draw();
   }
 
@@ -255,7 +267,7 @@ export class Tour {
     if (!run) {
       run = this.course.load(name);
       this.#runs.set(name, run);
-      run.catch(() => this.#runs.delete(name)); // allows another try
+      run.catch(() => this.#runs.delete(name)); // allow a retry
     }
     return run;
   }

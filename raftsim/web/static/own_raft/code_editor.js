@@ -1,4 +1,4 @@
-/** A text field for Python code, with line numbers and a mark for one line. */
+/** A text area for Python code, with line numbers and a highlight for one line. */
 
 import { h, setAttributes } from "../page/dom.js";
 
@@ -8,10 +8,10 @@ export class CodeEditor {
   #lines = h("pre", { class: "lines", "aria-hidden": "true" });
   #mark = h("div", { class: "mark", hidden: true });
   #text;
-  /** Whether the next Tab leaves the field, because Escape was the last key. */
+  /** Whether the next Tab moves the focus out of the editor, because the last key was Escape. */
   #leaves = false;
 
-  /** @param {string} name of the field @param {string} text @param {() => void} changed */
+  /** @param {string} name the editor's accessible name @param {string} text @param {() => void} changed */
   constructor(name, text, changed) {
     this.#text = h("textarea", {
       "aria-label": name,
@@ -36,7 +36,7 @@ export class CodeEditor {
     return this.#text.value;
   }
 
-  /** Replaces the whole text. The user can undo it. @param {string} text */
+  /** Replace all of the text. The user can undo the change. @param {string} text */
   replace(text) {
     this.#text.focus();
     this.#text.select();
@@ -44,14 +44,14 @@ export class CodeEditor {
     this.#text.setSelectionRange(0, 0);
   }
 
-  /** Marks a line, the first is 1; 0 removes the mark. @param {number} line */
+  /** Highlight a line, counting from 1. Pass 0 to remove the highlight. @param {number} line */
   mark(line) {
     setAttributes(this.#mark, { hidden: !line });
     this.#mark.style.setProperty("--line", String(line - 1));
     if (line) this.#mark.scrollIntoView({ block: "nearest" });
   }
 
-  /** Puts the cursor at the beginning of a line. @param {number} line */
+  /** Move the cursor to the start of a line. @param {number} line */
   go(line) {
     const lines = this.text.split("\n").slice(0, line - 1);
     const place = lines.join("\n").length + (lines.length && 1);
@@ -60,14 +60,14 @@ export class CodeEditor {
     this.mark(line);
   }
 
-  /** Makes the field as large as its text, so that the element around it scrolls text and numbers together. */
+  /** Resize the text area to fit its contents, so that the container scrolls the code and line numbers together. */
   #measure() {
     const lines = this.text.split("\n");
     setAttributes(this.#text, { rows: lines.length, cols: Math.max(...lines.map((line) => line.length)) + 1 });
     this.#lines.textContent = lines.map((_, place) => place + 1).join("\n");
   }
 
-  /** The beginning of the line at a place in the text. @param {number} place */
+  /** Return the start of the line that contains the given offset. @param {number} place */
   #lineStart(place) {
     return this.text.slice(0, place).lastIndexOf("\n") + 1;
   }
@@ -83,14 +83,14 @@ export class CodeEditor {
     else this.#indent(shiftKey);
   }
 
-  /** Begins a line that is indented like the last one, or deeper after a colon. */
+  /** Start a new line at the same indentation, or one level deeper after a colon. */
   #breakLine() {
     const { selectionStart } = this.#text;
     const line = this.text.slice(this.#lineStart(selectionStart), selectionStart);
     this.#insert(`\n${/^ */.exec(line)}${/:\s*$/.test(line) ? INDENT : ""}`);
   }
 
-  /** Inserts spaces, or moves all selected lines. @param {boolean} back */
+  /** Insert spaces at the cursor, or indent or outdent the selected lines. @param {boolean} back */
   #indent(back) {
     const { selectionStart, selectionEnd } = this.#text;
     if (!back && selectionStart === selectionEnd) return this.#insert(INDENT);
@@ -102,7 +102,10 @@ export class CodeEditor {
     this.#text.setSelectionRange(start, start + moved.length);
   }
 
-  /** Replaces the selection as if the user had typed the text: only that way can it be undone. @param {string} text */
+  /**
+   * Replace the selection as if the user had typed `text`. That's the only way to keep the edit undoable.
+   * @param {string} text
+   */
   #insert(text) {
     document.execCommand(text ? "insertText" : "delete", false, text);
   }

@@ -1,28 +1,29 @@
-/** The result of `raftsim test` in words, beside the code. */
+/** Renders the result of `raftsim test` next to the code. */
 
 import { h } from "../page/dom.js";
 import { count } from "../page/number_format.js";
 
 /**
- * `place`: the line of the code behind the failure, and the calls that led to it, as `my_raft.py:57 in receive`. Empty if
- * the traceback has it.
+ * `place` is the line of code that caused the failure and the calls that led to it, such as `my_raft.py:57 in receive`.
+ * It's empty if the traceback already shows the line.
  * @typedef {{rule: string, says: string, text: string, time_s: number, faults: {time_s: number, text: string}[],
  *   place: string, traceback: string, replay: string, event: number}} Failure
  */
 /**
- * The output of `raftsim test -json`, with the trace of a run and what the code printed in it; or an `error`.
+ * The output of `raftsim test -json`, plus the trace of one run and anything that the code printed during it. If the
+ * test couldn't run, only `error` is set.
  * @typedef {{seeds: number, undecided: number[], failure: Failure | null, checked: string[],
  *   not_checked: {rules: string[], needs: string[]}[], trace: string, printed: string, error?: string}} Judgement
  */
 
-/** The line of the code that a judgement names, from 1 on; 0 if it names none. @param {Judgement} judgement */
+/** Return the 1-based line number that a result points to, or 0 if there isn't one. @param {Judgement} judgement */
 export function brokenLine({ error, failure }) {
   const text = error ?? (failure?.place || failure?.traceback || "");
   const lines = [...text.matchAll(/my_raft\.py(?::|", line )(\d+)/g)];
   return Number(lines.at(-1)?.[1] ?? 0);
 }
 
-/** @param {Judgement} judgement @param {(line: number) => void} go shows a line of the code */
+/** @param {Judgement} judgement @param {(line: number) => void} go jumps to a line of code */
 export function judgementText(judgement, go) {
   const { error, failure } = judgement;
   const line = brokenLine(judgement);
@@ -32,7 +33,7 @@ export function judgementText(judgement, go) {
   return h("div", {}, ...result, printed(judgement), unchecked(judgement));
 }
 
-/** @param {Failure} failure @param {HTMLElement | false} way a button that leads to the line */
+/** @param {Failure} failure @param {HTMLElement | false} way a button that jumps to the line */
 function broken({ rule, says, text, time_s, faults, place, traceback, replay }, way) {
   const steps = [...faults, { time_s, text: "the rule is broken" }].map(({ time_s, text }) =>
     h("li", {}, h("b", {}, `${time_s.toFixed(3)} s`), ` ${text}`),
@@ -65,7 +66,7 @@ const unknown = ({ seeds, undecided }) => [
 const printed = ({ printed }) =>
   printed && h("details", {}, h("summary", {}, "What your code printed"), h("pre", {}, ...printed.split(/(?<=\n)/)));
 
-/** The rules that need more of the code. @param {Judgement} judgement */
+/** List the invariants that weren't checked, and what the code needs to enable them. @param {Judgement} judgement */
 function unchecked({ not_checked }) {
   const items = not_checked
     .filter(({ needs }) => needs.length)

@@ -1,4 +1,4 @@
-/** An editor for a Raft of the user, which raftsim tests inside the browser, as `raftsim test` does in a terminal. */
+/** An editor where users write their own Raft and test it in the browser, just as `raftsim test` does in a terminal. */
 
 import { h, saveFile, setAttributes, setText } from "../page/dom.js";
 import { setUrlValues } from "../page/url_state.js";
@@ -7,8 +7,8 @@ import { brokenLine, judgementText } from "./judgement.js";
 import { TEMPLATE } from "./template.js";
 
 const FILE = "my_raft.py";
-const KEPT = "raftsim-own-raft"; // key in localStorage, which may be blocked
-const PARTS = ["elections", "replication", "persistence", "snapshots"]; // of `raftsim test -only`, in their order
+const KEPT = "raftsim-own-raft"; // localStorage key; storage may be blocked
+const PARTS = ["elections", "replication", "persistence", "snapshots"]; // the values of `raftsim test -only`, in order
 const ABOUT = [
   "raftsim runs several servers of this Raft, disturbs their network, and checks the rules of the Raft paper.",
   "The code stays in this browser, also when you close the page. To go on in a terminal, save it.",
@@ -16,12 +16,12 @@ const ABOUT = [
 const STOPPED = "You stopped the test. If it stood still, your code waits for ever, for example for a lock.";
 
 /**
- * `show` shows a trace below the editor, `clear` nothing.
+ * `show` displays a trace below the editor, and `clear` removes it.
  * @typedef {{show: (trace: ReadableStream<Uint8Array<ArrayBuffer>>) => Promise<void>, clear: () => void}} Page
  */
 
 export class OwnRaftPanel {
-  /** Started before it is needed. It tests one text only, because the code may change the Python that runs it. */
+  /** Started ahead of time. Each worker runs only one test, because the user's code can modify its interpreter. */
   #worker;
   #progress = h("p", {});
   #result = h("div", { role: "status" }, h("div", {}, ...ABOUT.map((text) => h("p", {}, text))));
@@ -54,15 +54,15 @@ export class OwnRaftPanel {
     const labelled = { id: "own-raft", "aria-labelledby": "own-raft-title" };
     this.element = h("section", labelled, tools, this.#editor.element, this.#result);
     this.#editor.element.addEventListener("drop", (event) => {
-      if (!event.dataTransfer?.files.length) return; // a dragged text
+      if (!event.dataTransfer?.files.length) return; // the user is dragging text, not a file
       event.preventDefault();
-      event.stopPropagation(); // elsewhere on the page, a dropped file is a trace
+      event.stopPropagation(); // elsewhere on the page, a dropped file is opened as a trace
       void this.#open(event.dataTransfer.files);
     });
     page.clear();
   }
 
-  /** Tests the code. A test that is still running ends. */
+  /** Test the code, canceling any test that's still running. */
   async #test() {
     if (this.#worker.isBusy) this.#renewWorker();
     const worker = this.#worker;
@@ -74,7 +74,7 @@ export class OwnRaftPanel {
     worker.follow(tell, () => {});
     const only = PARTS.includes(this.#part.value) ? this.#part.value : "";
     const answer = await worker.ask("test", { text: this.#editor.text, only });
-    if (worker !== this.#worker) return; // the user has begun another test
+    if (worker !== this.#worker) return; // the user has started another test
     this.#renewWorker();
     setAttributes(this.#stop, { hidden: true });
     tell("");
@@ -107,14 +107,14 @@ export class OwnRaftPanel {
   #keep() {
     try {
       localStorage.setItem(KEPT, JSON.stringify({ text: this.#editor.text, part: this.#part.value }));
-    } catch {} // it is blocked, or full
+    } catch {} // storage is blocked or full
   }
 }
 
 /** @param {string} name */
 const option = (name) => h("option", {}, name);
 
-/** The text and the part of the last visit. @returns {{text: string, part: string}} */
+/** Load the code and selected part from the previous visit. @returns {{text: string, part: string}} */
 function kept() {
   try {
     return JSON.parse(localStorage.getItem(KEPT) ?? "");

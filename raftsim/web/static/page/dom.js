@@ -1,20 +1,20 @@
-/** Creates and changes elements. Text is always inserted as text, never as markup. */
+/** Helpers for creating and updating elements. Strings are always inserted as text, never as markup. */
 
 const SVG = "http://www.w3.org/2000/svg";
-const MAX_TEXT = 5000; // characters in one element; a trace may have millions
+const MAX_TEXT = 5000; // maximum characters per element, because a string in a trace can have millions
 
 /** @typedef {Record<string, string | number | boolean | null | undefined | ((event: any) => void)>} Attributes */
 /** @typedef {Node | string | number | null | undefined | false} Child */
 
 /**
- * Creates an HTML element. An attribute that is a function becomes a listener for the event of that name.
+ * Create an HTML element. An attribute whose value is a function becomes a listener for the event with that name.
  * @template {keyof HTMLElementTagNameMap} T @param {T} tag @param {Attributes} [attributes] @param {...Child} children
  * @returns {HTMLElementTagNameMap[T]}
  */
 export const h = (tag, attributes = {}, ...children) => made(document.createElement(tag), attributes, children);
 
 /**
- * Creates an SVG element.
+ * Create an SVG element.
  * @template {keyof SVGElementTagNameMap} T @param {T} tag @param {Attributes} [attributes] @param {...Child} children
  * @returns {SVGElementTagNameMap[T]}
  */
@@ -31,11 +31,11 @@ function made(element, attributes, children) {
 /** @param {Child} child @returns {Node | string} */
 const asNode = (child) => (child instanceof Node ? child : readable(String(child)));
 
-/** Cuts a text that is too long to read. @param {string} text */
+/** Truncate a string that's too long to display. @param {string} text */
 const readable = (text) => (text.length > MAX_TEXT ? `${text.slice(0, MAX_TEXT)}…` : text);
 
 /**
- * Sets attributes whose value differs from the present one. Null and false remove an attribute.
+ * Set the attributes whose values have changed. Null and false remove an attribute.
  * @param {Element} element @param {Attributes} attributes
  */
 export function setAttributes(element, attributes) {
@@ -54,13 +54,13 @@ export function setText(element, text) {
   const shown = readable(text);
   if (element.textContent === shown) return;
   const { firstChild } = element;
-  // A changed text costs less than a new one, after which the browser computes many styles again.
+  // Updating a text node is cheaper than replacing it, which makes the browser recompute many styles.
   if (shown && firstChild instanceof Text && !firstChild.nextSibling) firstChild.data = shown;
   else element.textContent = shown;
 }
 
 /**
- * Makes `children` the only children of an element. Children that are already in place are not touched.
+ * Replace an element's children with `children`, leaving those that are already in the right position untouched.
  * @param {Element} parent @param {Element[]} children
  */
 export function setChildren(parent, children) {
@@ -71,21 +71,24 @@ export function setChildren(parent, children) {
   }
 }
 
-/** Lets the browser save a file. @param {Blob} file @param {string} name */
+/** Download a file through the browser. @param {Blob} file @param {string} name */
 export function saveFile(file, name) {
   const href = URL.createObjectURL(file);
   h("a", { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), 1000);
 }
 
-/** Focuses an element, and opens the parts of the page that hide it. @param {HTMLElement | null} [element] */
+/**
+ * Focus an element, first expanding any collapsed sections that contain it.
+ * @param {HTMLElement | null} [element]
+ */
 export function focusInside(element) {
   for (let part = element?.closest("details"); part; part = part.parentElement?.closest("details")) part.open = true;
   element?.focus();
 }
 
-/** Joins class names and leaves out those that are false. @param {...(string | false)} names */
+/** Join class names, skipping any that are false. @param {...(string | false)} names */
 export const classNames = (...names) => names.filter(Boolean).join(" ");
 
-/** The element with this id. The page must have it. @param {string} id @returns {any} */
+/** Return the element with this ID, which must exist. @param {string} id @returns {any} */
 export const byId = (id) => document.getElementById(id);

@@ -1,12 +1,15 @@
-/** Formats numbers, counts and durations for people. */
+/** Formats numbers, counts, and durations for display. */
 
-/** A whole number with commas. `Intl` is avoided: its first call has to load locale data. @param {number} number */
+/**
+ * Format an integer with commas. This avoids `Intl`, which has to load locale data on first use.
+ * @param {number} number
+ */
 export const digits = (number) => String(number).replace(/\B(?=(?:\d{3})+$)/g, ",");
 
-/** A number with its noun, such as "3 events". @param {number} number @param {string} noun */
+/** Format a count with its noun, such as "3 events". @param {number} number @param {string} noun */
 export const count = (number, noun) => `${digits(number)} ${noun}${number === 1 ? "" : "s"}`;
 
-/** A duration with a fitting unit, from µs to s. @param {number} seconds */
+/** Format a duration in µs, ms, or s, whichever fits best. @param {number} seconds */
 export function duration(seconds) {
   if (seconds < 0.00095) return `${Math.round(seconds * 1e6)} µs`;
   if (seconds < 0.0995) return `${Number((seconds * 1000).toPrecision(2))} ms`;

@@ -1,4 +1,4 @@
-/** Sends the requests of the page to its server, which checks the token in the URL. */
+/** Sends the web UI's requests to its HTTP server, which checks the token from the URL. */
 
 const token = new URLSearchParams(location.hash.slice(1)).get("token");
 const headers = { Authorization: `Bearer ${token}`, "Content-Type": "application/json" };
@@ -26,7 +26,7 @@ export const pageServer = {
     return answer.ok ? { trace: answer.body } : { error: await answer.text() };
   },
 
-  /** The browser connects again after a loss. The server then begins with the past. */
+  /** The browser reconnects automatically, and the server then resends the history. */
   follow({ opened, past, told, lost }) {
     const source = new EventSource("live");
     source.addEventListener("open", opened);

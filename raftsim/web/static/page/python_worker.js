@@ -1,18 +1,20 @@
 /**
- * A Web Worker in which raftsim runs, in Python. `worker.mjs` is its script: with `?search` it plays and searches runs,
- * else it simulates a cluster.
+ * A Web Worker that runs raftsim in Python, using the script `worker.mjs`. With `?search`, it runs scenarios and
+ * searches. With `?test`, it tests the user's Raft. Otherwise, it simulates a cluster.
  *
- * The page sends `{number, path, body}`, with the path of a request and its JSON text. The worker answers `{number, text}`.
- * On its own it sends `{progress}` from 0 to 1 until Python has started, `{lines}` of the live trace, and `{failure}` with
- * a sentence if it cannot start.
+ * The UI sends `{number, path, body}`, where `body` is JSON text, and the worker responds with `{number, text}`. The
+ * worker also sends:
+ * - `{progress}`: a number from 0 to 1, until Python has started
+ * - `{lines}`: new lines of the live trace
+ * - `{failure}`: an error message, if the worker can't start
  */
 
 export class PythonWorker {
-  /** Requests without an answer, by number. @type {Map<number, (text: string) => void>} */
+  /** Pending requests, keyed by number. @type {Map<number, (text: string) => void>} */
   #waiting = new Map();
   #asked = 0;
   #failure = "";
-  /** Lines that came before the page follows the cluster. @type {string[]} */
+  /** Lines that arrived before the UI started following the cluster. @type {string[]} */
   #early = [];
   /** @type {(lines: string) => void} */
   #told = (lines) => this.#early.push(lines);
@@ -32,7 +34,10 @@ export class PythonWorker {
     return this.#waiting.size > 0;
   }
 
-  /** Returns the text of the answer. @param {string} path @param {object} [wish] @returns {Promise<string>} */
+  /**
+   * Send a request and return the response text.
+   * @param {string} path @param {object} [wish] @returns {Promise<string>}
+   */
   ask(path, wish) {
     if (this.#failure) return Promise.resolve(JSON.stringify({ error: this.#failure }));
     const number = ++this.#asked;
@@ -40,12 +45,15 @@ export class PythonWorker {
     return new Promise((resolve) => this.#waiting.set(number, resolve));
   }
 
-  /** @param {(part: number) => void} progress gets the loaded part, from 0 to 1 */
+  /** @param {(part: number) => void} progress called with the fraction loaded, from 0 to 1 */
   watchLoading(progress) {
     this.#loaded = progress;
   }
 
-  /** Passes on the lines of the trace. @param {(lines: string) => void} told @param {(why: string) => void} lost */
+  /**
+   * Subscribe to the trace's lines.
+   * @param {(lines: string) => void} told @param {(why: string) => void} lost
+   */
   follow(told, lost) {
     this.#early.splice(0).forEach(told);
     this.#told = told;
@@ -53,7 +61,7 @@ export class PythonWorker {
     if (this.#failure) lost(this.#failure);
   }
 
-  /** Ends the worker. All requests get this error. @param {string} why */
+  /** Terminate the worker. Pending and future requests fail with the given error. @param {string} why */
   end(why) {
     this.worker.terminate();
     this.#failure = why;

@@ -1,23 +1,24 @@
 /**
- * All requests of the page. The server of the page answers them, or a folder of static files that `raftsim site` has
- * written. The index.html of such a folder has the attribute `data-site`.
+ * Every request that the web UI makes. The backend is either the UI's HTTP server or a static site written by `raftsim
+ * site`. A static site's index.html has the `data-site` attribute.
  */
 
 import { pageServer } from "./page_server.js";
 import { siteFolder } from "./site_folder.js";
 
-/** The bytes of a trace, compressed or not. @typedef {ReadableStream<Uint8Array<ArrayBuffer>>} Bytes */
+/** The bytes of a trace, which may be compressed. @typedef {ReadableStream<Uint8Array<ArrayBuffer>>} Bytes */
 /** @typedef {{trace?: Bytes, error?: string}} Opened */
 /**
- * Receives the lines of the live trace, joined by newlines: first those of the past, in several parts. After `opened`
- * a new trace begins. `lost`: no more lines come, for a reason with a title.
+ * Receives batches of newline-separated lines from the live trace. `opened` signals the start of a new trace. The
+ * history arrives first, in several calls to `past`. `lost` signals that the stream has ended, with a title and a
+ * reason.
  * @typedef {{opened: () => void, past: (lines: string) => void, told: (lines: string) => void,
  *   lost: (title: string, why: string) => void}} Follower
  */
 /**
- * Answers the requests. `acts`: it controls a cluster, plays runs and searches them. `ask` returns a JSON object, `open`
- * a trace. Both return an object with `error` if there is no answer. `watchLoading`, `prepareRuns` and `startTest`:
- * only if the page itself runs raftsim.
+ * A backend. `acts` is true if it can control a cluster, run scenarios, and run searches. `ask` returns a JSON object,
+ * and `open` returns a trace. On failure, both return an object with an `error`. `watchLoading`, `prepareRuns`, and
+ * `startTest` exist only when raftsim runs in the browser.
  * @typedef {{acts: boolean, ask: (path: string, wish?: object) => Promise<any>,
  *   open: (path: string, wish?: object) => Promise<Opened>, follow: (follower: Follower) => void,
  *   watchLoading?: (progress: (part: number) => void) => void, prepareRuns?: () => void,
@@ -28,98 +29,101 @@ import { siteFolder } from "./site_folder.js";
 const host = document.documentElement.dataset.site ? siteFolder : pageServer;
 const live = new URLSearchParams(location.search).has("live");
 
-/** The trace that the page was opened for. */
+/** Open the trace that the web UI was started with. */
 export const openTrace = () => host.open("trace");
 
-/** The trace that it is compared with. */
+/** Open the trace to compare it with. */
 export const openOtherTrace = () => host.open("other");
 
-/** A run of the guided tour or of a lecture. @param {string} name */
+/** Open a tour or lecture run. @param {string} name */
 export const openTourRun = (name) => host.open(`tour/${name}`);
 
 /**
- * `parts`: the last event before each part of a long trace, and its time; empty for a short one. `marks`: elections and
- * faults.
+ * `parts` lists the last event before each part of a long trace, along with its time. It's empty for a short trace.
+ * `marks` lists the elections and faults.
  * @typedef {{events: number, end_s: number, verdict: string, marks: number[], parts: [before: number, time: number][]}}
  *   Overview
  */
 /** @returns {Promise<Overview | {parts?: undefined}>} */
 export const fetchOverview = () => host.ask("parts");
 
-/** The part of a long trace with this event. @param {number} event */
+/** Open the part of a long trace that contains this event. @param {number} event */
 export const openPart = (event) => host.open(`parts?around=${event}`);
 
-/** Starts the cluster, and tells which part of its simulator is loaded. Undefined if a server has started the cluster. */
+/** Start the cluster and report the simulator's loading progress. Undefined if the cluster runs on a server. */
 export const watchLoading = host.watchLoading;
 
-/** Begins to load the simulator for `playRun`. Undefined if a server plays the runs. */
+/** Start loading the simulator for `playRun`. Undefined if scenarios run on a server. */
 export const prepareRuns = host.prepareRuns;
 
 /**
- * Starts a worker that tests one Raft of the user: `ask("test", {text, only})` returns the result, and `follow` tells the
- * progress. Undefined if the page cannot run Python.
+ * Start a worker that tests one version of the user's Raft. `ask("test", {text, only})` returns the result, and
+ * `follow` reports progress. Undefined if the site doesn't include Python.
  */
 export const startTest = host.startTest;
 
-/** Follows the running cluster for as long as the page is open. @param {Follower} follower */
+/** Follow the running cluster for as long as the page is open. @param {Follower} follower */
 export const followLines = (follower) => host.follow(follower);
 
-/** All events of a simulated cluster since its start. */
+/** Open a trace of every event since the simulated cluster started. */
 export const openRecorded = () => host.open("recorded");
 
 /**
- * Messages held back by hand: the words of each step `hold`, by its name. A single held message also has its fields.
+ * The arguments of each active `hold` step, keyed by the hold's name. A hold on a single message also includes that
+ * message's fields.
  * @typedef {Record<string, any>} Holds
  */
-/** A step of a scenario. @typedef {Record<string, unknown>} Step */
+/** A scenario step. @typedef {Record<string, unknown>} Step */
 /** @typedef {{told?: string, error?: string, script?: string, steps?: string[], speed?: number,
  *   holds?: Holds}} Answer */
 
 /**
- * Loads the actions that the page offers and the script so far. Empty for a page that is not live or may not act.
+ * Fetch the available actions and the script so far. The result is empty if the UI isn't showing a running cluster or
+ * isn't allowed to control it.
  * @returns {Promise<Answer>}
  */
 export const fetchActions = async () => (host.acts && live ? host.ask("actions") : {});
 
-/** Runs one step on the cluster. @type {(step: Step) => Promise<Answer>} */
+/** Run one step on the cluster. @type {(step: Step) => Promise<Answer>} */
 export const doStep = (step) => host.ask("do", step);
 
 /**
- * Changes the speed of virtual time, or advances it by one event.
+ * Change the speed of virtual time, or advance it by one event.
  * @type {(wish: {speed: number} | {step: "event"}) => Promise<Answer>}
  */
 export const changeTime = (wish) => host.ask("time", wish);
 
 /** @typedef {{undo: string} | {time: number, nth: number, otherwise: boolean}} GoBack */
-/** Takes a simulated cluster back to an earlier moment. @type {(wish: GoBack) => Promise<Answer>} */
+/** Rewind a simulated cluster to an earlier point. @type {(wish: GoBack) => Promise<Answer>} */
 export const goBack = (wish) => host.ask("back", wish);
 
-/** Whether failures can be searched for in other runs. */
+/** Whether the backend can rerun a scenario to investigate a failure. */
 export const canSearch = host.acts && !live;
-/** Whether a client history can be checked. */
+/** Whether the backend can check a client history. */
 export const canJudge = host.acts;
 
 /**
- * The output of a search command with `-json`.
+ * The output of a search command run with `-json`.
  * @typedef {{error?: string, runs: number, scenario: string, steps: number,
  *   reason: string, last: number | null, without: number | null, way: string | null}} SearchResult
  */
 /**
- * Starts a search over many runs. The promise resolves when it has a result or is stopped.
+ * Start a search across many runs. The promise resolves when the search finishes or is stopped.
  * @type {(wish: Record<string, unknown>) => Promise<SearchResult>}
  */
 export const search = (wish) => host.ask("search", wish);
 
 /**
- * The verdict on a client history: ok, violated, unknown or nobody, and the few operations that show it.
+ * The result of checking a client history: a verdict (ok, violated, unknown, or nobody) and the few operations that
+ * demonstrate it.
  * @typedef {{says: string, called_s: number, returned_s: number | null}} Operation
  * @typedef {{error?: string, verdict: string, says: string, operations: Operation[]}} Judgement
  */
-/** Checks the client history in this trace for linearizability. @type {(trace: string) => Promise<Judgement>} */
+/** Check a trace's client history for linearizability. @type {(trace: string) => Promise<Judgement>} */
 export const judge = (trace) => host.ask("search", { search: "judge", trace });
 
 /**
- * Plays a run from its start, with a planted bug if `mutant` is given.
+ * Run a scenario from the start, injecting `mutant` if it's given.
  * @param {string} scenario @param {string} seed @param {string} [mutant]
  */
 export const playRun = (scenario, seed, mutant = "") => host.open("search", { search: "run", scenario, seed, mutant });

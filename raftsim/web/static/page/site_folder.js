@@ -1,13 +1,14 @@
 /**
- * Answers the requests of a page that has no server, only a folder of static files. The runs of the tour and of the
- * lectures are files. If `data-site` is `live`, raftsim runs in two Web Workers: one simulates a cluster, the other one
- * plays and searches runs.
+ * The backend for a static site, which has no raftsim server.
+ *
+ * Tour and lecture runs are served as files. If `data-site` is `live`, raftsim runs in two Web Workers. One simulates a
+ * cluster, and the other runs scenarios and searches.
  */
 
 import { PythonWorker } from "./python_worker.js";
 
 const acts = document.documentElement.dataset.site === "live";
-const TRACE = '{"schema"'; // the first characters of a trace
+const TRACE = '{"schema"'; // every trace starts with this
 /** @type {PythonWorker | undefined} */
 let cluster;
 /** @type {PythonWorker | undefined} */
@@ -49,13 +50,13 @@ async function answerOf(path, wish) {
   if (!acts) return '{"error": "This site has recorded runs only."}';
   if (path !== "search") return startedCluster().ask(path, wish);
   if (wish.search === "stop" || searches?.isBusy) {
-    searches?.end("it was stopped"); // also by a new search
+    searches?.end("it was stopped"); // a new search also stops the previous one
     searches = undefined;
   }
   return wish.search === "stop" ? "{}" : (searches ??= new PythonWorker("search")).ask(path, wish);
 }
 
-/** The cluster with the seed and the number of nodes in the URL. */
+/** Return the cluster's worker, starting it if necessary with the `seed` and `nodes` from the URL. */
 function startedCluster() {
   const wanted = [...new URLSearchParams(location.search)].filter(([name]) => name === "seed" || name === "nodes");
   return (cluster ??= new PythonWorker(String(new URLSearchParams(wanted))));

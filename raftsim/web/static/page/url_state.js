@@ -1,12 +1,12 @@
-/** Keeps the view in the fragment of the URL, so that a link opens the same view. */
+/** Stores the view's state in the URL fragment, so that a link opens the same view. */
 
 const parts = () => new URLSearchParams(location.hash.slice(1));
 
-/** The value of a key in the fragment; empty if there is none. @param {string} name */
+/** Return a key's value from the fragment, or "" if it's missing. @param {string} name */
 export const urlValue = (name) => parts().get(name) ?? "";
 
 /**
- * Sets keys of the fragment and keeps the others. An empty value removes its key.
+ * Set keys in the fragment, leaving other keys unchanged. An empty value removes its key.
  * @param {Record<string, string>} shown
  */
 export function setUrlValues(shown) {
