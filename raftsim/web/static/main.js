@@ -56,7 +56,7 @@ async function show(bytes) {
   closeView();
   reading.abort(); // stop reading the previous trace
   const { signal } = (reading = new AbortController());
-  welcome("Reading the trace", "");
+  welcome("Loading the trace", "");
   setAttributes(byId("progress"), { hidden: false });
   try {
     const run = await readTrace(
@@ -69,7 +69,7 @@ async function show(bytes) {
   } catch (error) {
     if (signal.aborted) return;
     if (!(error instanceof BadTrace)) throw error;
-    welcome("This file cannot be shown", error.message);
+    welcome("Can't open this file", error.message);
   } finally {
     if (!signal.aborted) setAttributes(byId("progress"), { hidden: true });
   }
@@ -156,10 +156,10 @@ const tour = new Tour(course, {
   end() {
     closeView();
     history.replaceState(null, "", `${location.pathname}${token}`);
-    welcome("What next?", "You have seen what Raft does, and why.");
+    welcome("What's next?", "You've seen how Raft works, and why it works that way.");
     setAttributes(byId("welcome-ways"), { hidden: false });
   },
-  fail: (why) => welcome("The tour cannot go on", why),
+  fail: (why) => welcome("Can't continue the tour", why),
 });
 // The tour's challenges need the token.
 const token = urlValue("token") && `#token=${encodeURIComponent(urlValue("token"))}`;
@@ -177,7 +177,7 @@ if (kept?.dataset.lecture && (urlValue("stop") || !urlValue("event"))) {
   // Open these links in a new tab so that the live view stays open.
   for (const id of ["again", "lecture", "decide"]) setAttributes(byId(id), { target: "_blank" });
   const start = watchLoading && new ClusterStart(watchLoading, watch);
-  welcome("Looking for the cluster", start ? "It is being loaded." : "It is on this machine.");
+  welcome("Connecting to the cluster", start ? "Loading the simulator…" : "Looking for it on this machine…");
   clock = await SimulatedClock.find();
   let at = start ? "" : urlValue("at"); // the past time that was displayed before a reload
   followCluster(
@@ -200,20 +200,20 @@ if (kept?.dataset.lecture && (urlValue("stop") || !urlValue("event"))) {
   const { trace, error = "" } = longRun ? {} : await openTrace();
   if (longRun) await longRun.begin();
   else if (trace) await show(trace);
-  else welcome("The trace is gone", error);
+  else welcome("Can't load the trace", error);
   const other = wanted.has("other") && (await openOtherTrace()).trace;
   if (other) await secondRun.add(other, { stays });
 } else if (wanted.has("by-hand")) {
-  welcome("The scenario, from the start", "It is played in virtual time.");
+  welcome("Replaying the scenario", "Running it from the start in virtual time…");
   setAttributes(byId("progress"), { hidden: false });
   const { trace, error = "" } = await playRun(urlValue("script"), wanted.get("by-hand") ?? "", urlValue("mutant"));
   setAttributes(byId("progress"), { hidden: true });
   if (trace) await show(trace);
-  else welcome("This cannot be played", error);
+  else welcome("Can't run this scenario", error);
 } else if (wanted.has("write") && startTest) {
   const clear = () => {
     closeView();
-    welcome("Your servers appear here", "They run when you test the code.");
+    welcome("Your servers will appear here", "Test your code to see them run.");
   };
   byId("welcome").before(new OwnRaftPanel(startTest, { show, clear }).element);
 } else if (wanted.has("run")) {
@@ -221,12 +221,12 @@ if (kept?.dataset.lecture && (urlValue("stop") || !urlValue("event"))) {
     await show(await tourRun(wanted.get("run") ?? ""));
   } catch (error) {
     if (!(error instanceof BadTrace)) throw error;
-    welcome("This run cannot be played", error.message);
+    welcome("Can't load this run", error.message);
   }
 } else if (course.unknown.length) {
-  welcome(`There is no lesson “${course.unknown.join("”, “")}”`, `There are: ${course.names.join(", ")}.`);
+  welcome(`Unknown lesson “${course.unknown.join("”, “")}”`, `Available lessons: ${course.names.join(", ")}.`);
 } else {
-  welcome("See what Raft does", "The first run of the tour is on its way.");
+  welcome("See how Raft works", "Loading the first lesson…");
   setAttributes(byId("progress"), { hidden: false });
   await tour.resume();
   setAttributes(byId("progress"), { hidden: true });

@@ -56,14 +56,14 @@ export class ActionsPanel {
       split: () => this.#onCluster("Split the vote", splitVote),
       repair: () => this.#onCluster("Repair everything", repairs),
       unchoose: () => this.choose(this.#chosen),
-      mend: () => this.#runStep("Mend all links", { heal: "all" }),
+      mend: () => this.#runStep("Heal all links", { heal: "all" }),
       join: () => this.#runStep("Add a server", { join: 1 }),
-      align: () => this.#runStep("All time out", timeOut("all")),
+      align: () => this.#runStep("Time out all", timeOut("all")),
       spread: () => {
         const moment = this.moment();
         const name = moment && nextLeader(moment.run);
-        if (name) this.#runStep(`${name} times out`, timeOut(name));
-        else setText(byId("done"), "Nobody can be elected.");
+        if (name) this.#runStep(`Time out ${name}`, timeOut(name));
+        else setText(byId("done"), "No server is eligible for election.");
       },
       cut: () => this.#changeLink("Cut", { cut: true }),
       change: () => {
@@ -156,7 +156,7 @@ export class ActionsPanel {
     else if (key === "m") focusInside(this.#messageControls?.firstControl);
     else if (key === "g") focusInside(this.#partitionControls?.firstControl);
     else if (verb) void this.#runStep(verb.label, verb.step);
-    else setText(byId("done"), "Choose a server first: press its number.");
+    else setText(byId("done"), "Select a server first by pressing its number.");
     return true;
   }
 
@@ -245,7 +245,7 @@ export class ActionsPanel {
    * @param {string} label @param {Promise<import("../page/server_requests.js").Answer>} answer
    */
   async tell(label, answer) {
-    setText(byId("done"), `${label} …`);
+    setText(byId("done"), `${label}…`);
     const result = await answer;
     const { told, error, script, holds } = result;
     setAttributes(byId("done"), { class: error ? "refused" : null });

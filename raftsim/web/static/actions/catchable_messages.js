@@ -12,12 +12,12 @@ export const KINDS = [
   ["", "all messages"],
   ["heartbeat", "heartbeats"],
   ["append", "entries"],
-  ["append-reply", "answers to these"],
+  ["append-reply", "append replies"],
   ["pre-vote", "pre-votes"],
-  ["vote", "requests for votes"],
+  ["vote", "vote requests"],
   ["vote-reply", "votes"],
   ["install", "snapshots"],
-  ["timeout-now", "words to stand"],
+  ["timeout-now", "TimeoutNow"],
 ];
 
 /**

@@ -16,7 +16,7 @@ const SLOW = "20ms"; // makes the vote requests cross in flight, even if the clo
 /** The actions offered when no server is selected. @type {import("./server_actions.js").ServerAction[]} */
 export const LEADER_ACTIONS = [
   { label: "Kill the leader", step: { crash: "leader" }, key: "x" },
-  { label: "Cut off the leader", step: { isolate: "leader" }, key: "i" },
+  { label: "Isolate the leader", step: { isolate: "leader" }, key: "i" },
 ];
 
 /**
@@ -32,8 +32,10 @@ export function splitVote({ present }) {
     ...(others.length < up.length ? [{ isolate: "leader" }] : []),
     { clock: { node: others, jump: JUMP } },
   ];
-  const says = `${others.join(" and ")} ask for votes at the same moment, and each votes for itself`;
-  return others.length > 1 ? { steps, says } : { steps: [], says: "two servers beside the leader are needed" };
+  const says = `${others.join(" and ")} request votes at the same time, and each votes for itself`;
+  return others.length > 1
+    ? { steps, says }
+    : { steps: [], says: "A split vote needs at least two running servers besides the leader" };
 }
 
 /**
@@ -61,5 +63,5 @@ export function repairs({ present, names }) {
     ...(frozen.length ? [{ resume: frozen }] : []),
     ...(down.length ? [{ restart: down }] : []),
   ];
-  return steps.length ? { steps } : { steps, says: "nothing is broken" };
+  return steps.length ? { steps } : { steps, says: "Nothing to repair" };
 }

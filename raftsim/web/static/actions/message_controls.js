@@ -20,8 +20,8 @@ import { catchable, holdText, KINDS, shortFields } from "./catchable_messages.js
 
 const NEAR = 20; // click radius in diagram units, generous because touch input is imprecise
 const UPON = 11; // click radius when a server is behind the message
-const CATCHING = "To catch one message, stop time (space), and take it on by one event (→) until there is one.";
-const TOO_FAST = "One message of a real server is too fast for a hand. Hold a kind of them:";
+const CATCHING = "To intercept a message, pause (space), then step forward (→) until one is in flight.";
+const TOO_FAST = "Live servers are too fast for you to intercept a single message. Hold messages by type instead:";
 
 export class MessageControls {
   #overlay = new Overlay("held");
@@ -85,7 +85,7 @@ export class MessageControls {
     setAttributes(byId("catching"), { hidden: this.#catchable.length > 0 });
     for (const way of ["from", "to"]) {
       const before = byId(way).value;
-      byId(way).replaceChildren(h("option", { value: "" }, "anybody"), ...servers.map((name) => h("option", {}, name)));
+      byId(way).replaceChildren(h("option", { value: "" }, "any"), ...servers.map((name) => h("option", {}, name)));
       byId(way).value = before;
     }
     byId("held").replaceChildren(...Object.entries(this.#holds).map(([name, hold]) => held(name, hold)));
@@ -154,7 +154,7 @@ function* waiting(holds, points) {
 function held(name, hold) {
   const ways = [
     ["deliver", "Deliver"],
-    ["duplicate", "Double"],
+    ["duplicate", "Duplicate"],
     ["drop", "Drop"],
   ];
   return h(

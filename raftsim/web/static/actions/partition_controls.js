@@ -78,7 +78,7 @@ export class PartitionControls {
 
   /** @param {string[][]} groups */
   #partition(groups) {
-    if (groups.every((group) => group.length)) void this.act("Part", { partition: groups });
-    else setText(byId("done"), "Everybody is on one side.");
+    if (groups.every((group) => group.length)) void this.act("Partition", { partition: groups });
+    else setText(byId("done"), "A partition needs at least one server on each side.");
   }
 }

@@ -25,16 +25,16 @@ export function serverActions(name, run) {
   const alone = [...servers.keys()].every((other) => other === name || cuts.has(`${other} ${name}`));
   return [
     up ? { label: "Kill", step: { crash: name }, key: "x" } : { label: "Start", step: { restart: name }, key: "x" },
-    up && !paused && { label: "Freeze", step: { pause: name }, key: "p" },
-    paused && { label: "Thaw", step: { resume: name }, key: "p" },
+    up && !paused && { label: "Pause", step: { pause: name }, key: "p" },
+    paused && { label: "Resume", step: { resume: name }, key: "p" },
     alone
-      ? { label: "Mend links", step: { heal: "all" }, key: "i" }
-      : up && { label: "Cut off", step: { isolate: name }, key: "i" },
+      ? { label: "Heal links", step: { heal: "all" }, key: "i" }
+      : up && { label: "Isolate", step: { isolate: name }, key: "i" },
     up && mayVote && role !== "leader" && { label: "Make leader", step: { transfer: name } },
-    listens && { label: "Give a vote", step: { promote: name } },
+    listens && { label: "Promote", step: { promote: name } },
     mayVote || listens
       ? { label: "Remove", step: { remove: name }, lasting: true }
-      : { label: "Add again", step: { change: { [name]: "non-voter" } } },
+      : { label: "Add back", step: { change: { [name]: "non-voter" } } },
   ].filter((verb) => !!verb);
 }
 
@@ -70,10 +70,10 @@ const votes = (name, names, config) => !config || config.voters.includes(names.i
 export const faultActions = (node) => [
   { label: "Time out", step: timeOut(node) },
   { label: "Fast clock", step: { clock: { node, rate: 2 } } },
-  { label: "True clock", step: { clock: { node, rate: 1 } } },
-  { label: "Hang disk", step: { disk: { node, stall: "forever" } } },
+  { label: "Normal clock", step: { clock: { node, rate: 1 } } },
+  { label: "Stall disk", step: { disk: { node, stall: "forever" } } },
   { label: "Fail syncs", step: { disk: { node, fail: "sync" } } },
   { label: "Read-only disk", step: { disk: { node, read_only: true } } },
-  { label: "Mend disk", step: { disk: { node, mend: true } } },
-  { label: "Lose disk", step: { wipe: node }, lasting: true },
+  { label: "Repair disk", step: { disk: { node, mend: true } } },
+  { label: "Wipe disk", step: { wipe: node }, lasting: true },
 ];

@@ -11,7 +11,7 @@ import { openRecorded } from "../page/server_requests.js";
 /** @typedef {import("../run/simulated_clock.js").SimulatedClock} SimulatedClock */
 
 /** The status text to show while each command runs. @type {Record<string, string>} */
-const COMMANDS = { undo: "Undoing", resume: "Going back", otherwise: "Going back" };
+const COMMANDS = { undo: "Undoing", resume: "Rewinding", otherwise: "Rewinding" };
 
 export class TimeTravel {
   /**
@@ -33,7 +33,7 @@ export class TimeTravel {
     const past = !!this.clock() && !!moment?.run.served && !moment.live && !moment.returns;
     setAttributes(byId("undo"), { hidden: !this.clock() });
     setAttributes(byId("back"), { hidden: !past });
-    if (past) setText(byId("undone"), `undoes the ${duration(moment.run.end - moment.time)} since`);
+    if (past) setText(byId("undone"), `discards the last ${duration(moment.run.end - moment.time)}`);
   }
 
   /** Run a key or button command, and return whether this class handled it. @param {string} command */
@@ -52,7 +52,7 @@ async function saveRun() {
   const { trace, error } = await openRecorded();
   if (!trace) return { error };
   saveFile(await new Response(trace).blob(), "run.jsonl");
-  return { told: "the run is saved" };
+  return { told: "Run saved" };
 }
 
 /**

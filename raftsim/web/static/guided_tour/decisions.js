@@ -25,32 +25,32 @@ const lesson = (name, title, decision) => ({
     const [question, ...later] = all.slice(all.findIndex(({ isQuestion }) => isQuestion));
     const asked = { ...question, choices: decision.choices };
     const { seq, text } = later[later.length - 1];
-    if (!run.header.mutant) return [asked, stop(seq, `Right. ${decision.why} In the end, ${text}`)];
-    return [asked, ...later.slice(0, -1), stop(seq, `${text} ${decision.lost}`, { again: "Decide again" })];
+    if (!run.header.mutant) return [asked, stop(seq, `Correct! ${decision.why} Later, a client reads x, and ${text}`)];
+    return [asked, ...later.slice(0, -1), stop(seq, `${text} ${decision.lost}`, { again: "Try again" })];
   },
 });
 
 export const DECISIONS = [
   lesson("vote", "Would you vote?", {
-    choices: ["Vote", "Refuse"],
+    choices: ["Vote", "Reject"],
     right: 1,
-    why: "Your log is newer. A leader without your entries would throw them away.",
+    why: "Your log is more up to date. A leader that's missing your entries would overwrite them.",
     mutant: "any-log-gets-the-vote",
-    lost: "The value 5 is gone, although a client got an ok for it. Your vote has destroyed it.",
+    lost: "The value 5 is gone, even though a client was told that it had been saved. Your vote let n3 overwrite it.",
   }),
-  lesson("append", "Keep or cut?", {
-    choices: ["Keep it", "Cut it off"],
+  lesson("append", "Keep or delete?", {
+    choices: ["Keep it", "Delete it"],
     right: 0,
-    why: "The message contradicts nothing in your log, and the leader has counted your copy for a majority.",
+    why: "Nothing in the message conflicts with your log, and the leader counted your copy toward a majority.",
     mutant: "any-append-cuts",
-    lost: "The value 5 is gone, although a client got an ok for it. You had the only copy on a server that runs.",
+    lost: "The value 5 is gone, even though a client was told that it had been saved. Yours was the only copy on a running server.",
   }),
   lesson("commit", "Is it committed?", {
     choices: ["Commit it", "Wait"],
     right: 1,
-    why: `Only an entry of your own term on a majority makes it safe. You die, and n5 overwrites x = 5, but no client
-      has seen that value.`,
+    why: `An older entry isn't safe until a majority also has an entry from your own term. You crash and n5 overwrites
+      x = 5, but no client ever saw that value.`,
     mutant: "commit-prior-term",
-    lost: "The value 5 is gone, although you showed it to a client as committed.",
+    lost: "The value 5 is gone, even though you told a client that it was committed.",
   }),
 ];

@@ -13,10 +13,14 @@ import { stop } from "./stops.js";
 export function oneServer(run) {
   const [stored, lost] = run.markers.by.caption;
   return [
-    stop(stored, "This server stores a value for you: x = 5. But machines break. Touch the server to destroy it.", {
-      touch: ["n1"],
-    }),
-    stop(lost, "x is gone, and nobody answers. One server is not enough.", { label: "Take three servers" }),
+    stop(
+      stored,
+      "This server is storing a value for you: x = 5. But machines fail. Click the server to see what happens.",
+      {
+        touch: ["n1"],
+      },
+    ),
+    stop(lost, "The server is gone, and so is x. One server isn't enough.", { label: "Try three servers" }),
   ];
 }
 
@@ -25,27 +29,33 @@ export function threeServers(run, guess) {
   const [waiting, elected, copied, replaced] = run.markers.by.caption;
   const [first, second] = run.markers.by.election.map((seq) => run.node(seq));
   const without_s = run.time(run.markers.by.election[1]) - run.time(copied);
-  const verdict = guess === first ? "Right! " : guess && "No. ";
+  const verdict = guess === first ? "Correct! " : guess && "Not quite. ";
   return [
     stop(
       waiting,
-      `Three servers can keep three copies. So that the copies agree, they elect one leader. Each waits for a random
-      time, its arc, and then asks for votes. Touch the one that will ask first.`,
+      `With three servers, you can keep three copies. To keep those copies in sync, the servers elect a leader. Each
+      one starts a random countdown, shown as a shrinking arc, and asks for votes when it runs out. Click the server you
+      think will ask first.`,
       { touch: [...run.names.ids.keys()] },
     ),
-    stop(elected, `${verdict}${first} had the shortest arc. It asked first, got a majority of the votes, and leads.`, {
-      meanwhile: "The arcs run out …",
-      label: "Store x = 5",
-    }),
-    stop(copied, `The leader has copied x = 5 to the others. Now destroy the leader: touch ${first}.`, {
-      meanwhile: "The leader takes the value, and sends it on …",
+    stop(
+      elected,
+      `${verdict}${first} had the shortest timer, so it asked first. It won a majority of the votes and is now the
+      leader.`,
+      {
+        meanwhile: "The timers are counting down…",
+        label: "Write x = 5",
+      },
+    ),
+    stop(copied, `The leader has copied x = 5 to the other two servers. Now click ${first} to kill the leader.`, {
+      meanwhile: "The leader accepts the write and sends it to the other servers…",
       touch: [first],
     }),
     stop(
       replaced,
-      `${second} leads after ${without_s.toFixed(1)} s, and x is still 5. Two of three are a majority, so they could
-      elect a new leader by themselves. That is Raft, slowed down.`,
-      { meanwhile: "Nobody leads. The others hear nothing, so their arcs run out …" },
+      `${second} took over after ${without_s.toFixed(1)} seconds, and x is still 5. Two out of three servers is a
+      majority, so they were able to elect a new leader on their own. That's Raft in slow motion.`,
+      { meanwhile: "The leader is gone. The other servers stop hearing from it, so their timers run down…" },
     ),
   ];
 }

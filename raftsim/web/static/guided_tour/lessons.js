@@ -24,58 +24,59 @@ const SCENES = {
   election: {
     unnamed: ["term", "log"],
     task: {
-      says: "Make the dead server the leader again.",
+      says: "Get the dead server elected leader again.",
       isSolved: ({ state, start }) =>
         [...state.servers].some(([name, { role }]) => role === "leader" && !start.has(name)),
-      moral: "No server is special. Any of them can lead, once it has caught up.",
+      moral: "No server is special. Any of them can become the leader once it has caught up.",
     },
   },
   "split-vote": {
     unnamed: ["log"],
     task: {
-      says: "Are four servers safer than three? Stop all writes with as few kills as you can.",
+      says: "Are four servers safer than three? Stop the cluster from accepting writes by killing as few servers as possible.",
       isSolved: stopsWrites,
-      moral: "Two kills, as with three servers: a majority of four is three. So clusters have an odd size.",
+      moral:
+        "It takes two kills, just as with three servers, because a majority of four is three. That's why clusters usually have an odd number of servers.",
     },
   },
   replication: {
     unnamed: ["log"],
     task: {
-      says: "Try to make the cluster forget x. Kill all servers, then start enough of them to get an answer.",
+      says: "Try to make the cluster forget x. Kill every server, then restart enough of them to get a response.",
       reads: true,
       isSolved: ({ mostDead, isAnswered }) => mostDead === 3 && isAnswered,
-      moral: "A committed entry is on the disks of a majority, so it outlasts even the death of all.",
+      moral: "A committed entry is on disk on a majority of the servers, so it survives even if they all crash.",
     },
   },
   conflict: {
     task: {
-      says: "Make a server throw an entry away.",
+      says: "Make a server discard an entry from its log.",
       cuts: true,
       isSolved: ({ state, since }) => [...state.servers.values()].some(({ cut }) => cut && cut.time > since),
-      moral: "The entry never had a majority, and its client never had an ok.",
+      moral: "That entry never reached a majority, so the client was never told that its write succeeded.",
     },
   },
   "figure-8": {
     task: {
-      says: "Get a value committed although its client gets no ok.",
+      says: "Get a write committed without the client ever finding out that it succeeded.",
       isSolved: commitsUnanswered,
-      moral: "So “unknown” does not mean “failed”: a later leader may still commit the entry.",
+      moral: "“Unknown” doesn't mean “failed.” A later leader can still commit the entry.",
     },
   },
   membership: {
     task: {
-      says: "Kill three of these five servers, and keep the writes going.",
+      says: "Kill three of these five servers without stopping writes.",
       isSolved: ({ dead, isAnswered }) => dead === 3 && isAnswered,
-      moral: "Only members count for a majority. So remove a dead server before the next one dies.",
+      moral: "Only members count toward a majority, so remove a dead server before the next one fails.",
     },
   },
   reads: {
     task: {
-      says: "Make the leader leave a read unanswered, although it has the value.",
+      says: "Stop the leader from answering a read, even though it has the value.",
       cuts: true,
       reads: true,
       isSolved: ({ isAnswered }) => !isAnswered,
-      moral: "Without a majority it cannot know that its value is still the newest one.",
+      moral: "Without hearing from a majority, the leader can't be sure that its value is still the latest.",
     },
   },
 };
@@ -90,9 +91,10 @@ export const LESSONS = [
     isPlain: true,
     stops: threeServers,
     task: {
-      says: "Stop all writes with as few kills as you can.",
+      says: "Stop the cluster from accepting writes by killing as few servers as possible.",
       isSolved: stopsWrites,
-      moral: "One of three is no majority. Three servers survive one failure, and five survive two.",
+      moral:
+        "One out of three isn't a majority. A three-server cluster can survive one failure, and a five-server cluster can survive two.",
     },
   },
   ...LECTURES.map((scene) => ({ ...scene, ...SCENES[scene.name] })),

@@ -55,7 +55,7 @@ function captionStops(run) {
   const stops = captions
     .filter(({ fields: [kind] }) => kind !== "note")
     .map(({ seq, fields: [kind, text] }) => stop(seq, text, { isQuestion: kind === "ask" }));
-  if (violation) stops.push(stop(violation.seq, `An invariant is broken: ${violation.sentence}.`));
+  if (violation) stops.push(stop(violation.seq, `An invariant was violated: ${violation.sentence}.`));
   return stops.sort((one, other) => one.seq - other.seq);
 }
 
@@ -63,16 +63,16 @@ function captionStops(run) {
 const requestStops = (run) =>
   sceneCalls(run).flatMap((call) => {
     const { from, to, node, says, client } = call;
-    const asks = says.endsWith("?") ? `for ${says.slice(0, -4)}` : `to store ${says}`;
+    const asks = says.endsWith("?") ? `for the value of ${says.slice(0, -4)}` : `to write ${says}`;
     const asked = stop(from, `${client ? "The other client" : "A client"} asks ${node} ${asks}.`);
     return to ? [asked, stop(to, answerText(call))] : [asked];
   });
 
 /** @param {import("../run/linearization_points.js").Call} call */
 export function answerText({ node, answer }) {
-  if (!answer) return "The client gets no answer.";
-  if (answer === "unknown") return `${node} does not know what becomes of the request.`;
-  return answer === "refused" ? `${node} refuses the request.` : `${node} answers: ${answer}.`;
+  if (!answer) return "The client gets no response.";
+  if (answer === "unknown") return `${node} can't tell whether the request succeeded.`;
+  return answer === "refused" ? `${node} rejects the request.` : `${node} responds: ${answer}.`;
 }
 
 /** Attach each note to the preceding stop. @param {Stop[]} stops @param {Run} run */

@@ -36,9 +36,9 @@ const SETTLED = "5x"; // an election almost always finishes within this many ele
 export const lastStep = ({ markers }) => markers.by.caption.at(-1) ?? 0;
 
 /** Describe a challenge and how to play it. @param {Goal} goal */
-export const taskText = ({ says, cuts, reads }) =>
-  `Now you: ${says} Touch a server to ${cuts ? "cut its cable or to mend all cables" : "kill or start it"}. After each
-  move a client ${reads ? "reads" : "writes"} x.`;
+export const taskText = ({ prompt, isolates, reads }) =>
+  `Your turn! ${prompt} Click a server to ${isolates ? "isolate or reconnect" : "kill or restart"} it. After each move, a
+  client tries to ${reads ? "read" : "write"} x.`;
 
 export class Task {
   isSolved = false;
@@ -64,7 +64,7 @@ export class Task {
    * @param {string} name
    */
   async move(name) {
-    if (this.#moves >= MAX_MOVES) throw new BadTrace(`${MAX_MOVES} moves are the limit. Start again.`);
+    if (this.#moves >= MAX_MOVES) throw new BadTrace(`you've used all ${MAX_MOVES} moves. Start over to try again.`);
     const before = lastStep(this.run);
     const { did, steps } = this.#steps(name);
     const scenario = this.scenario + steps.map((step) => `  - ${JSON.stringify(step)}\n`).join("");
@@ -79,8 +79,8 @@ export class Task {
     const mostDead = (this.#mostDead = Math.max(this.#mostDead, dead));
     const past = { start: this.start, since: run.time(this.began), calls, mostDead };
     this.isSolved = this.goal.isSolved({ run, state, dead, isAnswered: call?.outcome === "ok", ...past });
-    const result = `${did} ${call?.outcome === "ok" ? answerText(call) : `The client gets no ${this.goal.reads ? "value" : "ok"}.`}`;
-    return this.isSolved ? `Solved! ${result} ${this.goal.moral}` : `${result} Go on: ${this.goal.says}`;
+    const result = `${did} ${call?.outcome === "ok" ? answerText(call) : `The ${this.goal.reads ? "read" : "write"} doesn't succeed.`}`;
+    return this.isSolved ? `Solved! ${result} ${this.goal.takeaway}` : `${result} Keep going! ${this.goal.prompt}`;
   }
 
   /**
@@ -91,18 +91,19 @@ export class Task {
   #steps(name) {
     const { names } = this.run;
     const state = this.run.stateAfter(lastStep(this.run));
-    const [fault, did] = faultOf(name, state, !!this.goal.cuts);
+    const [fault, did] = faultOf(name, state, !!this.goal.isolates);
     const servers = [...state.servers].filter(([one, { up }]) => ("restart" in fault && one === name) || up);
     const left = servers.filter(([one]) => !("crash" in fault && one === name));
-    const [leader] = left
-      .filter(([, { role }]) => role === "leader")
-      .sort(([, one], [, other]) => other.term - one.term);
+    const [leader] = left.filter(([, { role }]) => role === "leader").sort(([, a], [, b]) => b.term - a.term);
     const { voters } = newestConfig([...state.servers.values()]);
     const [via] = leader ?? left.find(([one]) => voters.includes(names.ids.get(one))) ?? [];
     const asks = this.goal.reads ? { get: "x" } : { put: `x=${FIRST_VALUE + this.#moves}` };
     const request = via ? [{ ...asks, via, acked: ">= 0" }] : [];
     const [first, later] = leader ? [request, []] : [[], request];
-    return { did, steps: [fault, ...first, { run: SETTLED }, ...later, { run: "1x" }, { note: "The move is over." }] };
+    return {
+      did,
+      steps: [fault, ...first, { run: SETTLED }, ...later, { run: "1x" }, { note: "The move is complete." }],
+    };
   }
 }
 
@@ -115,8 +116,9 @@ const running = ({ servers }) => [...servers].filter(([, { up }]) => up).map(([n
  */
 function faultOf(name, state, cuts) {
   const isAlone = [...state.servers.keys()].every((other) => other === name || state.cuts.has(`${name} ${other}`));
-  if (cuts) return isAlone ? [{ heal: "all" }, "All cables are mended."] : [{ isolate: name }, `${name} is cut off.`];
+  if (cuts)
+    return isAlone ? [{ heal: "all" }, "All servers are reconnected."] : [{ isolate: name }, `${name} is isolated.`];
   return state.servers.get(name)?.up
-    ? [{ crash: name }, `${name} is dead.`]
-    : [{ restart: name }, `${name} runs again.`];
+    ? [{ crash: name }, `${name} is down.`]
+    : [{ restart: name }, `${name} is back up.`];
 }

@@ -177,10 +177,10 @@ export class Tour {
     const turn = ++this.#request;
     const { seq, touch } = this.#stops[this.#place];
     const show = (/** @type {Stop} */ stop) => {
-      this.#stops[this.#place] = { ...stop, again: "Start again" };
+      this.#stops[this.#place] = { ...stop, again: "Start over" };
       this.#drawCard();
     };
-    const meanwhile = `Your move on ${name} is played …`;
+    const meanwhile = `Simulating your move on ${name}…`;
     show(stop(seq, meanwhile));
     try {
       const text = await task.move(name);
@@ -189,7 +189,7 @@ export class Tour {
       this.#play(task.run, seq, MOVE_S);
     } catch (error) {
       if (!(error instanceof BadTrace)) throw error;
-      if (turn === this.#request) show(stop(seq, `This move cannot be played: ${error.message}`, { touch }));
+      if (turn === this.#request) show(stop(seq, `Can't make this move: ${error.message}`, { touch }));
     }
   }
 
@@ -223,8 +223,9 @@ export class Tour {
     const { label, touch, choices, again } = this.#stops[this.#place];
     const left = this.#stops.length - 1 - this.#place;
     if (label || choices.length || (touch.length && !this.#task)) return label;
-    if (left || (again && this.#hasNext)) return left === 1 && play && lessons[this.#lesson].task ? "Now you" : "Next";
-    return this.#hasNext ? `Next: ${lessons[this.#lesson + 1].title}` : isLecture ? "" : "End the tour";
+    if (left || (again && this.#hasNext))
+      return left === 1 && play && lessons[this.#lesson].task ? "Now you try" : "Next";
+    return this.#hasNext ? `Next: ${lessons[this.#lesson + 1].title}` : isLecture ? "" : "Finish the tour";
   }
 
   #drawCard() {
@@ -250,7 +251,7 @@ export class Tour {
     setText(byId("tour-next"), label);
     setAttributes(byId("tour-next"), { hidden: !label, class: (!this.#task || this.#task.isSolved) && "main" });
     setAttributes(byId("tour-back"), { disabled: !this.#place && !this.#lesson });
-    setAttributes(byId("tour-leave"), { "aria-label": isLecture ? "Leave the lecture" : "Leave the tour" });
+    setAttributes(byId("tour-leave"), { "aria-label": isLecture ? "Exit the lecture" : "Exit the tour" });
     for (const [number, item] of [...byId("tour-lessons").children].entries()) {
       setAttributes(item.firstChild, { "aria-current": number === this.#lesson && "step" });
     }

@@ -15,7 +15,7 @@ export class CodeEditor {
   constructor(name, text, changed) {
     this.#text = h("textarea", {
       "aria-label": name,
-      "aria-description": "Tab indents. To leave the editor, press Escape and then Tab.",
+      "aria-description": "Press Tab to indent. To leave the editor, press Escape and then Tab.",
       wrap: "off",
       spellcheck: "false",
       autocapitalize: "off",

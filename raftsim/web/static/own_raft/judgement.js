@@ -28,48 +28,50 @@ export function judgementText(judgement, go) {
   const { error, failure } = judgement;
   const line = brokenLine(judgement);
   const way = line > 0 && h("button", { type: "button", click: () => go(line) }, `Go to line ${line}`);
-  if (error) return h("div", {}, h("h3", { class: "bad" }, "✖ Not tested"), h("pre", {}, error), way);
+  if (error) return h("div", {}, h("h3", { class: "bad" }, "✖ Couldn't run the test"), h("pre", {}, error), way);
   const result = failure ? broken(failure, way) : judgement.undecided.length ? unknown(judgement) : held(judgement);
-  return h("div", {}, ...result, printed(judgement), unchecked(judgement));
+  return h("div", {}, ...result, outputDetails(judgement), unchecked(judgement));
 }
 
 /** @param {Failure} failure @param {HTMLElement | false} way a button that jumps to the line */
 function broken({ rule, says, text, time_s, faults, place, traceback, replay }, way) {
-  const steps = [...faults, { time_s, text: "the rule is broken" }].map(({ time_s, text }) =>
+  const steps = [...faults, { time_s, text: "the invariant is violated" }].map(({ time_s, text }) =>
     h("li", {}, h("b", {}, `${time_s.toFixed(3)} s`), ` ${text}`),
   );
   return [
     h("h3", { class: "bad" }, `✖ ${text}`),
-    h("p", {}, `The rule (${rule}): ${says}.`),
-    h("p", {}, faults.length ? "The shortest run found that breaks it:" : "This needs no fault."),
+    h("p", {}, `Violated invariant (${rule}): ${says}.`),
+    h("p", {}, faults.length ? "The shortest failing run found:" : "This happens even without any faults."),
     faults.length > 0 && h("ol", {}, ...steps),
     place && h("p", {}, "In your code: ", h("code", {}, place)),
     traceback && h("pre", {}, traceback),
     way,
-    h("p", {}, "To repeat it in a terminal, save the code. Then: ", h("code", {}, replay)),
+    h("p", {}, "To reproduce this in a terminal, save the code and run: ", h("code", {}, replay)),
   ];
 }
 
 /** @param {Judgement} judgement */
 const held = ({ seeds, checked }) => [
   h("h3", { class: "good" }, `✓ ${count(seeds, "run")} passed`),
-  h("p", {}, `${count(checked.length, "rule")} held: ${checked.join(", ")}. Below is the first run.`),
+  h("p", {}, `${count(checked.length, "invariant")} held: ${checked.join(", ")}. The first run is shown below.`),
 ];
 
 /** @param {Judgement} judgement */
 const unknown = ({ seeds, undecided }) => [
-  h("h3", {}, `? ${undecided.length} of ${count(seeds, "run")} undecided`),
-  h("p", {}, "No rule was found broken, but the check of linearizability gave up. Below is the first run."),
+  h("h3", {}, `? ${undecided.length} of ${count(seeds, "run")} inconclusive`),
+  h("p", {}, "No violations were found, but the linearizability check couldn't finish. The first run is shown below."),
 ];
 
 /** @param {Judgement} judgement */
-const printed = ({ printed }) =>
-  printed && h("details", {}, h("summary", {}, "What your code printed"), h("pre", {}, ...printed.split(/(?<=\n)/)));
+const outputDetails = ({ printed }) =>
+  printed && h("details", {}, h("summary", {}, "Output from your code"), h("pre", {}, ...printed.split(/(?<=\n)/)));
 
 /** List the invariants that weren't checked, and what the code needs to enable them. @param {Judgement} judgement */
 function unchecked({ not_checked }) {
   const items = not_checked
     .filter(({ needs }) => needs.length)
-    .map(({ rules, needs }) => h("li", {}, h("b", {}, rules.join(", ")), ` needs ${needs.join(" and ")}`));
-  return items.length > 0 && h("details", {}, h("summary", {}, "Rules that were not checked"), h("ul", {}, ...items));
+    .map(({ rules, needs }) => h("li", {}, h("b", {}, rules.join(", ")), `: requires ${needs.join(" and ")}`));
+  return (
+    items.length > 0 && h("details", {}, h("summary", {}, "Invariants that weren't checked"), h("ul", {}, ...items))
+  );
 }

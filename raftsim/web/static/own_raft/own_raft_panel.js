@@ -10,10 +10,11 @@ const FILE = "my_raft.py";
 const KEPT = "raftsim-own-raft"; // localStorage key; storage may be blocked
 const PARTS = ["elections", "replication", "persistence", "snapshots"]; // the values of `raftsim test -only`, in order
 const ABOUT = [
-  "raftsim runs several servers of this Raft, disturbs their network, and checks the rules of the Raft paper.",
-  "The code stays in this browser, also when you close the page. To go on in a terminal, save it.",
+  "raftsim runs your Raft on several servers, injects network faults, and checks the invariants from the Raft paper.",
+  "Your code stays in this browser, even after you close the tab. To continue in a terminal, save it to a file.",
 ];
-const STOPPED = "You stopped the test. If it stood still, your code waits for ever, for example for a lock.";
+const STOPPED =
+  "You stopped the test. If it was stuck, your code is probably blocking indefinitely, for example on a lock.";
 
 /**
  * `show` displays a trace below the editor, and `clear` removes it.
@@ -43,7 +44,7 @@ export class OwnRaftPanel {
       { class: "row" },
       h("h2", { id: "own-raft-title" }, "Write your own Raft"),
       h("label", {}, "Part ", this.#part),
-      h("button", { type: "button", class: "main", click: () => this.#test() }, "Test it"),
+      h("button", { type: "button", class: "main", click: () => this.#test() }, "Test"),
       this.#stop,
       this.#progress,
       h("button", { type: "button", click: () => this.#editor.replace(TEMPLATE) }, "New"),
@@ -70,7 +71,7 @@ export class OwnRaftPanel {
     this.#result.replaceChildren();
     setAttributes(this.#stop, { hidden: false });
     const tell = (/** @type {string} */ progress) => setText(this.#progress, progress);
-    worker.watchLoading((part) => tell(`loading Python: ${Math.round(part * 100)}%`));
+    worker.watchLoading((part) => tell(`Loading Python: ${Math.round(part * 100)}%`));
     worker.follow(tell, () => {});
     const only = PARTS.includes(this.#part.value) ? this.#part.value : "";
     const answer = await worker.ask("test", { text: this.#editor.text, only });

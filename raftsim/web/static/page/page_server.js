@@ -2,7 +2,7 @@
 
 const token = new URLSearchParams(location.hash.slice(1)).get("token");
 const headers = { Authorization: `Bearer ${token}`, "Content-Type": "application/json" };
-const GONE = { error: "The server of this page has ended: start it again." };
+const GONE = { error: "Can't reach the web UI's server. Restart it and try again." };
 
 /** @param {string} path @param {object} [wish] */
 const send = (path, wish) => fetch(path, wish ? { method: "POST", headers, body: JSON.stringify(wish) } : { headers });
@@ -32,7 +32,7 @@ export const pageServer = {
     source.addEventListener("open", opened);
     source.addEventListener("past", ({ data }) => past(data));
     source.addEventListener("message", ({ data }) => told(data));
-    const why = "The demo has ended, or was started anew. This page tries to find it again.";
-    source.addEventListener("error", () => lost("The cluster is gone", why));
+    const why = "The demo has exited or restarted. Trying to reconnect…";
+    source.addEventListener("error", () => lost("Lost connection to the cluster", why));
   },
 };

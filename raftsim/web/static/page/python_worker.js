@@ -27,7 +27,7 @@ export class PythonWorker {
   constructor(query) {
     this.worker = new Worker(`worker.mjs?${query}`, { type: "module" });
     this.worker.addEventListener("message", ({ data }) => this.#receive(data));
-    this.worker.addEventListener("error", () => this.end("The simulator has failed. Load the page again."));
+    this.worker.addEventListener("error", () => this.end("The simulator crashed. Reload the page."));
   }
 
   get isBusy() {

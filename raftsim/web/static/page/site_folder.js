@@ -33,8 +33,9 @@ export const siteFolder = {
   startTest: acts ? () => new PythonWorker("test") : undefined,
 
   follow({ told, lost }) {
-    if (acts) startedCluster().follow(told, (why) => lost("No cluster can be simulated here", why));
-    else lost("There is no live cluster here", "This site has recorded runs. A live cluster needs: raftsim demo");
+    if (acts) startedCluster().follow(told, (why) => lost("Can't simulate a cluster in this browser", why));
+    else
+      lost("This site has no live cluster", "It only has recorded runs. To start a live cluster, run 'raftsim demo'.");
   },
 };
 
@@ -42,15 +43,15 @@ export const siteFolder = {
 async function openFile(path) {
   const answer = await fetch(path).catch(() => null);
   if (answer?.ok && answer.body) return { trace: answer.body };
-  return { error: answer ? `This site has no file ${path}.` : "The host of this page does not answer." };
+  return { error: answer ? `File not found: ${path}` : "Can't reach this site's web server." };
 }
 
 /** @param {string} path @param {any} [wish] */
 async function answerOf(path, wish) {
-  if (!acts) return '{"error": "This site has recorded runs only."}';
+  if (!acts) return '{"error": "This site only has recorded runs."}';
   if (path !== "search") return startedCluster().ask(path, wish);
   if (wish.search === "stop" || searches?.isBusy) {
-    searches?.end("it was stopped"); // a new search also stops the previous one
+    searches?.end("the search was stopped"); // a new search also stops the previous one
     searches = undefined;
   }
   return wish.search === "stop" ? "{}" : (searches ??= new PythonWorker("search")).ask(path, wish);
