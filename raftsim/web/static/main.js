@@ -61,7 +61,7 @@ async function show(bytes) {
   try {
     const run = await readTrace(
       bytes.pipeThrough(new TransformStream(), { signal }),
-      (run) => signal.aborted || grown(run),
+      (run) => signal.aborted || showPartial(run),
     );
     if (signal.aborted) return;
     if (viewer?.run === run && !viewer.isUntouched) viewer.extend();
@@ -76,7 +76,7 @@ async function show(bytes) {
 }
 
 /** Display a long trace while it's still loading. @param {import("./run/run.js").Run} run */
-function grown(run) {
+function showPartial(run) {
   if (viewer?.run === run) viewer.extend();
   else if (firstEvent(run)) watch(run);
   else setText(byId("welcome-text"), `${count(run.count, "event")} so far`);
@@ -95,21 +95,21 @@ function welcome(title, text) {
 const bytes = (file) => /** @type {ReadableStream<Uint8Array<ArrayBuffer>>} */ (file.stream());
 
 /** Show the first file, and compare it with the second if there is one. @param {ArrayLike<File>} files */
-async function take({ 0: file, 1: other }) {
+async function openFiles({ 0: file, 1: other }) {
   byId("long")?.remove(); // the previous run's part selector
   // A reload can't reopen a local file.
-  if (file && wanted.has("run")) history.replaceState(null, "", location.pathname);
+  if (file && params.has("run")) history.replaceState(null, "", location.pathname);
   if (file) await show(bytes(file));
   if (other) await secondRun.add(bytes(other));
 }
 
 byId("open").addEventListener("click", () => byId("file").click());
-byId("file").addEventListener("change", () => take(byId("file").files));
+byId("file").addEventListener("change", () => openFiles(byId("file").files));
 addEventListener("dragover", (event) => event.preventDefault());
 addEventListener("drop", (event) => {
   event.preventDefault();
   const files = event.dataTransfer?.files ?? [];
-  void (secondRun.waits && files[0] ? secondRun.add(bytes(files[0])) : take(files));
+  void (secondRun.waits && files[0] ? secondRun.add(bytes(files[0])) : openFiles(files));
 });
 
 byId("keys").append(...help());
@@ -120,7 +120,8 @@ listen(
     presentation.blank(false);
     if (command === "help") byId("keys").showModal();
     else if (command === "present") presentation.toggle();
-    else if (![actions, timeTravel, secondRun, tour].some((one) => one.handle(command))) viewer?.act(command, back);
+    else if (![actions, timeTravel, secondRun, tour].some((component) => component.handle(command)))
+      viewer?.act(command, back);
   },
   (number) => viewer?.choose(number),
 );
@@ -129,7 +130,7 @@ listen(
 function watch(run) {
   viewer?.close();
   secondRun.leave(run);
-  const drawn = () => {
+  const afterDraw = () => {
     tour.draw();
     notes.draw();
     actions.draw();
@@ -139,7 +140,7 @@ function watch(run) {
     plan?.draw();
   };
   const chosen = run.live && viewer ? viewer.player.chosen : null;
-  viewer = new RunView(run, drawn, run.live ? clock : null);
+  viewer = new RunView(run, afterDraw, run.live ? clock : null);
   viewer.player.chosen = chosen;
   setAttributes(byId("welcome"), { hidden: true });
   setAttributes(byId("player"), { hidden: false });
@@ -159,21 +160,23 @@ const tour = new Tour(course, {
     welcome("What's next?", "You've seen how Raft works, and why it works that way.");
     setAttributes(byId("welcome-ways"), { hidden: false });
   },
-  fail: (why) => welcome("Can't continue the tour", why),
+  fail: (reason) => welcome("Can't continue the tour", reason),
 });
 // The tour's challenges need the token.
 const token = urlValue("token") && `#token=${encodeURIComponent(urlValue("token"))}`;
 for (const link of document.querySelectorAll('a[href^="?"]')) /** @type {HTMLAnchorElement} */ (link).hash = token;
 const notes = new LecturerWindow(() => tour.shown);
-const wanted = new URLSearchParams(location.search);
-const kept = byId("trace"); // a report's embedded trace, compressed and base64-encoded
-const plan = kept?.dataset.plan ? new PlanSteps(JSON.parse(kept.dataset.plan), () => viewer?.player) : null;
+const params = new URLSearchParams(location.search);
+const embeddedTrace = byId("trace"); // a report's embedded trace, compressed and base64-encoded
+const plan = embeddedTrace?.dataset.plan
+  ? new PlanSteps(JSON.parse(embeddedTrace.dataset.plan), () => viewer?.player)
+  : null;
 if (plan) document.body.prepend(plan.element);
-if (kept?.dataset.lecture && (urlValue("stop") || !urlValue("event"))) {
+if (embeddedTrace?.dataset.lecture && (urlValue("stop") || !urlValue("event"))) {
   await tour.resume();
-} else if (kept) {
-  await show(embedded(kept));
-} else if (wanted.has("live")) {
+} else if (embeddedTrace) {
+  await show(embedded(embeddedTrace));
+} else if (params.has("live")) {
   // Open these links in a new tab so that the live view stays open.
   for (const id of ["again", "lecture", "decide"]) setAttributes(byId(id), { target: "_blank" });
   const start = watchLoading && new ClusterStart(watchLoading, watch);
@@ -188,37 +191,37 @@ if (kept?.dataset.lecture && (urlValue("stop") || !urlValue("event"))) {
       at = "";
     },
     () => viewer?.extend(),
-    (title, why) => {
-      if (start && !start.isOver) return start.fail(`${title}. ${why}`);
+    (title, reason) => {
+      if (start && !start.isOver) return start.fail(`${title}. ${reason}`);
       if (viewer?.run.count) return viewer.lose(); // keep showing its history
-      welcome(title, why);
+      welcome(title, reason);
     },
   );
-} else if (wanted.has("trace")) {
+} else if (params.has("trace")) {
   const stays = urlValue("event") !== "";
   longRun = await findLongRun({ show, watch, viewer: () => viewer });
   const { trace, error = "" } = longRun ? {} : await openTrace();
   if (longRun) await longRun.begin();
   else if (trace) await show(trace);
   else welcome("Can't load the trace", error);
-  const other = wanted.has("other") && (await openOtherTrace()).trace;
+  const other = params.has("other") && (await openOtherTrace()).trace;
   if (other) await secondRun.add(other, { stays });
-} else if (wanted.has("by-hand")) {
+} else if (params.has("by-hand")) {
   welcome("Replaying the scenario", "Running it from the start in virtual time…");
   setAttributes(byId("progress"), { hidden: false });
-  const { trace, error = "" } = await playRun(urlValue("script"), wanted.get("by-hand") ?? "", urlValue("mutant"));
+  const { trace, error = "" } = await playRun(urlValue("script"), params.get("by-hand") ?? "", urlValue("mutant"));
   setAttributes(byId("progress"), { hidden: true });
   if (trace) await show(trace);
   else welcome("Can't run this scenario", error);
-} else if (wanted.has("write") && startTest) {
+} else if (params.has("write") && startTest) {
   const clear = () => {
     closeView();
     welcome("Your servers will appear here", "Test your code to see them run.");
   };
   byId("welcome").before(new OwnRaftPanel(startTest, { show, clear }).element);
-} else if (wanted.has("run")) {
+} else if (params.has("run")) {
   try {
-    await show(await tourRun(wanted.get("run") ?? ""));
+    await show(await tourRun(params.get("run") ?? ""));
   } catch (error) {
     if (!(error instanceof BadTrace)) throw error;
     welcome("Can't load this run", error.message);

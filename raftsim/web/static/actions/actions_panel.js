@@ -67,8 +67,8 @@ export class ActionsPanel {
       },
       cut: () => this.#changeLink("Cut", { cut: true }),
       change: () => {
-        const [what, value] = byId("flaw").value.split(" ");
-        this.#changeLink("Change", { [what]: value });
+        const [property, value] = byId("flaw").value.split(" ");
+        this.#changeLink("Change", { [property]: value });
       },
       read: () => this.#request({ get: this.#path }),
       copy: () => navigator.clipboard.writeText(this.#script).then(() => setText(byId("done"), "Copied.")),
@@ -97,8 +97,8 @@ export class ActionsPanel {
     setAttributes(byId("past"), { hidden: live || returns });
     setAttributes(byId("replay"), { href: this.#replayUrl(run.header.seed) });
     if (chosen && chosen !== this.#chosen) {
-      const verbs = faultActions(chosen).filter(({ step }) => this.#isOffered(step));
-      byId("troubles").replaceChildren(...verbs.map((verb) => this.#button(verb)));
+      const actions = faultActions(chosen).filter(({ step }) => this.#isOffered(step));
+      byId("troubles").replaceChildren(...actions.map((action) => this.#button(action)));
     }
     setAttributes(byId("broken"), { hidden: !chosen });
     this.#chosen = chosen ?? "";
@@ -131,9 +131,9 @@ export class ActionsPanel {
   #drawActions(chosen, run, state) {
     setText(byId("whom"), state && `${chosen}, ${state}`);
     setAttributes(byId("of-server"), { hidden: !state });
-    const focused = [...byId("verbs").children].indexOf(document.activeElement);
-    byId("verbs").replaceChildren(...this.#actions.map((verb) => this.#button(verb)));
-    byId("verbs").children[focused]?.focus();
+    const focusedIndex = [...byId("verbs").children].indexOf(document.activeElement);
+    byId("verbs").replaceChildren(...this.#actions.map((action) => this.#button(action)));
+    byId("verbs").children[focusedIndex]?.focus();
     const others = [...run.names.ids.keys()].filter((name) => name !== chosen);
     const peer = byId("peer").value;
     byId("peer").replaceChildren(...others.map((name) => h("option", { selected: name === peer }, name)));
@@ -146,7 +146,7 @@ export class ActionsPanel {
     if (!command.startsWith("do ")) return false;
     this.draw();
     const key = command.slice(3);
-    const verb = this.#actions.find((one) => one.key === key);
+    const action = this.#actions.find((candidate) => candidate.key === key);
     if (!this.#steps.size) return true;
     if (key === "h") byId("mend").click();
     else if (key === "H") byId("repair").click();
@@ -155,15 +155,15 @@ export class ActionsPanel {
     else if (key === "r") focusInside(byId("value"));
     else if (key === "m") focusInside(this.#messageControls?.firstControl);
     else if (key === "g") focusInside(this.#partitionControls?.firstControl);
-    else if (verb) void this.#runStep(verb.label, verb.step);
+    else if (action) void this.#runStep(action.label, action.step);
     else setText(byId("done"), "Select a server first by pressing its number.");
     return true;
   }
 
   /** @param {import("./server_actions.js").ServerAction} verb */
   #button({ label, step, key, lasting }) {
-    const now = () => this.#runStep(label, step);
-    const act = () => (lasting && this.moment()?.real ? doAfterDelay(`${this.#chosen}: ${label}`, now) : now());
+    const runNow = () => this.#runStep(label, step);
+    const act = () => (lasting && this.moment()?.real ? doAfterDelay(`${this.#chosen}: ${label}`, runNow) : runNow());
     return h(
       "button",
       { type: "button", "aria-keyshortcuts": key, title: key && `${label} (${key})`, click: act },
@@ -193,8 +193,8 @@ export class ActionsPanel {
     this.draw();
     const [from, to] = [this.#chosen, byId("peer").value];
     const both = byId("both").checked; // listing both servers on each side covers both directions
-    const ways = both ? { from: [from, to], to: [from, to] } : { from, to };
-    void this.#runStep(`${label} ${from} ${both ? "↔" : "→"} ${to}`, { link: { ...ways, ...change } });
+    const endpoints = both ? { from: [from, to], to: [from, to] } : { from, to };
+    void this.#runStep(`${label} ${from} ${both ? "↔" : "→"} ${to}`, { link: { ...endpoints, ...change } });
   }
 
   get #path() {
@@ -242,14 +242,14 @@ export class ActionsPanel {
 
   /**
    * Show that an action is in progress, then show its result.
-   * @param {string} label @param {Promise<import("../page/server_requests.js").Answer>} answer
+   * @param {string} label @param {Promise<import("../page/server_requests.js").Answer>} response
    */
-  async tell(label, answer) {
+  async tell(label, response) {
     setText(byId("done"), `${label}…`);
-    const result = await answer;
-    const { told, error, script, holds } = result;
+    const result = await response;
+    const { told: description, error, script, holds } = result;
     setAttributes(byId("done"), { class: error ? "refused" : null });
-    setText(byId("done"), error ?? `${told}.`);
+    setText(byId("done"), error ?? `${description}.`);
     if (script !== undefined) this.#showScript(script, holds);
     return result;
   }

@@ -4,8 +4,16 @@
 /** @typedef {import("../page/server_requests.js").Holds} Holds */
 
 /** Relayed requests and handshakes aren't listed, because they travel over connections, which can't be held. */
-const CAUGHT = new Set(["Vote", "VoteReply", "Append", "AppendReply", "Install", "InstallReply", "TimeoutNow"]);
-const LONG = 100; // Longer fields, such as snapshot chunks, aren't needed to identify a message.
+const CATCHABLE_TYPES = new Set([
+  "Vote",
+  "VoteReply",
+  "Append",
+  "AppendReply",
+  "Install",
+  "InstallReply",
+  "TimeoutNow",
+]);
+const MAX_FIELD_LENGTH = 100; // Longer fields, such as snapshot chunks, aren't needed to identify a message.
 
 /** Each message kind's scenario keyword and label. @type {readonly (readonly [string, string])[]} */
 export const KINDS = [
@@ -22,13 +30,13 @@ export const KINDS = [
 
 /**
  * Return the in-flight messages that aren't already held, oldest first.
- * @param {Iterable<InFlight>} flying @param {Holds} holds
+ * @param {Iterable<InFlight>} inFlight @param {Holds} holds
  */
-export function catchable(flying, holds) {
+export function catchable(inFlight, holds) {
   const held = Object.values(holds).flatMap((hold) => hold.catch ?? []);
-  const waits = (/** @type {any} */ message) =>
+  const isHeld = (/** @type {any} */ message) =>
     held.some((caught) => Object.entries(caught).every(([key, value]) => message[key] === value));
-  return [...flying].filter(({ message }) => CAUGHT.has(message.type) && !waits(message));
+  return [...inFlight].filter(({ message }) => CATCHABLE_TYPES.has(message.type) && !isHeld(message));
 }
 
 /**
@@ -40,12 +48,12 @@ export const shortFields = (message) =>
 
 /** @param {unknown} value */
 function isShort(value) {
-  if (typeof value === "string") return value.length <= LONG;
+  if (typeof value === "string") return value.length <= MAX_FIELD_LENGTH;
   return typeof value === "boolean" || Number.isSafeInteger(value);
 }
 
 /** Describe a hold. @param {any} hold */
 export function holdText({ kind = "", from, to }) {
-  const ways = [from && `from ${from}`, to && `to ${to}`].filter(Boolean);
-  return [kind || "all messages", ...ways].join(" ");
+  const endpoints = [from && `from ${from}`, to && `to ${to}`].filter(Boolean);
+  return [kind || "all messages", ...endpoints].join(" ");
 }

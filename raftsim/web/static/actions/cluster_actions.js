@@ -10,8 +10,8 @@ import { newestConfig } from "../cluster/quorum.js";
  * @typedef {{steps: Step[], says?: string}} ClusterAction
  */
 
-const JUMP = "5s"; // longer than an election timeout
-const SLOW = "20ms"; // makes the vote requests cross in flight, even if the clocks don't jump at exactly the same time
+const CLOCK_JUMP = "5s"; // longer than an election timeout
+const LINK_DELAY = "20ms"; // makes the vote requests cross in flight, even if the clocks don't jump at exactly the same time
 
 /** The actions offered when no server is selected. @type {import("./server_actions.js").ServerAction[]} */
 export const LEADER_ACTIONS = [
@@ -28,9 +28,9 @@ export function splitVote({ present }) {
   const up = [...present.servers].filter(([, { up, paused }]) => up && !paused);
   const others = up.filter(([, { role }]) => role !== "leader").map(([name]) => name);
   const steps = [
-    { link: { from: others, to: others, delay: SLOW } },
+    { link: { from: others, to: others, delay: LINK_DELAY } },
     ...(others.length < up.length ? [{ isolate: "leader" }] : []),
-    { clock: { node: others, jump: JUMP } },
+    { clock: { node: others, jump: CLOCK_JUMP } },
   ];
   const says = `${others.join(" and ")} request votes at the same time, and each votes for itself`;
   return others.length > 1
@@ -46,21 +46,21 @@ export function repairs({ present, names }) {
   const { servers, faults, cuts, time } = present;
   const config = newestConfig([...servers.values()]);
   const members = config && [...config.voters, ...config.outgoing, ...config.learners];
-  const named = (/** @type {(server: import("../cluster/cluster_state.js").Server) => boolean} */ is) =>
+  const membersWhere = (/** @type {(server: import("../cluster/cluster_state.js").Server) => boolean} */ predicate) =>
     [...servers]
-      .filter(([name, one]) => is(one) && (members?.includes(names.ids.get(name)) ?? true))
+      .filter(([name, server]) => predicate(server) && (members?.includes(names.ids.get(name)) ?? true))
       .map(([name]) => name);
   const active = activeFaults(faults, time);
-  const of = (/** @type {string} */ kind) => active.filter(({ target }) => target[0] === kind);
-  const disks = new Set(of("disk").map(({ target }) => target[1]));
-  const clocks = of("clock").filter(({ values }) => Number(values[0]) !== 1);
-  const frozen = named(({ paused }) => paused);
-  const down = named(({ up }) => !up);
+  const faultsOf = (/** @type {string} */ kind) => active.filter(({ target }) => target[0] === kind);
+  const disks = new Set(faultsOf("disk").map(({ target }) => target[1]));
+  const clocks = faultsOf("clock").filter(({ values }) => Number(values[0]) !== 1);
+  const pausedServers = membersWhere(({ paused }) => paused);
+  const down = membersWhere(({ up }) => !up);
   const steps = [
-    ...(cuts.size || of("link").length ? [{ heal: "all" }] : []),
+    ...(cuts.size || faultsOf("link").length ? [{ heal: "all" }] : []),
     ...[...disks].map((node) => ({ disk: { node, mend: true } })),
     ...clocks.map(({ target }) => ({ clock: { node: target[1], rate: 1 } })),
-    ...(frozen.length ? [{ resume: frozen }] : []),
+    ...(pausedServers.length ? [{ resume: pausedServers }] : []),
     ...(down.length ? [{ restart: down }] : []),
   ];
   return steps.length ? { steps } : { steps, says: "Nothing to repair" };

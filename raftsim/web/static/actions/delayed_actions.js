@@ -9,37 +9,37 @@ import { byId, h, setText, svg } from "../page/dom.js";
 
 const GRACE_S = 3;
 /** The cancel function of each pending action, keyed by label. @type {Map<string, () => void>} */
-const due = new Map();
+const pending = new Map();
 
 /**
  * Run an action after three seconds unless the user cancels it.
  * @param {string} label @param {() => void} act
  */
 export function doAfterDelay(label, act) {
-  if (due.has(label)) return;
-  let left = GRACE_S;
-  const number = h("span", {}, left);
+  if (pending.has(label)) return;
+  let secondsLeft = GRACE_S;
+  const countdown = h("span", {}, secondsLeft);
   const ring = svg("svg", { viewBox: "0 0 24 24" }, svg("circle", { cx: 12, cy: 12, r: 10, pathLength: 1 }));
-  const end = () => {
+  const dismiss = () => {
     clearInterval(timer);
-    due.delete(label);
+    pending.delete(label);
     line.remove();
   };
-  const undo = h("button", { type: "button", "aria-keyshortcuts": "u", title: "Undo (u)", click: end }, "Undo");
-  const line = h("p", {}, h("span", { class: "left", "aria-hidden": "true" }, ring, number), `${label} `, undo);
+  const undo = h("button", { type: "button", "aria-keyshortcuts": "u", title: "Undo (u)", click: dismiss }, "Undo");
+  const line = h("p", {}, h("span", { class: "left", "aria-hidden": "true" }, ring, countdown), `${label} `, undo);
   const timer = setInterval(() => {
-    setText(number, String(--left));
-    if (left) return;
-    end();
+    setText(countdown, String(--secondsLeft));
+    if (secondsLeft) return;
+    dismiss();
     act();
   }, 1000);
-  due.set(label, end);
+  pending.set(label, dismiss);
   byId("due").append(line);
 }
 
 /** Cancel the most recent pending action, and return whether there was one. */
 export function cancelLast() {
-  const stop = [...due.values()].at(-1);
-  stop?.();
-  return !!stop;
+  const cancel = [...pending.values()].at(-1);
+  cancel?.();
+  return !!cancel;
 }

@@ -18,10 +18,10 @@ import { catchable, holdText, KINDS, shortFields } from "./catchable_messages.js
 /** @typedef {import("../run/player.js").Moment} Moment */
 /** @typedef {(label: string, step: import("../page/server_requests.js").Step) => Promise<import("../page/server_requests.js").Answer>} Act */
 
-const NEAR = 20; // click radius in diagram units, generous because touch input is imprecise
-const UPON = 11; // click radius when a server is behind the message
-const CATCHING = "To intercept a message, pause (space), then step forward (→) until one is in flight.";
-const TOO_FAST = "Live servers are too fast for you to intercept a single message. Hold messages by type instead:";
+const CLICK_RADIUS = 20; // click radius in diagram units, generous because touch input is imprecise
+const CLICK_RADIUS_OVER_SERVER = 11; // click radius when a server is behind the message
+const SIMULATED_HINT = "To intercept a message, pause (space), then step forward (→) until one is in flight.";
+const LIVE_HINT = "Live servers are too fast for you to intercept a single message. Hold messages by type instead:";
 
 export class MessageControls {
   #overlay = new Overlay("held");
@@ -39,7 +39,7 @@ export class MessageControls {
     this.act = act;
     this.moment = moment;
     this.single = single;
-    setText(byId("catching"), single ? CATCHING : TOO_FAST);
+    setText(byId("catching"), single ? SIMULATED_HINT : LIVE_HINT);
     byId("kind").replaceChildren(...KINDS.map(([kind, text]) => h("option", { value: kind }, text)));
     byId("letters").addEventListener("click", (/** @type {any} */ { target }) => {
       if (target.dataset.fate) this.#catch(target.dataset.fate, target.textContent);
@@ -83,12 +83,15 @@ export class MessageControls {
     if (this.#catchable.some(({ seq }) => String(seq) === chosen)) byId("letter").value = chosen;
     setAttributes(byId("letters"), { hidden: !this.#catchable.length });
     setAttributes(byId("catching"), { hidden: this.#catchable.length > 0 });
-    for (const way of ["from", "to"]) {
-      const before = byId(way).value;
-      byId(way).replaceChildren(h("option", { value: "" }, "any"), ...servers.map((name) => h("option", {}, name)));
-      byId(way).value = before;
+    for (const endpoint of ["from", "to"]) {
+      const previous = byId(endpoint).value;
+      byId(endpoint).replaceChildren(
+        h("option", { value: "" }, "any"),
+        ...servers.map((name) => h("option", {}, name)),
+      );
+      byId(endpoint).value = previous;
     }
-    byId("held").replaceChildren(...Object.entries(this.#holds).map(([name, hold]) => held(name, hold)));
+    byId("held").replaceChildren(...Object.entries(this.#holds).map(([name, hold]) => holdItem(name, hold)));
   }
 
   /** Highlight the selected message and the held messages in the diagram. */
@@ -96,26 +99,26 @@ export class MessageControls {
     const moment = this.moment();
     if (!moment) return;
     const points = serverPoints(moment);
-    const letter = this.#catchable.find(({ seq }) => String(seq) === byId("letter").value);
-    const at = letter && byId("mail").open && messagePoint(moment, letter, points);
+    const inFlight = this.#catchable.find(({ seq }) => String(seq) === byId("letter").value);
+    const at = inFlight && byId("mail").open && messagePoint(moment, inFlight, points);
     const ring = at ? [svg("circle", { class: "chosen", cx: at.x, cy: at.y, r: 14 })] : [];
-    this.#overlay.draw([...ring, ...waiting(this.#holds, points)]);
+    this.#overlay.draw([...ring, ...holdMarkers(this.#holds, points)]);
   }
 
   /** Select the message closest to a click. @param {MouseEvent} event */
   #chooseNearest = (event) => {
     const moment = this.moment();
     if (!moment || !(event.target instanceof Element)) return;
-    const reach = event.target.closest(".server") ? UPON : NEAR;
+    const radius = event.target.closest(".server") ? CLICK_RADIUS_OVER_SERVER : CLICK_RADIUS;
     const point = pointAt(event);
     const points = serverPoints(moment);
-    const far = (/** @type {InFlight} */ letter) => {
-      const at = messagePoint(moment, letter, points);
+    const distance = (/** @type {InFlight} */ inFlight) => {
+      const at = messagePoint(moment, inFlight, points);
       return at ? Math.hypot(at.x - point.x, at.y - point.y) : Infinity;
     };
     const [nearest] = this.#catchable
-      .filter((letter) => far(letter) < reach)
-      .sort((one, other) => far(one) - far(other));
+      .filter((inFlight) => distance(inFlight) < radius)
+      .sort((a, b) => distance(a) - distance(b));
     if (!nearest) return;
     event.stopPropagation(); // otherwise, the click would select the server behind the message
     byId("letter").value = nearest.seq;
@@ -125,14 +128,15 @@ export class MessageControls {
 
   /** @param {string} fate @param {string} label */
   #catch(fate, label) {
-    const letter = this.#catchable.find(({ seq }) => String(seq) === byId("letter").value);
-    if (letter) void this.act(label, { catch: shortFields(letter.message), fate, by_ms: Number(byId("late").value) });
+    const inFlight = this.#catchable.find(({ seq }) => String(seq) === byId("letter").value);
+    if (inFlight)
+      void this.act(label, { catch: shortFields(inFlight.message), fate, by_ms: Number(byId("late").value) });
   }
 
   #hold() {
-    const wish = { kind: byId("kind").value, from: byId("from").value, to: byId("to").value };
-    const given = Object.fromEntries(Object.entries(wish).filter(([, value]) => value));
-    void this.act("Hold", { hold: given });
+    const fields = { kind: byId("kind").value, from: byId("from").value, to: byId("to").value };
+    const filter = Object.fromEntries(Object.entries(fields).filter(([, value]) => value));
+    void this.act("Hold", { hold: filter });
   }
 }
 
@@ -140,7 +144,7 @@ export class MessageControls {
  * Yield a marker between the two servers of each hold.
  * @param {Holds} holds @param {Map<string, Point>} points
  */
-function* waiting(holds, points) {
+function* holdMarkers(holds, points) {
   for (const [name, hold] of Object.entries(holds)) {
     const [from, to] = [points.get(hold.from), points.get(hold.to)];
     if (!from || !to) continue;
@@ -151,8 +155,8 @@ function* waiting(holds, points) {
 }
 
 /** @param {string} name @param {any} hold */
-function held(name, hold) {
-  const ways = [
+function holdItem(name, hold) {
+  const buttons = [
     ["deliver", "Deliver"],
     ["duplicate", "Duplicate"],
     ["drop", "Drop"],
@@ -161,7 +165,7 @@ function held(name, hold) {
     "li",
     {},
     h("span", {}, `${name}: ${holdText(hold)}`),
-    ...ways.map(([verb, text]) =>
+    ...buttons.map(([verb, text]) =>
       h("button", { type: "button", "data-verb": verb, "data-name": name, "aria-label": `${text} ${name}` }, text),
     ),
   );

@@ -7,7 +7,7 @@ import { byId, h, setText, svg } from "../page/dom.js";
 /** @typedef {import("../drawing/geometry.js").Point} Point */
 /** @typedef {import("../run/player.js").Moment} Moment */
 
-const SHORT = 60; // in diagram units; anything shorter is treated as a click
+const MIN_LINE_LENGTH = 60; // in diagram units; anything shorter is treated as a click
 
 export class PartitionControls {
   #overlay = new Overlay("line");
@@ -27,8 +27,9 @@ export class PartitionControls {
     byId("part").addEventListener("submit", (/** @type {Event} */ event) => {
       event.preventDefault();
       const boxes = [...byId("sides").querySelectorAll("input")];
-      const ticked = (/** @type {boolean} */ yes) => boxes.filter((box) => box.checked === yes).map((box) => box.value);
-      this.#partition([ticked(true), ticked(false)]);
+      const serversWhere = (/** @type {boolean} */ isChecked) =>
+        boxes.filter((box) => box.checked === isChecked).map((box) => box.value);
+      this.#partition([serversWhere(true), serversWhere(false)]);
     });
   }
 
@@ -52,8 +53,8 @@ export class PartitionControls {
    * @param {PointerEvent} event
    */
   #begin = (event) => {
-    const free = event.target instanceof Element && !event.target.closest(".server");
-    if (free && event.button === 0 && event.pointerType !== "touch") this.#from = pointAt(event);
+    const isBackground = event.target instanceof Element && !event.target.closest(".server");
+    if (isBackground && event.button === 0 && event.pointerType !== "touch") this.#from = pointAt(event);
   };
 
   /** @param {Point} from @param {Point} to */
@@ -67,7 +68,7 @@ export class PartitionControls {
     this.#clear();
     if (!from || !moment) return;
     const to = pointAt(event);
-    if (Math.hypot(to.x - from.x, to.y - from.y) < SHORT) return;
+    if (Math.hypot(to.x - from.x, to.y - from.y) < MIN_LINE_LENGTH) return;
     this.#partition(sidesOfLine(serverPoints(moment), from, to));
   };
 

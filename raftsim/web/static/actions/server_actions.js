@@ -20,22 +20,22 @@ export function serverActions(name, run) {
   const { up, paused, role } = server;
   const id = run.names.ids.get(name) ?? name;
   const config = newestConfig([...servers.values()]);
-  const mayVote = votes(name, run.names, config);
-  const listens = config?.learners.includes(id);
-  const alone = [...servers.keys()].every((other) => other === name || cuts.has(`${other} ${name}`));
+  const mayVote = isVoter(name, run.names, config);
+  const isNonVoter = config?.learners.includes(id);
+  const isIsolated = [...servers.keys()].every((other) => other === name || cuts.has(`${other} ${name}`));
   return [
     up ? { label: "Kill", step: { crash: name }, key: "x" } : { label: "Start", step: { restart: name }, key: "x" },
     up && !paused && { label: "Pause", step: { pause: name }, key: "p" },
     paused && { label: "Resume", step: { resume: name }, key: "p" },
-    alone
+    isIsolated
       ? { label: "Heal links", step: { heal: "all" }, key: "i" }
       : up && { label: "Isolate", step: { isolate: name }, key: "i" },
     up && mayVote && role !== "leader" && { label: "Make leader", step: { transfer: name } },
-    listens && { label: "Promote", step: { promote: name } },
-    mayVote || listens
+    isNonVoter && { label: "Promote", step: { promote: name } },
+    mayVote || isNonVoter
       ? { label: "Remove", step: { remove: name }, lasting: true }
       : { label: "Add back", step: { change: { [name]: "non-voter" } } },
-  ].filter((verb) => !!verb);
+  ].filter((action) => !!action);
 }
 
 /**
@@ -50,10 +50,11 @@ export const timeOut = (node) => ({ clock: { node, jump: "5s" } });
  */
 export function nextLeader({ present, names }) {
   const config = newestConfig([...present.servers.values()]);
-  const end = (/** @type {import("../cluster/cluster_state.js").Server} */ { log }) => at(log, log.last)?.term ?? 0;
+  const lastTerm = (/** @type {import("../cluster/cluster_state.js").Server} */ { log }) =>
+    at(log, log.last)?.term ?? 0;
   const [first] = [...present.servers]
-    .filter(([name, { up, paused, role }]) => up && !paused && role !== "leader" && votes(name, names, config))
-    .sort(([, one], [, other]) => end(other) - end(one) || other.log.last - one.log.last);
+    .filter(([name, { up, paused, role }]) => up && !paused && role !== "leader" && isVoter(name, names, config))
+    .sort(([, a], [, b]) => lastTerm(b) - lastTerm(a) || b.log.last - a.log.last);
   return first?.[0];
 }
 
@@ -61,7 +62,7 @@ export function nextLeader({ present, names }) {
  * @param {string} name @param {import("../trace/names.js").Names} names
  * @param {any} config the current configuration
  */
-const votes = (name, names, config) => !config || config.voters.includes(names.ids.get(name) ?? name);
+const isVoter = (name, names, config) => !config || config.voters.includes(names.ids.get(name) ?? name);
 
 /**
  * Return the disk and clock faults for a server. They're also available while the server is stopped.

@@ -30,10 +30,10 @@ export class TimeTravel {
 
   draw() {
     const moment = this.moment();
-    const past = !!this.clock() && !!moment?.run.served && !moment.live && !moment.returns;
+    const canRewind = !!this.clock() && !!moment?.run.served && !moment.live && !moment.returns;
     setAttributes(byId("undo"), { hidden: !this.clock() });
-    setAttributes(byId("back"), { hidden: !past });
-    if (past) setText(byId("undone"), `discards the last ${duration(moment.run.end - moment.time)}`);
+    setAttributes(byId("back"), { hidden: !canRewind });
+    if (canRewind) setText(byId("undone"), `discards the last ${duration(moment.run.end - moment.time)}`);
   }
 
   /** Run a key or button command, and return whether this class handled it. @param {string} command */
@@ -41,8 +41,9 @@ export class TimeTravel {
     if (!COMMANDS[command]) return false;
     const [moment, clock] = [this.moment(), this.clock()];
     if (!moment || !clock) return true;
-    const wish = command === "undo" ? { undo: "deed" } : { ...place(moment), otherwise: command === "otherwise" };
-    this.tell(COMMANDS[command], clock.back(wish));
+    const request =
+      command === "undo" ? { undo: "deed" } : { ...locateEvent(moment), otherwise: command === "otherwise" };
+    this.tell(COMMANDS[command], clock.back(request));
     return true;
   }
 }
@@ -59,7 +60,7 @@ async function saveRun() {
  * Identify an event by its time and position, because the simulation may number its events differently.
  * @param {Moment} moment
  */
-function place({ run, seq }) {
+function locateEvent({ run, seq }) {
   const time = run.time(seq);
   let nth = 1;
   while (seq - nth > run.first && run.time(seq - nth) === time) nth += 1;

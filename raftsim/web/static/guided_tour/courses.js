@@ -20,31 +20,33 @@ import { LESSONS, RENAMED } from "./lessons.js";
  */
 export function chosenCourse() {
   const recorded = recordedLessons();
-  const shown = recorded.findIndex(({ run }) => run === "trace");
-  const first = Math.max(0, shown);
+  const mainIndex = recorded.findIndex(({ run }) => run === "trace");
+  const first = Math.max(0, mainIndex);
   if (recorded.length) return { lessons: recorded, first, isLecture: true, load: readRecorded, unknown: [], names: [] };
-  const wanted = new URLSearchParams(location.search);
-  const all = wanted.has("lecture") ? LECTURES : wanted.has("decide") ? DECISIONS : LESSONS;
-  const chosen = (wanted.get("lecture") ?? wanted.get("decide") ?? wanted.get("tour") ?? "").split(",").filter(Boolean);
-  const named = (/** @type {string} */ wish) =>
-    all.filter(({ name }) => name === wish || (all === LESSONS && name === RENAMED[wish]));
-  const lessons = [...new Set(chosen.flatMap(named))];
+  const params = new URLSearchParams(location.search);
+  const all = params.has("lecture") ? LECTURES : params.has("decide") ? DECISIONS : LESSONS;
+  const chosen = (params.get("lecture") ?? params.get("decide") ?? params.get("tour") ?? "").split(",").filter(Boolean);
+  const lessonsNamed = (/** @type {string} */ requested) =>
+    all.filter(({ name }) => name === requested || (all === LESSONS && name === RENAMED[requested]));
+  const lessons = [...new Set(chosen.flatMap(lessonsNamed))];
   return {
     lessons: lessons.length ? lessons : all,
     first,
-    isLecture: wanted.has("lecture"),
+    isLecture: params.has("lecture"),
     load: async (name) => readTrace(await tourRun(name), () => {}),
-    play: canSearch ? async (scenario, seed) => readTrace(opened(await playRun(scenario, seed)), () => {}) : undefined,
-    unknown: chosen.filter((name) => !named(name).length),
+    play: canSearch
+      ? async (scenario, seed) => readTrace(traceOrThrow(await playRun(scenario, seed)), () => {})
+      : undefined,
+    unknown: chosen.filter((name) => !lessonsNamed(name).length),
     names: all.map(({ name }) => name),
   };
 }
 
 /** Load the trace of a tour or lecture run. Throws BadTrace. @param {string} name */
-export const tourRun = async (name) => opened(await openTourRun(name));
+export const tourRun = async (name) => traceOrThrow(await openTourRun(name));
 
 /** @param {import("../page/server_requests.js").Opened} answer */
-function opened({ trace, error }) {
+function traceOrThrow({ trace, error }) {
   if (!trace) throw new BadTrace(error ?? "");
   return trace;
 }
@@ -60,5 +62,5 @@ const readRecorded = (id) => readTrace(embedded(/** @type {HTMLElement} */ (docu
 
 /** Decode the trace embedded in a report element. @param {HTMLElement} element */
 export function embedded({ textContent }) {
-  return new Blob([Uint8Array.from(atob(textContent ?? ""), (letter) => letter.charCodeAt(0))]).stream();
+  return new Blob([Uint8Array.from(atob(textContent ?? ""), (character) => character.charCodeAt(0))]).stream();
 }

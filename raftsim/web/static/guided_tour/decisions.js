@@ -23,10 +23,10 @@ const lesson = (name, title, decision) => ({
   stops(run) {
     const all = stopsOf(run);
     const [question, ...later] = all.slice(all.findIndex(({ isQuestion }) => isQuestion));
-    const asked = { ...question, choices: decision.choices };
+    const prompt = { ...question, choices: decision.choices };
     const { seq, text } = later[later.length - 1];
-    if (!run.header.mutant) return [asked, stop(seq, `Correct! ${decision.why} Later, a client reads x, and ${text}`)];
-    return [asked, ...later.slice(0, -1), stop(seq, `${text} ${decision.lost}`, { again: "Try again" })];
+    if (!run.header.mutant) return [prompt, stop(seq, `Correct! ${decision.why} Later, a client reads x, and ${text}`)];
+    return [prompt, ...later.slice(0, -1), stop(seq, `${text} ${decision.lost}`, { again: "Try again" })];
   },
 });
 

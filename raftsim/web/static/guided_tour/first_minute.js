@@ -28,8 +28,8 @@ export function oneServer(run) {
 export function threeServers(run, guess) {
   const [waiting, elected, copied, replaced] = run.markers.by.caption;
   const [first, second] = run.markers.by.election.map((seq) => run.node(seq));
-  const without_s = run.time(run.markers.by.election[1]) - run.time(copied);
-  const verdict = guess === first ? "Correct! " : guess && "Not quite. ";
+  const failover_s = run.time(run.markers.by.election[1]) - run.time(copied);
+  const feedback = guess === first ? "Correct! " : guess && "Not quite. ";
   return [
     stop(
       waiting,
@@ -40,7 +40,7 @@ export function threeServers(run, guess) {
     ),
     stop(
       elected,
-      `${verdict}${first} had the shortest timer, so it asked first. It won a majority of the votes and is now the
+      `${feedback}${first} had the shortest timer, so it asked first. It won a majority of the votes and is now the
       leader.`,
       {
         meanwhile: "The timers are counting down…",
@@ -53,7 +53,7 @@ export function threeServers(run, guess) {
     }),
     stop(
       replaced,
-      `${second} took over after ${without_s.toFixed(1)} seconds, and x is still 5. Two out of three servers is a
+      `${second} took over after ${failover_s.toFixed(1)} seconds, and x is still 5. Two out of three servers is a
       majority, so they were able to elect a new leader on their own. That's Raft in slow motion.`,
       { meanwhile: "The leader is gone. The other servers stop hearing from it, so their timers run down…" },
     ),

@@ -12,15 +12,15 @@ const stopsWrites = ({ dead, isAnswered }) => dead >= 2 && !isAnswered;
 
 /** Return whether a write was committed even though its outcome wasn't ok. @param {Facts} facts */
 function commitsUnanswered({ run, state: { committed }, calls }) {
-  const values = Array.from({ length: committed.last }, (_, before) => {
-    const place = at(committed, before + 1);
-    return place && run.variants.text(before + 1, place);
+  const values = Array.from({ length: committed.last }, (_, offset) => {
+    const entry = at(committed, offset + 1);
+    return entry && run.variants.text(offset + 1, entry);
   });
   return calls.some(({ says, outcome }) => outcome !== "ok" && values.includes(says));
 }
 
 /** What the tour adds to each lecture, keyed by name. @type {Record<string, Pick<Lesson, "unnamed" | "task">>} */
-const SCENES = {
+const LECTURE_EXTRAS = {
   election: {
     unnamed: ["term", "log"],
     task: {
@@ -97,7 +97,7 @@ export const LESSONS = [
         "One out of three isn't a majority. A three-server cluster can survive one failure, and a five-server cluster can survive two.",
     },
   },
-  ...LECTURES.map((scene) => ({ ...scene, ...SCENES[scene.name] })),
+  ...LECTURES.map((lecture) => ({ ...lecture, ...LECTURE_EXTRAS[lecture.name] })),
 ];
 
 /** Maps lesson names from earlier releases to current ones, so old links still work. @type {Record<string, string>} */

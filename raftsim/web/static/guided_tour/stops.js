@@ -28,22 +28,22 @@ import { sceneCalls } from "../drawing/clients.js";
  */
 
 /** Default values for a stop. */
-const USUAL = { label: "", touch: [], choices: [], again: "", meanwhile: "", isQuestion: false, note: "" };
+const DEFAULTS = { label: "", touch: [], choices: [], again: "", meanwhile: "", isQuestion: false, note: "" };
 
-/** @param {number} seq @param {string} text @param {Partial<Stop>} [more] @returns {Stop} */
-export const stop = (seq, text, more = {}) => ({ ...USUAL, seq, text, ...more });
+/** @param {number} seq @param {string} text @param {Partial<Stop>} [overrides] @returns {Stop} */
+export const stop = (seq, text, overrides = {}) => ({ ...DEFAULTS, seq, text, ...overrides });
 
 /** Return a lecture's stops. @param {Run} run @returns {Stop[]} */
 export function stopsOf(run) {
   const captions = captionStops(run);
   const requests = requestStops(run).filter(({ seq }) => {
     // Nothing may come between a question and its answer.
-    const isAsked = captions.findLast((caption) => caption.seq < seq)?.isQuestion;
+    const followsQuestion = captions.findLast((caption) => caption.seq < seq)?.isQuestion;
     const next = captions.find((caption) => caption.seq > seq);
-    return !next || (!isAsked && run.time(next.seq) > run.time(seq)); // a caption at the same time replaces the request
+    return !next || (!followsQuestion && run.time(next.seq) > run.time(seq)); // a caption at the same time replaces the request
   });
   return withNotes(
-    [...captions, ...requests].sort((one, other) => one.seq - other.seq),
+    [...captions, ...requests].sort((a, b) => a.seq - b.seq),
     run,
   );
 }
@@ -56,16 +56,16 @@ function captionStops(run) {
     .filter(({ fields: [kind] }) => kind !== "note")
     .map(({ seq, fields: [kind, text] }) => stop(seq, text, { isQuestion: kind === "ask" }));
   if (violation) stops.push(stop(violation.seq, `An invariant was violated: ${violation.sentence}.`));
-  return stops.sort((one, other) => one.seq - other.seq);
+  return stops.sort((a, b) => a.seq - b.seq);
 }
 
 /** Return a stop for each client request and each response. @param {Run} run */
 const requestStops = (run) =>
   sceneCalls(run).flatMap((call) => {
     const { from, to, node, says, client } = call;
-    const asks = says.endsWith("?") ? `for the value of ${says.slice(0, -4)}` : `to write ${says}`;
-    const asked = stop(from, `${client ? "The other client" : "A client"} asks ${node} ${asks}.`);
-    return to ? [asked, stop(to, answerText(call))] : [asked];
+    const action = says.endsWith("?") ? `for the value of ${says.slice(0, -4)}` : `to write ${says}`;
+    const requestStop = stop(from, `${client ? "The other client" : "A client"} asks ${node} ${action}.`);
+    return to ? [requestStop, stop(to, answerText(call))] : [requestStop];
   });
 
 /** @param {import("../run/linearization_points.js").Call} call */
@@ -79,8 +79,8 @@ export function answerText({ node, answer }) {
 function withNotes(stops, run) {
   for (const seq of run.markers.by.caption) {
     const [kind, text] = run.event(seq).fields;
-    const about = stops.findLast((one) => one.seq < seq) ?? stops[0];
-    if (kind === "note" && about) about.note = `${about.note} ${text}`.trim();
+    const target = stops.findLast((candidate) => candidate.seq < seq) ?? stops[0];
+    if (kind === "note" && target) target.note = `${target.note} ${text}`.trim();
   }
   return stops;
 }

@@ -30,7 +30,7 @@ import { answerText } from "./stops.js";
 
 const MAX_MOVES = 15; // scenarios are limited to 200 steps
 const FIRST_VALUE = 11; // larger than any value that the lessons write
-const SETTLED = "5x"; // an election almost always finishes within this many election timeouts
+const SETTLE_TIME = "5x"; // an election almost always finishes within this many election timeouts
 
 /** Return the event that follows the last step of a lesson or move. @param {Run} run */
 export const lastStep = ({ markers }) => markers.by.caption.at(-1) ?? 0;
@@ -66,7 +66,7 @@ export class Task {
   async move(name) {
     if (this.#moves >= MAX_MOVES) throw new BadTrace(`you've used all ${MAX_MOVES} moves. Start over to try again.`);
     const before = lastStep(this.run);
-    const { did, steps } = this.#steps(name);
+    const { did: description, steps } = this.#steps(name);
     const scenario = this.scenario + steps.map((step) => `  - ${JSON.stringify(step)}\n`).join("");
     const run = await this.play(scenario, String(this.run.header.seed));
     if (lastStep(run) <= before) throw new BadTrace(run.ending?.reason ?? "");
@@ -77,9 +77,9 @@ export class Task {
     const call = calls.findLast(({ from }) => from > before);
     const dead = state.servers.size - running(state).length;
     const mostDead = (this.#mostDead = Math.max(this.#mostDead, dead));
-    const past = { start: this.start, since: run.time(this.began), calls, mostDead };
-    this.isSolved = this.goal.isSolved({ run, state, dead, isAnswered: call?.outcome === "ok", ...past });
-    const result = `${did} ${call?.outcome === "ok" ? answerText(call) : `The ${this.goal.reads ? "read" : "write"} doesn't succeed.`}`;
+    const progress = { start: this.start, since: run.time(this.began), calls, mostDead };
+    this.isSolved = this.goal.isSolved({ run, state, dead, isAnswered: call?.outcome === "ok", ...progress });
+    const result = `${description} ${call?.outcome === "ok" ? answerText(call) : `The ${this.goal.reads ? "read" : "write"} doesn't succeed.`}`;
     return this.isSolved ? `Solved! ${result} ${this.goal.takeaway}` : `${result} Keep going! ${this.goal.prompt}`;
   }
 
@@ -91,18 +91,18 @@ export class Task {
   #steps(name) {
     const { names } = this.run;
     const state = this.run.stateAfter(lastStep(this.run));
-    const [fault, did] = faultOf(name, state, !!this.goal.isolates);
-    const servers = [...state.servers].filter(([one, { up }]) => ("restart" in fault && one === name) || up);
-    const left = servers.filter(([one]) => !("crash" in fault && one === name));
-    const [leader] = left.filter(([, { role }]) => role === "leader").sort(([, a], [, b]) => b.term - a.term);
+    const [fault, description] = faultOf(name, state, !!this.goal.isolates);
+    const servers = [...state.servers].filter(([server, { up }]) => ("restart" in fault && server === name) || up);
+    const remaining = servers.filter(([server]) => !("crash" in fault && server === name));
+    const [leader] = remaining.filter(([, { role }]) => role === "leader").sort(([, a], [, b]) => b.term - a.term);
     const { voters } = newestConfig([...state.servers.values()]);
-    const [via] = leader ?? left.find(([one]) => voters.includes(names.ids.get(one))) ?? [];
-    const asks = this.goal.reads ? { get: "x" } : { put: `x=${FIRST_VALUE + this.#moves}` };
-    const request = via ? [{ ...asks, via, acked: ">= 0" }] : [];
+    const [via] = leader ?? remaining.find(([server]) => voters.includes(names.ids.get(server))) ?? [];
+    const operation = this.goal.reads ? { get: "x" } : { put: `x=${FIRST_VALUE + this.#moves}` };
+    const request = via ? [{ ...operation, via, acked: ">= 0" }] : [];
     const [first, later] = leader ? [request, []] : [[], request];
     return {
-      did,
-      steps: [fault, ...first, { run: SETTLED }, ...later, { run: "1x" }, { note: "The move is complete." }],
+      did: description,
+      steps: [fault, ...first, { run: SETTLE_TIME }, ...later, { run: "1x" }, { note: "The move is complete." }],
     };
   }
 }
@@ -112,12 +112,12 @@ const running = ({ servers }) => [...servers].filter(([, { up }]) => up).map(([n
 
 /**
  * Return the step for a click on a server, and its description.
- * @param {string} name @param {State} state @param {boolean} cuts @returns {[object, string]}
+ * @param {string} name @param {State} state @param {boolean} isolates @returns {[object, string]}
  */
-function faultOf(name, state, cuts) {
-  const isAlone = [...state.servers.keys()].every((other) => other === name || state.cuts.has(`${name} ${other}`));
-  if (cuts)
-    return isAlone ? [{ heal: "all" }, "All servers are reconnected."] : [{ isolate: name }, `${name} is isolated.`];
+function faultOf(name, state, isolates) {
+  const isIsolated = [...state.servers.keys()].every((other) => other === name || state.cuts.has(`${name} ${other}`));
+  if (isolates)
+    return isIsolated ? [{ heal: "all" }, "All servers are reconnected."] : [{ isolate: name }, `${name} is isolated.`];
   return state.servers.get(name)?.up
     ? [{ crash: name }, `${name} is down.`]
     : [{ restart: name }, `${name} is back up.`];

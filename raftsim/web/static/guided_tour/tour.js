@@ -22,7 +22,7 @@ import { lastStep, Task, taskText } from "./task.js";
  *   fail: (why: string) => void}} Page
  */
 
-const LAST = 1e6; // an index past the last stop of any lesson
+const LAST_STOP = 1e6; // an index past the last stop of any lesson
 const MOVE_S = 3; // playback time for one move in a challenge
 
 export class Tour {
@@ -49,9 +49,9 @@ export class Tour {
     byId("tour-back").addEventListener("click", () => this.#back());
     byId("tour-leave").addEventListener("click", () => this.leave());
     byId("tour-lessons").replaceChildren(
-      ...course.lessons.map(({ title }, number) => {
-        const click = () => void this.go(number, 0);
-        return h("li", {}, h("button", { type: "button", title, "aria-label": title, click }, number + 1));
+      ...course.lessons.map(({ title }, index) => {
+        const click = () => void this.go(index, 0);
+        return h("li", {}, h("button", { type: "button", title, "aria-label": title, click }, index + 1));
       }),
     );
   }
@@ -63,35 +63,35 @@ export class Tour {
 
   /** Resume at the stop given in the URL. */
   resume() {
-    const [, lesson, place] = /(\d+)\.(\d+)/.exec(urlValue("stop")) ?? [0, this.course.first, 0];
-    return this.go(Math.min(Number(lesson), this.course.lessons.length - 1), Number(place));
+    const [, lesson, stopIndex] = /(\d+)\.(\d+)/.exec(urlValue("stop")) ?? [0, this.course.first, 0];
+    return this.go(Math.min(Number(lesson), this.course.lessons.length - 1), Number(stopIndex));
   }
 
   /**
-   * @param {number} number the lesson's index
-   * @param {number} place the stop's index
-   * @param {string} [touched] the server that the user clicked to get here
+   * @param {number} lessonIndex the lesson's index
+   * @param {number} stopIndex the stop's index
+   * @param {string} [clicked] the server that the user clicked to get here
    */
-  async go(number, place, touched = "") {
-    const lesson = this.course.lessons[number];
-    const turn = ++this.#request;
-    if (number !== this.#lesson || !place) this.#wrongRun = "";
+  async go(lessonIndex, stopIndex, clicked = "") {
+    const lesson = this.course.lessons[lessonIndex];
+    const request = ++this.#request;
+    if (lessonIndex !== this.#lesson || !stopIndex) this.#wrongRun = "";
     try {
       const run = await this.#load(this.#wrongRun || lesson.run);
-      if (turn !== this.#request) return;
-      const isNext = this.#viewer && number === this.#lesson && place === this.#place + 1;
+      if (request !== this.#request) return;
+      const isNext = this.#viewer && lessonIndex === this.#lesson && stopIndex === this.#place + 1;
       const from = isNext ? this.#stops[this.#place].seq : 0;
-      this.#stops = lesson.stops?.(run, touched) ?? stopsOf(run);
+      this.#stops = lesson.stops?.(run, clicked) ?? stopsOf(run);
       const { task } = lesson;
       const { play } = this.course;
       if (task && play) this.#stops.push(stop(lastStep(run), taskText(task), { touch: [...run.names.ids.keys()] }));
-      this.#lesson = number;
-      this.#place = Math.min(place, this.#stops.length - 1);
+      this.#lesson = lessonIndex;
+      this.#place = Math.min(stopIndex, this.#stops.length - 1);
       this.#task = task && play && this.#place === this.#stops.length - 1 ? new Task(task, run, play) : null;
       const { seq, meanwhile } = this.#stops[this.#place];
       this.#play(run, from, meanwhile ? run.time(seq) - run.time(from) : undefined);
-      setUrlValues({ stop: `${number}.${lesson.decision ? 0 : this.#place}` });
-      const following = this.course.lessons[number + 1];
+      setUrlValues({ stop: `${lessonIndex}.${lesson.decision ? 0 : this.#place}` });
+      const following = this.course.lessons[lessonIndex + 1];
       if (following) this.#load(following.run).catch(() => {}); // prefetch while the user reads
     } catch (error) {
       if (!(error instanceof BadTrace)) throw error;
@@ -144,9 +144,9 @@ export class Tour {
 
   /** Show the stop's caption or transition text, and highlight the clickable servers. Called after every redraw. */
   draw() {
-    const touchable = this.#touchable;
+    const clickableServers = this.#touchable;
     for (const server of /** @type {NodeListOf<SVGElement>} */ (document.querySelectorAll(".server"))) {
-      setAttributes(server, { "data-touchable": touchable.includes(server.dataset.name ?? "") });
+      setAttributes(server, { "data-touchable": clickableServers.includes(server.dataset.name ?? "") });
     }
     if (!this.#viewer) return;
     const { text, meanwhile } = this.#stops[this.#place];
@@ -174,7 +174,7 @@ export class Tour {
 
   /** @param {Task} task @param {string} name the server that was clicked */
   async #move(task, name) {
-    const turn = ++this.#request;
+    const request = ++this.#request;
     const { seq, touch } = this.#stops[this.#place];
     const show = (/** @type {Stop} */ stop) => {
       this.#stops[this.#place] = { ...stop, again: "Start over" };
@@ -184,12 +184,12 @@ export class Tour {
     show(stop(seq, meanwhile));
     try {
       const text = await task.move(name);
-      if (turn !== this.#request) return;
+      if (request !== this.#request) return;
       show(stop(lastStep(task.run), text, { meanwhile, touch: task.isSolved ? [] : touch }));
       this.#play(task.run, seq, MOVE_S);
     } catch (error) {
       if (!(error instanceof BadTrace)) throw error;
-      if (turn === this.#request) show(stop(seq, `Can't make this move: ${error.message}`, { touch }));
+      if (request === this.#request) show(stop(seq, `Can't make this move: ${error.message}`, { touch }));
     }
   }
 
@@ -214,17 +214,17 @@ export class Tour {
   #back() {
     const isDecision = this.course.lessons[this.#lesson - 1]?.decision;
     if (this.#place) void this.go(this.#lesson, this.#place - 1);
-    else if (this.#lesson) void this.go(this.#lesson - 1, isDecision ? 0 : LAST);
+    else if (this.#lesson) void this.go(this.#lesson - 1, isDecision ? 0 : LAST_STOP);
   }
 
   /** The label of the Next button, or "" to hide it. */
   get #nextLabel() {
     const { lessons, isLecture, play } = this.course;
     const { label, touch, choices, again } = this.#stops[this.#place];
-    const left = this.#stops.length - 1 - this.#place;
+    const remaining = this.#stops.length - 1 - this.#place;
     if (label || choices.length || (touch.length && !this.#task)) return label;
-    if (left || (again && this.#hasNext))
-      return left === 1 && play && lessons[this.#lesson].task ? "Now you try" : "Next";
+    if (remaining || (again && this.#hasNext))
+      return remaining === 1 && play && lessons[this.#lesson].task ? "Now you try" : "Next";
     return this.#hasNext ? `Next: ${lessons[this.#lesson + 1].title}` : isLecture ? "" : "Finish the tour";
   }
 
@@ -233,10 +233,10 @@ export class Tour {
     const { title, isPlain, unnamed = [] } = lessons[this.#lesson];
     const { isQuestion, choices, again } = this.#stops[this.#place];
     const hadFocus = byId("tour").hidden || byId("tour").contains(document.activeElement);
-    const said = this.#stops.slice(0, this.#place + 1).map(({ text }) => text);
+    const captions = this.#stops.slice(0, this.#place + 1).map(({ text }) => text);
     setAttributes(document.body, {
       "data-tour": isPlain ? "plain" : isLecture ? "lecture" : "lesson",
-      "data-unnamed": unnamed.filter((sign) => !said.some((text) => text.includes(` ${sign}`))).join(" "),
+      "data-unnamed": unnamed.filter((keyword) => !captions.some((text) => text.includes(` ${keyword}`))).join(" "),
     });
     setText(byId("tour-title"), title);
     setAttributes(byId("tour-text"), { class: isQuestion && "question" });
@@ -252,8 +252,8 @@ export class Tour {
     setAttributes(byId("tour-next"), { hidden: !label, class: (!this.#task || this.#task.isSolved) && "main" });
     setAttributes(byId("tour-back"), { disabled: !this.#place && !this.#lesson });
     setAttributes(byId("tour-leave"), { "aria-label": isLecture ? "Exit the lecture" : "Exit the tour" });
-    for (const [number, item] of [...byId("tour-lessons").children].entries()) {
-      setAttributes(item.firstChild, { "aria-current": number === this.#lesson && "step" });
+    for (const [index, item] of [...byId("tour-lessons").children].entries()) {
+      setAttributes(item.firstChild, { "aria-current": index === this.#lesson && "step" });
     }
     if (byId("tour").hidden) this.page.present(true);
     setAttributes(byId("tour"), { hidden: false });

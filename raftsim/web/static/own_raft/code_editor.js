@@ -54,9 +54,9 @@ export class CodeEditor {
   /** Move the cursor to the start of a line. @param {number} line */
   go(line) {
     const lines = this.text.split("\n").slice(0, line - 1);
-    const place = lines.join("\n").length + (lines.length && 1);
+    const offset = lines.join("\n").length + (lines.length && 1);
     this.#text.focus();
-    this.#text.setSelectionRange(place, place);
+    this.#text.setSelectionRange(offset, offset);
     this.mark(line);
   }
 
@@ -64,12 +64,12 @@ export class CodeEditor {
   #measure() {
     const lines = this.text.split("\n");
     setAttributes(this.#text, { rows: lines.length, cols: Math.max(...lines.map((line) => line.length)) + 1 });
-    this.#lines.textContent = lines.map((_, place) => place + 1).join("\n");
+    this.#lines.textContent = lines.map((_, index) => index + 1).join("\n");
   }
 
-  /** Return the start of the line that contains the given offset. @param {number} place */
-  #lineStart(place) {
-    return this.text.slice(0, place).lastIndexOf("\n") + 1;
+  /** Return the start of the line that contains the given offset. @param {number} offset */
+  #lineStart(offset) {
+    return this.text.slice(0, offset).lastIndexOf("\n") + 1;
   }
 
   /** @param {KeyboardEvent} event */
@@ -90,16 +90,16 @@ export class CodeEditor {
     this.#insert(`\n${/^ */.exec(line)}${/:\s*$/.test(line) ? INDENT : ""}`);
   }
 
-  /** Insert spaces at the cursor, or indent or outdent the selected lines. @param {boolean} back */
-  #indent(back) {
+  /** Insert spaces at the cursor, or indent or outdent the selected lines. @param {boolean} outdent */
+  #indent(outdent) {
     const { selectionStart, selectionEnd } = this.#text;
-    if (!back && selectionStart === selectionEnd) return this.#insert(INDENT);
+    if (!outdent && selectionStart === selectionEnd) return this.#insert(INDENT);
     const start = this.#lineStart(selectionStart);
     const lines = this.text.slice(start, selectionEnd).split("\n");
-    const moved = lines.map((line) => (back ? line.replace(/^ {1,4}/, "") : line && INDENT + line)).join("\n");
+    const shifted = lines.map((line) => (outdent ? line.replace(/^ {1,4}/, "") : line && INDENT + line)).join("\n");
     this.#text.setSelectionRange(start, selectionEnd);
-    this.#insert(moved);
-    this.#text.setSelectionRange(start, start + moved.length);
+    this.#insert(shifted);
+    this.#text.setSelectionRange(start, start + shifted.length);
   }
 
   /**

@@ -23,18 +23,22 @@ export function brokenLine({ error, failure }) {
   return Number(lines.at(-1)?.[1] ?? 0);
 }
 
-/** @param {Judgement} judgement @param {(line: number) => void} go jumps to a line of code */
-export function judgementText(judgement, go) {
-  const { error, failure } = judgement;
-  const line = brokenLine(judgement);
-  const way = line > 0 && h("button", { type: "button", click: () => go(line) }, `Go to line ${line}`);
-  if (error) return h("div", {}, h("h3", { class: "bad" }, "✖ Couldn't run the test"), h("pre", {}, error), way);
-  const result = failure ? broken(failure, way) : judgement.undecided.length ? unknown(judgement) : held(judgement);
-  return h("div", {}, ...result, outputDetails(judgement), unchecked(judgement));
+/** @param {Judgement} result @param {(line: number) => void} goToLine jumps to a line of code */
+export function judgementText(result, goToLine) {
+  const { error, failure } = result;
+  const line = brokenLine(result);
+  const lineButton = line > 0 && h("button", { type: "button", click: () => goToLine(line) }, `Go to line ${line}`);
+  if (error) return h("div", {}, h("h3", { class: "bad" }, "✖ Couldn't run the test"), h("pre", {}, error), lineButton);
+  const details = failure
+    ? failureDetails(failure, lineButton)
+    : result.undecided.length
+      ? inconclusiveDetails(result)
+      : passDetails(result);
+  return h("div", {}, ...details, outputDetails(result), uncheckedDetails(result));
 }
 
-/** @param {Failure} failure @param {HTMLElement | false} way a button that jumps to the line */
-function broken({ rule, says, text, time_s, faults, place, traceback, replay }, way) {
+/** @param {Failure} failure @param {HTMLElement | false} lineButton a button that jumps to the line */
+function failureDetails({ rule, says, text, time_s, faults, place, traceback, replay }, lineButton) {
   const steps = [...faults, { time_s, text: "the invariant is violated" }].map(({ time_s, text }) =>
     h("li", {}, h("b", {}, `${time_s.toFixed(3)} s`), ` ${text}`),
   );
@@ -45,19 +49,19 @@ function broken({ rule, says, text, time_s, faults, place, traceback, replay }, 
     faults.length > 0 && h("ol", {}, ...steps),
     place && h("p", {}, "In your code: ", h("code", {}, place)),
     traceback && h("pre", {}, traceback),
-    way,
+    lineButton,
     h("p", {}, "To reproduce this in a terminal, save the code and run: ", h("code", {}, replay)),
   ];
 }
 
 /** @param {Judgement} judgement */
-const held = ({ seeds, checked }) => [
+const passDetails = ({ seeds, checked }) => [
   h("h3", { class: "good" }, `✓ ${count(seeds, "run")} passed`),
   h("p", {}, `${count(checked.length, "invariant")} held: ${checked.join(", ")}. The first run is shown below.`),
 ];
 
 /** @param {Judgement} judgement */
-const unknown = ({ seeds, undecided }) => [
+const inconclusiveDetails = ({ seeds, undecided }) => [
   h("h3", {}, `? ${undecided.length} of ${count(seeds, "run")} inconclusive`),
   h("p", {}, "No violations were found, but the linearizability check couldn't finish. The first run is shown below."),
 ];
@@ -67,7 +71,7 @@ const outputDetails = ({ printed }) =>
   printed && h("details", {}, h("summary", {}, "Output from your code"), h("pre", {}, ...printed.split(/(?<=\n)/)));
 
 /** List the invariants that weren't checked, and what the code needs to enable them. @param {Judgement} judgement */
-function unchecked({ not_checked }) {
+function uncheckedDetails({ not_checked }) {
   const items = not_checked
     .filter(({ needs }) => needs.length)
     .map(({ rules, needs }) => h("li", {}, h("b", {}, rules.join(", ")), `: requires ${needs.join(" and ")}`));

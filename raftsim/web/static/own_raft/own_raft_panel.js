@@ -7,9 +7,9 @@ import { brokenLine, judgementText } from "./judgement.js";
 import { TEMPLATE } from "./template.js";
 
 const FILE = "my_raft.py";
-const KEPT = "raftsim-own-raft"; // localStorage key; storage may be blocked
+const STORAGE_KEY = "raftsim-own-raft"; // localStorage key; storage may be blocked
 const PARTS = ["elections", "replication", "persistence", "snapshots"]; // the values of `raftsim test -only`, in order
-const ABOUT = [
+const INTRO = [
   "raftsim runs your Raft on several servers, injects network faults, and checks the invariants from the Raft paper.",
   "Your code stays in this browser, even after you close the tab. To continue in a terminal, save it to a file.",
 ];
@@ -25,7 +25,7 @@ export class OwnRaftPanel {
   /** Started ahead of time. Each worker runs only one test, because the user's code can modify its interpreter. */
   #worker;
   #progress = h("p", {});
-  #result = h("div", { role: "status" }, h("div", {}, ...ABOUT.map((text) => h("p", {}, text))));
+  #result = h("div", { role: "status" }, h("div", {}, ...INTRO.map((text) => h("p", {}, text))));
   #stop = h("button", { type: "button", hidden: true, click: () => this.#worker.end(STOPPED) }, "Stop");
   #part = h("select", { change: () => this.#keep() }, ...PARTS.map(option), option("everything"));
   #file = h("input", { type: "file", accept: ".py", hidden: true, change: () => this.#open(this.#file.files) });
@@ -33,7 +33,7 @@ export class OwnRaftPanel {
 
   /** @param {NonNullable<import("../page/server_requests.js").Host["startTest"]>} startPython @param {Page} page */
   constructor(startPython, page) {
-    const { text, part } = kept();
+    const { text, part } = loadDraft();
     this.startPython = startPython;
     this.page = page;
     this.#worker = startPython();
@@ -52,8 +52,8 @@ export class OwnRaftPanel {
       h("button", { type: "button", click: () => saveFile(new Blob([this.#editor.text]), FILE) }, "Save"),
       this.#file,
     );
-    const labelled = { id: "own-raft", "aria-labelledby": "own-raft-title" };
-    this.element = h("section", labelled, tools, this.#editor.element, this.#result);
+    const attributes = { id: "own-raft", "aria-labelledby": "own-raft-title" };
+    this.element = h("section", attributes, tools, this.#editor.element, this.#result);
     this.#editor.element.addEventListener("drop", (event) => {
       if (!event.dataTransfer?.files.length) return; // the user is dragging text, not a file
       event.preventDefault();
@@ -70,29 +70,29 @@ export class OwnRaftPanel {
     this.#editor.mark(0);
     this.#result.replaceChildren();
     setAttributes(this.#stop, { hidden: false });
-    const tell = (/** @type {string} */ progress) => setText(this.#progress, progress);
-    worker.watchLoading((part) => tell(`Loading Python: ${Math.round(part * 100)}%`));
-    worker.follow(tell, () => {});
+    const showProgress = (/** @type {string} */ progress) => setText(this.#progress, progress);
+    worker.watchLoading((fraction) => showProgress(`Loading Python: ${Math.round(fraction * 100)}%`));
+    worker.follow(showProgress, () => {});
     const only = PARTS.includes(this.#part.value) ? this.#part.value : "";
-    const answer = await worker.ask("test", { text: this.#editor.text, only });
+    const response = await worker.ask("test", { text: this.#editor.text, only });
     if (worker !== this.#worker) return; // the user has started another test
     this.#renewWorker();
     setAttributes(this.#stop, { hidden: true });
-    tell("");
-    await this.#show(JSON.parse(answer));
+    showProgress("");
+    await this.#show(JSON.parse(response));
   }
 
   #renewWorker() {
-    const former = this.#worker;
+    const previous = this.#worker;
     this.#worker = this.startPython();
-    former.end("");
+    previous.end("");
   }
 
-  /** @param {import("./judgement.js").Judgement} judgement */
-  async #show(judgement) {
-    const { failure, trace } = judgement;
-    this.#result.replaceChildren(judgementText(judgement, (line) => this.#editor.go(line)));
-    this.#editor.mark(brokenLine(judgement));
+  /** @param {import("./judgement.js").Judgement} result */
+  async #show(result) {
+    const { failure, trace } = result;
+    this.#result.replaceChildren(judgementText(result, (line) => this.#editor.go(line)));
+    this.#editor.mark(brokenLine(result));
     if (!trace) return this.page.clear();
     setUrlValues({ event: failure ? String(failure.event) : "", server: "" });
     await this.page.show(new Blob([trace]).stream());
@@ -107,7 +107,7 @@ export class OwnRaftPanel {
 
   #keep() {
     try {
-      localStorage.setItem(KEPT, JSON.stringify({ text: this.#editor.text, part: this.#part.value }));
+      localStorage.setItem(STORAGE_KEY, JSON.stringify({ text: this.#editor.text, part: this.#part.value }));
     } catch {} // storage is blocked or full
   }
 }
@@ -116,9 +116,9 @@ export class OwnRaftPanel {
 const option = (name) => h("option", {}, name);
 
 /** Load the code and selected part from the previous visit. @returns {{text: string, part: string}} */
-function kept() {
+function loadDraft() {
   try {
-    return JSON.parse(localStorage.getItem(KEPT) ?? "");
+    return JSON.parse(localStorage.getItem(STORAGE_KEY) ?? "");
   } catch {
     return { text: TEMPLATE, part: PARTS[0] };
   }

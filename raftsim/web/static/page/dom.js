@@ -11,7 +11,7 @@ const MAX_TEXT = 5000; // maximum characters per element, because a string in a 
  * @template {keyof HTMLElementTagNameMap} T @param {T} tag @param {Attributes} [attributes] @param {...Child} children
  * @returns {HTMLElementTagNameMap[T]}
  */
-export const h = (tag, attributes = {}, ...children) => made(document.createElement(tag), attributes, children);
+export const h = (tag, attributes = {}, ...children) => populate(document.createElement(tag), attributes, children);
 
 /**
  * Create an SVG element.
@@ -19,20 +19,20 @@ export const h = (tag, attributes = {}, ...children) => made(document.createElem
  * @returns {SVGElementTagNameMap[T]}
  */
 export const svg = (tag, attributes = {}, ...children) =>
-  made(/** @type {SVGElementTagNameMap[T]} */ (document.createElementNS(SVG, tag)), attributes, children);
+  populate(/** @type {SVGElementTagNameMap[T]} */ (document.createElementNS(SVG, tag)), attributes, children);
 
 /** @template {Element} E @param {E} element @param {Attributes} attributes @param {Child[]} children */
-function made(element, attributes, children) {
+function populate(element, attributes, children) {
   setAttributes(element, attributes);
   element.append(...children.filter((child) => child !== null && child !== undefined && child !== false).map(asNode));
   return element;
 }
 
 /** @param {Child} child @returns {Node | string} */
-const asNode = (child) => (child instanceof Node ? child : readable(String(child)));
+const asNode = (child) => (child instanceof Node ? child : truncate(String(child)));
 
 /** Truncate a string that's too long to display. @param {string} text */
-const readable = (text) => (text.length > MAX_TEXT ? `${text.slice(0, MAX_TEXT)}…` : text);
+const truncate = (text) => (text.length > MAX_TEXT ? `${text.slice(0, MAX_TEXT)}…` : text);
 
 /**
  * Set the attributes whose values have changed. Null and false remove an attribute.
@@ -51,12 +51,12 @@ export function setAttributes(element, attributes) {
 
 /** @param {Element} element @param {string} text */
 export function setText(element, text) {
-  const shown = readable(text);
-  if (element.textContent === shown) return;
+  const truncated = truncate(text);
+  if (element.textContent === truncated) return;
   const { firstChild } = element;
   // Updating a text node is cheaper than replacing it, which makes the browser recompute many styles.
-  if (shown && firstChild instanceof Text && !firstChild.nextSibling) firstChild.data = shown;
-  else element.textContent = shown;
+  if (truncated && firstChild instanceof Text && !firstChild.nextSibling) firstChild.data = truncated;
+  else element.textContent = truncated;
 }
 
 /**
@@ -64,10 +64,10 @@ export function setText(element, text) {
  * @param {Element} parent @param {Element[]} children
  */
 export function setChildren(parent, children) {
-  const wanted = new Set(children);
-  for (const child of [...parent.children]) if (!wanted.has(child)) child.remove();
-  for (const [place, child] of children.entries()) {
-    if (parent.children[place] !== child) parent.insertBefore(child, parent.children[place] ?? null);
+  const keep = new Set(children);
+  for (const child of [...parent.children]) if (!keep.has(child)) child.remove();
+  for (const [index, child] of children.entries()) {
+    if (parent.children[index] !== child) parent.insertBefore(child, parent.children[index] ?? null);
   }
 }
 
@@ -83,7 +83,8 @@ export function saveFile(file, name) {
  * @param {HTMLElement | null} [element]
  */
 export function focusInside(element) {
-  for (let part = element?.closest("details"); part; part = part.parentElement?.closest("details")) part.open = true;
+  for (let section = element?.closest("details"); section; section = section.parentElement?.closest("details"))
+    section.open = true;
   element?.focus();
 }
 

@@ -2,28 +2,28 @@
 
 const token = new URLSearchParams(location.hash.slice(1)).get("token");
 const headers = { Authorization: `Bearer ${token}`, "Content-Type": "application/json" };
-const GONE = { error: "Can't reach the web UI's server. Restart it and try again." };
+const UNREACHABLE = { error: "Can't reach the web UI's server. Restart it and try again." };
 
-/** @param {string} path @param {object} [wish] */
-const send = (path, wish) => fetch(path, wish ? { method: "POST", headers, body: JSON.stringify(wish) } : { headers });
+/** @param {string} path @param {object} [body] */
+const send = (path, body) => fetch(path, body ? { method: "POST", headers, body: JSON.stringify(body) } : { headers });
 
 /** @type {import("./server_requests.js").Host} */
 export const pageServer = {
   acts: !!token,
 
-  async ask(path, wish) {
+  async ask(path, body) {
     try {
-      return await (await send(path, wish)).json();
+      return await (await send(path, body)).json();
     } catch {
-      return GONE;
+      return UNREACHABLE;
     }
   },
 
-  async open(path, wish) {
-    const answer = await send(path, wish).catch(() => null);
-    if (!answer?.body) return GONE;
-    if (answer.headers.get("Content-Type")?.startsWith("application/json")) return answer.json();
-    return answer.ok ? { trace: answer.body } : { error: await answer.text() };
+  async open(path, body) {
+    const response = await send(path, body).catch(() => null);
+    if (!response?.body) return UNREACHABLE;
+    if (response.headers.get("Content-Type")?.startsWith("application/json")) return response.json();
+    return response.ok ? { trace: response.body } : { error: await response.text() };
   },
 
   /** The browser reconnects automatically, and the server then resends the history. */
@@ -32,7 +32,7 @@ export const pageServer = {
     source.addEventListener("open", opened);
     source.addEventListener("past", ({ data }) => past(data));
     source.addEventListener("message", ({ data }) => told(data));
-    const why = "The demo has exited or restarted. Trying to reconnect…";
-    source.addEventListener("error", () => lost("Lost connection to the cluster", why));
+    const reason = "The demo has exited or restarted. Trying to reconnect…";
+    source.addEventListener("error", () => lost("Lost connection to the cluster", reason));
   },
 };

@@ -36,12 +36,12 @@ export class PythonWorker {
 
   /**
    * Send a request and return the response text.
-   * @param {string} path @param {object} [wish] @returns {Promise<string>}
+   * @param {string} path @param {object} [request] @returns {Promise<string>}
    */
-  ask(path, wish) {
+  ask(path, request) {
     if (this.#failure) return Promise.resolve(JSON.stringify({ error: this.#failure }));
     const number = ++this.#asked;
-    this.worker.postMessage({ number, path, body: wish ? JSON.stringify(wish) : "" });
+    this.worker.postMessage({ number, path, body: request ? JSON.stringify(request) : "" });
     return new Promise((resolve) => this.#waiting.set(number, resolve));
   }
 
@@ -52,22 +52,22 @@ export class PythonWorker {
 
   /**
    * Subscribe to the trace's lines.
-   * @param {(lines: string) => void} told @param {(why: string) => void} lost
+   * @param {(lines: string) => void} onLines @param {(why: string) => void} onLost
    */
-  follow(told, lost) {
-    this.#early.splice(0).forEach(told);
-    this.#told = told;
-    this.#lost = lost;
-    if (this.#failure) lost(this.#failure);
+  follow(onLines, onLost) {
+    this.#early.splice(0).forEach(onLines);
+    this.#told = onLines;
+    this.#lost = onLost;
+    if (this.#failure) onLost(this.#failure);
   }
 
-  /** Terminate the worker. Pending and future requests fail with the given error. @param {string} why */
-  end(why) {
+  /** Terminate the worker. Pending and future requests fail with the given error. @param {string} reason */
+  end(reason) {
     this.worker.terminate();
-    this.#failure = why;
-    for (const answer of this.#waiting.values()) answer(JSON.stringify({ error: why }));
+    this.#failure = reason;
+    for (const resolve of this.#waiting.values()) resolve(JSON.stringify({ error: reason }));
     this.#waiting.clear();
-    this.#lost(why);
+    this.#lost(reason);
   }
 
   /** @param {{number?: number, text?: string, lines?: string, progress?: number, failure?: string}} message */

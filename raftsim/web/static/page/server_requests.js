@@ -91,11 +91,11 @@ export const doStep = (step) => host.ask("do", step);
  * Change the speed of virtual time, or advance it by one event.
  * @type {(wish: {speed: number} | {step: "event"}) => Promise<Answer>}
  */
-export const changeTime = (wish) => host.ask("time", wish);
+export const changeTime = (request) => host.ask("time", request);
 
 /** @typedef {{undo: string} | {time: number, nth: number, otherwise: boolean}} GoBack */
 /** Rewind a simulated cluster to an earlier point. @type {(wish: GoBack) => Promise<Answer>} */
-export const goBack = (wish) => host.ask("back", wish);
+export const goBack = (request) => host.ask("back", request);
 
 /** Whether the backend can rerun a scenario to investigate a failure. */
 export const canSearch = host.acts && !live;
@@ -111,7 +111,7 @@ export const canJudge = host.acts;
  * Start a search across many runs. The promise resolves when the search finishes or is stopped.
  * @type {(wish: Record<string, unknown>) => Promise<SearchResult>}
  */
-export const search = (wish) => host.ask("search", wish);
+export const search = (request) => host.ask("search", request);
 
 /**
  * The result of checking a client history: a verdict (ok, violated, unknown, or nobody) and the few operations that

@@ -8,7 +8,7 @@
 import { PythonWorker } from "./python_worker.js";
 
 const acts = document.documentElement.dataset.site === "live";
-const TRACE = '{"schema"'; // every trace starts with this
+const TRACE_PREFIX = '{"schema"'; // every trace starts with this
 /** @type {PythonWorker | undefined} */
 let cluster;
 /** @type {PythonWorker | undefined} */
@@ -18,12 +18,12 @@ let searches;
 export const siteFolder = {
   acts,
 
-  ask: async (path, wish) => JSON.parse(await answerOf(path, wish)),
+  ask: async (path, request) => JSON.parse(await askWorker(path, request)),
 
-  async open(path, wish) {
+  async open(path, request) {
     if (path.startsWith("tour/")) return openFile(`${path}.jsonl.gz`);
-    const answer = await answerOf(path, wish);
-    return answer.startsWith(TRACE) ? { trace: new Blob([answer]).stream() } : JSON.parse(answer);
+    const response = await askWorker(path, request);
+    return response.startsWith(TRACE_PREFIX) ? { trace: new Blob([response]).stream() } : JSON.parse(response);
   },
 
   watchLoading: acts ? (progress) => startedCluster().watchLoading(progress) : undefined,
@@ -33,7 +33,7 @@ export const siteFolder = {
   startTest: acts ? () => new PythonWorker("test") : undefined,
 
   follow({ told, lost }) {
-    if (acts) startedCluster().follow(told, (why) => lost("Can't simulate a cluster in this browser", why));
+    if (acts) startedCluster().follow(told, (reason) => lost("Can't simulate a cluster in this browser", reason));
     else
       lost("This site has no live cluster", "It only has recorded runs. To start a live cluster, run 'raftsim demo'.");
   },
@@ -41,24 +41,24 @@ export const siteFolder = {
 
 /** @param {string} path */
 async function openFile(path) {
-  const answer = await fetch(path).catch(() => null);
-  if (answer?.ok && answer.body) return { trace: answer.body };
-  return { error: answer ? `File not found: ${path}` : "Can't reach this site's web server." };
+  const response = await fetch(path).catch(() => null);
+  if (response?.ok && response.body) return { trace: response.body };
+  return { error: response ? `File not found: ${path}` : "Can't reach this site's web server." };
 }
 
-/** @param {string} path @param {any} [wish] */
-async function answerOf(path, wish) {
+/** @param {string} path @param {any} [request] */
+async function askWorker(path, request) {
   if (!acts) return '{"error": "This site only has recorded runs."}';
-  if (path !== "search") return startedCluster().ask(path, wish);
-  if (wish.search === "stop" || searches?.isBusy) {
+  if (path !== "search") return startedCluster().ask(path, request);
+  if (request.search === "stop" || searches?.isBusy) {
     searches?.end("the search was stopped"); // a new search also stops the previous one
     searches = undefined;
   }
-  return wish.search === "stop" ? "{}" : (searches ??= new PythonWorker("search")).ask(path, wish);
+  return request.search === "stop" ? "{}" : (searches ??= new PythonWorker("search")).ask(path, request);
 }
 
 /** Return the cluster's worker, starting it if necessary with the `seed` and `nodes` from the URL. */
 function startedCluster() {
-  const wanted = [...new URLSearchParams(location.search)].filter(([name]) => name === "seed" || name === "nodes");
-  return (cluster ??= new PythonWorker(String(new URLSearchParams(wanted))));
+  const params = [...new URLSearchParams(location.search)].filter(([name]) => name === "seed" || name === "nodes");
+  return (cluster ??= new PythonWorker(String(new URLSearchParams(params))));
 }

@@ -1,19 +1,19 @@
 /** Stores the view's state in the URL fragment, so that a link opens the same view. */
 
-const parts = () => new URLSearchParams(location.hash.slice(1));
+const readFragment = () => new URLSearchParams(location.hash.slice(1));
 
 /** Return a key's value from the fragment, or "" if it's missing. @param {string} name */
-export const urlValue = (name) => parts().get(name) ?? "";
+export const urlValue = (name) => readFragment().get(name) ?? "";
 
 /**
  * Set keys in the fragment, leaving other keys unchanged. An empty value removes its key.
- * @param {Record<string, string>} shown
+ * @param {Record<string, string>} values
  */
-export function setUrlValues(shown) {
-  const all = parts();
-  for (const [name, value] of Object.entries(shown)) {
-    if (value) all.set(name, value);
-    else all.delete(name);
+export function setUrlValues(values) {
+  const params = readFragment();
+  for (const [name, value] of Object.entries(values)) {
+    if (value) params.set(name, value);
+    else params.delete(name);
   }
-  if (String(all) !== String(parts())) history.replaceState(null, "", `#${all}`);
+  if (String(params) !== String(readFragment())) history.replaceState(null, "", `#${params}`);
 }
