@@ -1,6 +1,6 @@
 /**
- * Moments that the user marked, with an optional text. The URL keeps them, except for a run of real servers, whose past
- * exists on this page only.
+ * The user's bookmarks, each with an optional label. They're stored in the URL, except when following live servers,
+ * whose history exists only in this tab.
  */
 
 import { byId, h, setAttributes } from "../page/dom.js";
@@ -10,9 +10,9 @@ import { setUrlValues, urlValue } from "../page/url_state.js";
 /** @typedef {import("../drawing/timeline.js").Bookmark} Bookmark */
 
 export class Bookmarks {
-  /** In order of time, including times that this run has not reached or has forgotten. @type {Bookmark[]} */
+  /** Sorted by time. Includes times that this run hasn't reached or has discarded. @type {Bookmark[]} */
   #all = [];
-  /** The moment for which a text is being typed. */
+  /** The position of the bookmark whose label is being typed. */
   #typedFor = { time: 0, seq: 0 };
   #drawn = "";
 
@@ -24,7 +24,7 @@ export class Bookmarks {
     const [form, word] = [byId("noting"), byId("word")];
     const leave = () => {
       setAttributes(form, { hidden: true });
-      word.blur(); // a hidden field keeps the focus until the next frame, and the next key may come before
+      word.blur(); // a hidden input keeps the focus until the next frame, so it could swallow a keystroke
     };
     form.addEventListener(
       "submit",
@@ -38,18 +38,18 @@ export class Bookmarks {
     word.addEventListener("keydown", (/** @type {KeyboardEvent} */ { key }) => key === "Escape" && leave(), { signal });
   }
 
-  /** Whether the text of a mark is being typed. */
+  /** Whether the user is typing a bookmark's label. */
   get asks() {
     return !byId("noting").hidden;
   }
 
-  /** The marks within the present run. @returns {Bookmark[]} */
+  /** The bookmarks that fall within the current run. @returns {Bookmark[]} */
   get seen() {
     const { run } = this.player;
     return this.#all.filter(({ time }) => time >= run.time(run.first) && time <= run.end);
   }
 
-  /** Marks this moment and asks for a text, or removes its mark. */
+  /** Bookmark the current time and prompt for a label, or remove the bookmark if there already is one. */
   mark() {
     const { time, seq } = this.player;
     const others = this.#all.filter((note) => note.time !== time);
@@ -60,7 +60,7 @@ export class Bookmarks {
     byId("word").focus();
   }
 
-  /** Jumps to the next mark, or the previous one. False if there is none. @param {boolean} back */
+  /** Jump to the next or previous bookmark, and return whether there was one. @param {boolean} back */
   go(back) {
     const { player, seen } = this;
     const bookmark = back
@@ -77,7 +77,7 @@ export class Bookmarks {
     else player.seek(time);
   }
 
-  /** Draws a button for each mark. */
+  /** Draw a button for each bookmark. */
   draw() {
     const { seen } = this;
     if (JSON.stringify(seen) === this.#drawn) return;
@@ -97,7 +97,7 @@ export class Bookmarks {
   }
 }
 
-/** The marks in the URL. @returns {Bookmark[]} */
+/** Read the bookmarks from the URL. @returns {Bookmark[]} */
 function kept() {
   const lines = urlValue("marks").split("\n").filter(Boolean);
   return lines.map((line) => {

@@ -1,4 +1,4 @@
-/** The verdict on the run: every invariant, the outcomes of requests, and lost messages. */
+/** Shows the results of a run's checks: each invariant, request outcomes, and lost messages. */
 
 import { h, setText } from "../page/dom.js";
 import { count, duration } from "../page/number_format.js";
@@ -64,8 +64,9 @@ export class Checks {
 }
 
 /**
- * The sign of an invariant that is not broken. An invariant without anything to check yet is not applicable.
- * @param {number} time @param {number} [since] the time from which it has something to check
+ * Return the icon and status for an invariant that hasn't been violated. An invariant is “not applicable” until it has
+ * something to check.
+ * @param {number} time @param {number} [since] the time when it first has something to check
  */
 function standing(time, since = Infinity) {
   if (since <= time) return ["●", "holds: "];
@@ -73,8 +74,8 @@ function standing(time, since = Infinity) {
 }
 
 /**
- * Counts the lost messages by reason. A fault without any effect proves nothing, so it is mentioned.
- * @param {Map<string, number[]>} lost @param {number} seq @param {boolean} isCut whether links are cut
+ * Summarize the lost messages by reason. A fault that has no effect proves nothing, so the summary points that out.
+ * @param {Map<string, number[]>} lost @param {number} seq @param {boolean} isCut whether any links are cut
  */
 function felt(lost, seq, isCut) {
   const until = [...lost].map(([why, places]) => ({ why, times: places.findLastIndex((place) => place <= seq) + 1 }));

@@ -1,4 +1,4 @@
-/** While the browser loads the simulator for a live cluster: shows its progress, and plays a recorded run of the tour. */
+/** Shows a progress bar and plays a recorded run while the browser loads the simulator for a live cluster. */
 
 import { byId, h, setAttributes, setText } from "../page/dom.js";
 import { openTourRun } from "../page/server_requests.js";
@@ -7,7 +7,7 @@ import { readTrace } from "../run/read_trace.js";
 /** @typedef {(run: import("../run/run.js").Run) => import("./run_view.js").RunView} Watch */
 
 const RUN = "leader-crash";
-const FRAME_GAP_MS = 40; // drawing more frames would delay the cluster by up to a second on two cores
+const FRAME_GAP_MS = 40; // a higher frame rate would delay the cluster's startup by up to a second on two cores
 
 export class ClusterStart {
   isOver = false;
@@ -17,7 +17,7 @@ export class ClusterStart {
 
   /**
    * @param {(progress: (part: number) => void) => void} watchLoading starts the cluster
-   * @param {Watch} watch shows a run on the page
+   * @param {Watch} watch displays a run
    */
   constructor(watchLoading, watch) {
     byId("player").before(this.#row);
@@ -35,13 +35,13 @@ export class ClusterStart {
     view.act("play");
   }
 
-  /** Makes room for the cluster. */
+  /** Remove the progress bar once the cluster is ready. */
   end() {
     this.isOver = true;
     this.#row.remove();
   }
 
-  /** Says why there is no cluster. The recorded run stays. @param {string} why */
+  /** Explain why the cluster didn't start. The recorded run stays visible. @param {string} why */
   fail(why) {
     setText(this.#text, why);
     this.#bar.remove();

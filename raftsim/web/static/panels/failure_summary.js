@@ -1,4 +1,4 @@
-/** Summarizes the failure of a run, with searches that help to understand it. */
+/** Summarizes a failed run and offers searches that help explain the failure. */
 
 import { h } from "../page/dom.js";
 import { count, duration } from "../page/number_format.js";
@@ -11,12 +11,12 @@ import { eventItem } from "./story.js";
 /** @typedef {import("../run/run.js").Run} Run */
 /** @typedef {(seq: number) => void} Go */
 
-/** The label of each search, by its command. */
+/** The label of each search, keyed by command. */
 const SEARCHES = { inevitable: "When it became inevitable", shrink: "Shrink" };
-const MOST = 5; // events shown after the last way out
+const MOST = 5; // maximum number of events to list after the point of no return
 
 /**
- * The broken invariant or the reason of the failure, a link to the event, and the searches.
+ * Return the violated invariant or the failure reason, a link to the event, and the search buttons.
  * @param {Run} run @param {Go} go
  */
 export function failureSummary(run, go) {
@@ -38,7 +38,7 @@ function broken({ invariant, sentence, time }) {
   return h("div", { role: "alert" }, violation, ...says);
 }
 
-/** A button for each search, and the place for its result. @param {Run} run @param {Go} go */
+/** Return a button for each search and a container for the results. @param {Run} run @param {Go} go */
 function searches(run, go) {
   const { scenario, seed, mutant } = run.header;
   if (!isRepeatable(run)) return [];
@@ -48,7 +48,7 @@ function searches(run, go) {
     const stop = h("button", { type: "button", click: () => search({ search: "stop" }) }, "Stop");
     place.replaceChildren(h("p", {}, "The run is played again and again, each time a little otherwise … ", stop));
     const answer = await search({ search: name, scenario, seed, mutant });
-    if (!place.contains(stop)) return; // another search has begun
+    if (!place.contains(stop)) return; // another search has started
     if (answer.error) place.replaceChildren(h("p", {}, answer.error));
     else place.replaceChildren(...(name === "shrink" ? shrunk(answer, run) : inevitable(answer, run, go)));
   };

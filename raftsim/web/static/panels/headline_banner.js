@@ -1,4 +1,4 @@
-/** Shows the state of the cluster in the header, with a sign, so that colour is not needed. */
+/** Shows the cluster's status in the header, with an icon so that it doesn't rely on color alone. */
 
 import { headline } from "../cluster/headline.js";
 import { byId, h, setAttributes, setText } from "../page/dom.js";
@@ -9,9 +9,9 @@ import { duration } from "../page/number_format.js";
 const SIGNS = { good: "✓", weak: "!", bad: "✕" };
 
 export class HeadlineBanner {
-  /** The sentence for the moment that was drawn last. */
+  /** The most recently drawn headline. */
   text = "";
-  /** How long ago that moment was. */
+  /** Shows how long ago the displayed moment was. */
   #ago = h("span", { class: "ago" });
 
   /** @param {Moment} moment */

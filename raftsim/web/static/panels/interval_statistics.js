@@ -1,4 +1,4 @@
-/** Shows statistics of an interval of the run. The interval is selected in the timeline or typed. */
+/** Shows statistics for a time interval, which the user selects in the timeline or types in. */
 
 import { byId, h, setAttributes } from "../page/dom.js";
 import { duration } from "../page/number_format.js";
@@ -9,8 +9,8 @@ import { lossText } from "../trace/sentences.js";
 
 /** @typedef {[from_s: number, to_s: number]} Part */
 
-const CLIENTS = 6; // the clients with the longest waits
-const MESSAGES = LEGEND.map(([sign, name]) => [sign, name.split(":")[0]]); // names without their explanation
+const CLIENTS = 6; // how many of the longest-waiting clients to list
+const MESSAGES = LEGEND.map(([sign, name]) => [sign, name.split(":")[0]]); // names only, without their explanations
 
 export class IntervalStatistics {
   /** @type {Part | null} */
@@ -27,9 +27,13 @@ export class IntervalStatistics {
     this.#take(from ? [Number(from), Number(to)] : null);
   }
 
-  /** @param {number} one @param {number} other seconds, in any order */
+  /**
+   * Show the interval between two times in seconds, given in either order.
+   * @param {number} one @param {number} other
+   */
   show(one, other) {
-    const ms = (/** @type {number} */ time) => Math.round(Math.max(0, time) * 1e9) / 1e6; // 8.05 * 1000 is above 8050
+    // Round, because 8.05 * 1000 is slightly more than 8050.
+    const ms = (/** @type {number} */ time) => Math.round(Math.max(0, time) * 1e9) / 1e6;
     const [from, to] = [ms(Math.min(one, other)), ms(Math.max(one, other))];
     if (Number.isFinite(from + to)) this.#take([Math.floor(from) / 1000, Math.ceil(to) / 1000]);
   }
@@ -42,7 +46,7 @@ export class IntervalStatistics {
   #take(part) {
     this.part = part;
     this.#drawn = "";
-    // At once: by the next frame the user may be typing into the other field.
+    // Update the inputs right away, because by the next frame the user may be typing in the other one.
     if (part) [byId("span-from").value, byId("span-to").value] = part;
     setAttributes(byId("interval"), { hidden: !part });
     const span = part?.join("-") ?? "";
@@ -55,7 +59,7 @@ export class IntervalStatistics {
     const { run } = this.player;
     const [from, to] = this.part;
     const end = Math.min(run.end, to);
-    if (this.#drawn === String(end)) return; // later events do not change the statistics
+    if (this.#drawn === String(end)) return; // later events don't change the statistics
     this.#drawn = String(end);
     const lines = tells(statistics(run, from, end));
     byId("figures").replaceChildren(...lines.flatMap(([what, text]) => [h("dt", {}, what), h("dd", {}, text)]));
@@ -63,7 +67,7 @@ export class IntervalStatistics {
 }
 
 /**
- * Labels and texts of the statistics.
+ * Return a label and a formatted value for each statistic.
  * @param {import("../run/run_statistics.js").Statistics} found @returns {string[][]}
  */
 function tells({ elections, leaderless_s, waits, took, ended, open, sent, lost }) {

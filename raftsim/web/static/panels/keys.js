@@ -1,10 +1,10 @@
-/** Keyboard shortcuts, in one table that the help shows. */
+/** Keyboard shortcuts. The same tables drive the key handler and the help dialog. */
 
 import { sign } from "../drawing/status_icons.js";
 import { h } from "../page/dom.js";
 import { LEGEND } from "../trace/messages.js";
 
-/** By key: the command, and its description. @type {Record<string, readonly [string, string]>} */
+/** Each key's command and description. @type {Record<string, readonly [string, string]>} */
 export const KEYS = {
   " ": ["play", "play or pause"],
   ArrowRight: ["on", "one event on"],
@@ -39,7 +39,7 @@ export const KEYS = {
   T: ["tables", "show the servers as a table too"],
   "?": ["help", "this help"],
 };
-/** The keys of presenters, in presentation mode. @type {Record<string, string>} */
+/** Keys for presentation mode. @type {Record<string, string>} */
 const PRESENTER = {
   PageDown: "advance",
   ArrowDown: "advance",
@@ -48,9 +48,12 @@ const PRESENTER = {
   ".": "blank",
   s: "save",
 };
-/** The same for a recorded run. They stop and step a running cluster as usual. @type {Record<string, string>} */
+/**
+ * Presentation keys for a recorded run. With a running cluster, the extra keys pause and step as usual.
+ * @type {Record<string, string>}
+ */
 const RECORDED = { ...PRESENTER, " ": "advance", ArrowRight: "advance", ArrowLeft: "return", b: "blank", B: "blank" };
-/** A lesson follows these keys outside of presentation mode, too: some presenters send Escape. */
+/** In a lesson, these keys also work outside presentation mode, because some presentation remotes send Escape. */
 const PAGES = ["PageDown", "PageUp"];
 /** Keys for actions on a live cluster. @type {Record<string, readonly [string, string]>} */
 const DEEDS = {
@@ -81,18 +84,20 @@ const LABELS = {
   H: "shift h",
 };
 
-const TYPING = "select, textarea, dialog[open], #request input, #find, #word, #interval input"; // no shortcuts in these elements
+// Shortcuts are disabled inside these elements.
+const TYPING = "select, textarea, dialog[open], #request input, #find, #word, #interval input";
 
 /**
- * Runs the command of a pressed key, except while the user is typing.
+ * Listen for keyboard shortcuts and run their commands, except while the user is typing.
  * @param {(command: string, back: boolean) => void} act
- * @param {(number: number) => void} choose selects a server by its number, from 1
+ * @param {(number: number) => void} choose selects a server by its number, counting from 1
  */
 export function listen(act, choose) {
   addEventListener("keydown", (event) => {
     const { key, target, ctrlKey, metaKey, altKey } = event;
     if (ctrlKey || metaKey || altKey || !(target instanceof Element) || target.closest(TYPING)) return;
-    if (key === " " && target.closest("button, summary, input:not([type=range])")) return; // presses the focused button
+    // Let the space bar activate the focused control.
+    if (key === " " && target.closest("button, summary, input:not([type=range])")) return;
     const { presents, live, tour } = document.body.dataset;
     const isPresenter = presents !== undefined || (tour && PAGES.includes(key));
     const presented = isPresenter && (live === undefined ? RECORDED : PRESENTER)[key];
@@ -109,7 +114,7 @@ export function listen(act, choose) {
   });
 }
 
-/** The contents of the help dialog. */
+/** Return the contents of the help dialog. */
 export function help() {
   const rows = (/** @type {typeof KEYS} */ table) =>
     Object.entries(table).map(([key, [, does]]) => [LABELS[key] ?? key, does]);

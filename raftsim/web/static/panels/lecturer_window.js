@@ -1,6 +1,6 @@
 /**
- * A second window for the lecturer, who moves it to the screen that the class does not see: the notes, the present and
- * the next caption, and the time since it was opened. Its keys work as those of the page.
+ * The speaker notes window, which the lecturer moves to a screen that the class can't see. It shows the notes, the
+ * current and next captions, and the time since it was opened. It forwards key presses to the main window.
  */
 
 import { byId, h, setText } from "../page/dom.js";
@@ -25,7 +25,7 @@ export class LecturerWindow {
     next: h("p"),
   };
 
-  /** @param {() => {stop: Stop, next: Stop | null} | null} shown the stop that the class sees, and the one after it */
+  /** @param {() => {stop: Stop, next: Stop | null} | null} shown returns the current and next stops */
   constructor(shown) {
     this.shown = shown;
     byId("notes-window").addEventListener("click", () => this.open());
@@ -33,7 +33,8 @@ export class LecturerWindow {
   }
 
   open() {
-    if (this.#window && !this.#window.closed) return this.#window.focus(); // its clock and its keys stay as they are
+    // Reuse the open window, which keeps its timer and key handler.
+    if (this.#window && !this.#window.closed) return this.#window.focus();
     this.#window = window.open("", "raftsim-notes", "popup,width=760,height=520");
     if (!this.#window) return;
     const { document: page } = this.#window;

@@ -1,6 +1,6 @@
 /**
- * Shows whether the client history is linearizable. A report contains the verdict. Elsewhere the user asks for it, and
- * the server of the page checks the history that the page has.
+ * Shows whether the client history is linearizable. A report already includes the result. Otherwise, the user requests
+ * a check, and the UI sends its copy of the history to the backend.
  */
 
 import { byId, h, svg } from "../page/dom.js";
@@ -15,10 +15,10 @@ import { SCHEMA } from "../trace/trace_format.js";
 /** @type {Record<string, string>} */
 const SIGNS = { ok: "●", violated: "✖", unknown: "?", nobody: "○" };
 const HEADER = { schema: SCHEMA, version: "", file: "", scenario: "", seed: 0, servers: {}, mutant: "" };
-const MOST = 1 << 24; // characters of a history
-const WIDTH = 60; // of an operation's picture
+const MOST = 1 << 24; // maximum history size, in characters
+const WIDTH = 60; // width of the graphic next to each operation
 
-/** The verdict on each run. @type {WeakMap<Run, Judgement>} */
+/** The check result for each run. @type {WeakMap<Run, Judgement>} */
 const judged = new WeakMap();
 
 export class Linearizability {
@@ -30,7 +30,7 @@ export class Linearizability {
     this.place = place;
     this.run = run;
     this.go = go;
-    const kept = byId("trace"); // a report has the trace and the verdict
+    const kept = byId("trace"); // a report embeds both the trace and the result
     if (kept?.dataset.seen) judged.set(run, JSON.parse(kept.dataset.seen));
     kept?.removeAttribute("data-seen");
   }
@@ -74,10 +74,10 @@ export class Linearizability {
   }
 
   /**
-   * An operation with its bar from call to return, as a button that leads to the event. Bars show the order of calls
-   * and returns, not their distance.
-   * @param {Operation} one @param {number[]} order of all times
-   * @param {boolean} isLast the operation that contradicts the others
+   * Render an operation as a button that jumps to its event, with a bar that spans from call to return. The bars show
+   * the order of calls and returns, not the time between them.
+   * @param {Operation} one @param {number[]} order all call and return times, sorted
+   * @param {boolean} isLast whether this is the operation that contradicts the others
    */
   #operation({ says, called_s, returned_s }, order, isLast) {
     const scale = WIDTH / order.length;
@@ -100,21 +100,24 @@ export class Linearizability {
 const line = (verdict, says) =>
   h("p", { class: verdict }, h("span", { class: "sign", "aria-hidden": "true" }, SIGNS[verdict]), ` ${says}`);
 
-/** The first request at or after this time. @param {Run} run @param {number} time */
+/** Return the first request at or after this time. @param {Run} run @param {number} time */
 function asked(run, time) {
   let seq = run.first + 1;
   while (seq < run.count && (run.time(seq) < time || run.kind(seq) !== "request")) seq++;
   return seq;
 }
 
-/** The last outcome at or before this time. @param {Run} run @param {number} time */
+/** Return the last outcome at or before this time. @param {Run} run @param {number} time */
 function answered(run, time) {
   let seq = run.seqAt(time);
   while (seq > run.first && run.kind(seq) !== "outcome") seq--;
   return seq;
 }
 
-/** The client history as a trace: requests, outcomes, and the first apply of each entry. @param {Run} run */
+/**
+ * Export the client history as a trace of requests, outcomes, and the first apply of each entry.
+ * @param {Run} run
+ */
 function history(run) {
   const calls = run.history.calls.filter(({ asks, from }) => asks && from > run.first);
   const drawn = new Set(calls.flatMap(({ from, to }) => [from, to]));

@@ -1,22 +1,22 @@
 /**
- * Divides the logs of all servers into ranges of indexes in which no log changes. Even long logs have only a few
- * ranges.
+ * Splits the servers' logs into index ranges that look the same on each server from start to end. Even long logs have
+ * only a few such ranges.
  */
 
 import { at } from "../cluster/log.js";
 
 /** @typedef {import("../cluster/cluster_state.js").Server} Server */
 /**
- * The log of one server in a range. `gone`: a truncated entry.
+ * One server's log within a range. `gone` is the entry that was truncated there, if any.
  * @typedef {{term: number, variant: number, committed: boolean, applied: boolean, durable: boolean, known: boolean,
  *   gone: import("../cluster/log.js").Place | null}} Cell
  */
 /** @typedef {{from: number, to: number, cells: (Cell | null)[]}} LogRange */
 
 /**
- * The ranges, from the lowest index on.
+ * Return the ranges in index order.
  * @param {readonly Server[]} servers
- * @param {(server: Server) => boolean} fresh whether to show the entries that the server truncated last
+ * @param {(server: Server) => boolean} fresh whether to show the server's most recently truncated entries
  * @returns {LogRange[]}
  */
 export function logRanges(servers, fresh) {
@@ -34,7 +34,7 @@ export function logRanges(servers, fresh) {
   }));
 }
 
-/** The indexes at which a range may begin. @param {Server} server @param {boolean} fresh */
+/** Yield the indexes where a range can start. @param {Server} server @param {boolean} fresh */
 function* edges({ log, disk, commit, applied, cut }, fresh) {
   for (const one of fresh && cut ? [log, disk, cut.log] : [log, disk]) {
     yield one.base + 1;
@@ -65,8 +65,9 @@ function cell({ log, disk, commit, applied, cut }, index, fresh) {
 }
 
 /**
- * Splits ranges into rows: one for each of the newest entries, and one for each older range.
- * @param {readonly LogRange[]} all @param {number} newest number of single entries @returns {LogRange[]}
+ * Split ranges into rows. Each of the newest entries gets its own row, and each older range gets a single row.
+ * @param {readonly LogRange[]} all @param {number} newest how many entries get their own row
+ * @returns {LogRange[]}
  */
 export function rows(all, newest) {
   const single = (all.at(-1)?.to ?? 0) - newest + 1;

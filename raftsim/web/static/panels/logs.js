@@ -1,4 +1,4 @@
-/** Shows the logs of all servers side by side, aligned by index. A long range in which no log changes is one row. */
+/** Shows all servers' logs side by side, aligned by index. A long range of similar entries collapses into one row. */
 
 import { quorumParts } from "../cluster/quorum.js";
 import { short } from "../drawing/clients.js";
@@ -10,7 +10,7 @@ import { logRanges, rows } from "./log_rows.js";
 /** @typedef {import("./log_rows.js").Cell} Cell */
 /** @typedef {import("../cluster/log.js").Place} Place */
 
-const SINGLE = 12; // newest entries with a row of their own
+const SINGLE = 12; // how many of the newest entries get their own row
 
 export class Logs {
   #drawn = "";
@@ -19,7 +19,7 @@ export class Logs {
 
   /**
    * @param {HTMLElement} place
-   * @param {(query: string) => void} search called when an entry is pressed, to find its events
+   * @param {(query: string) => void} search called when the user clicks an entry, to find its events
    */
   constructor(place, search) {
     this.place = place;
@@ -42,7 +42,7 @@ export class Logs {
     setText(byId("majorities"), parts.join("\n"));
     const heads = [...state.servers].map(([name, server]) => [name, server.up ? server.role : "down", chosen === name]);
     const searched = Number(/(?:^|\s)entry:(\d+)/i.exec(byId("find").value)?.[1]);
-    // The servers of other products tell their commits, but not their entries.
+    // Servers from other products report their commit index, but not their entries.
     const empty = servers.some(({ commit }) => commit) ? "No entry of a log is known." : "No server has a log yet.";
     const drawn = JSON.stringify([heads, entries, match, searched, empty]);
     if (drawn === this.#drawn) return;
@@ -71,7 +71,7 @@ export class Logs {
     });
     const caption = h("caption", { class: "sr" }, "The term of every entry in every log");
     const table = h("table", {}, caption, h("thead", {}, head), h("tbody", {}, ...body));
-    this.place.style.setProperty("--rows", String(body.length + 1)); // for letters that fill a projector
+    this.place.style.setProperty("--rows", String(body.length + 1)); // lets the CSS scale the text to fill a projector
     this.place.style.setProperty("--columns", String(heads.length + 1));
     const buttons = () => [...this.place.querySelectorAll("button")];
     const focused = buttons().find((button) => button === document.activeElement)?.value;
@@ -82,14 +82,17 @@ export class Logs {
     this.#grown = true;
   }
 
-  /** Keeps the newest entries in view. */
+  /** Keep the newest entries in view. */
   scroll() {
     if (this.#grown && this.#atEnd) this.place.scrollTop = this.place.scrollHeight;
     this.#grown = false;
   }
 }
 
-/** The index of an entry, as a button that searches for its events. @param {number} index @param {boolean} pressed */
+/**
+ * Render an entry's index as a button that searches for its events.
+ * @param {number} index @param {boolean} pressed
+ */
 const life = (index, pressed) =>
   h(
     "button",
@@ -98,7 +101,7 @@ const life = (index, pressed) =>
   );
 
 /**
- * @param {Cell | null} cell @param {boolean} match the leader knows that the logs agree up to here
+ * @param {Cell | null} cell @param {boolean} match whether the leader knows that the logs match up to here
  * @param {(place: Place) => HTMLElement[]} content
  */
 function entry(cell, match, content) {
@@ -117,8 +120,9 @@ function entry(cell, match, content) {
 }
 
 /**
- * The term of an entry. A presentation has room for its value, too, above the term.
- * @param {import("../run/run.js").Run} run @param {number} index 0 for a range of entries @param {Place} place
+ * Render an entry's term. In presentation mode, there's also space to show its value above the term.
+ * @param {import("../run/run.js").Run} run @param {number} index the entry's index, or 0 for a range
+ * @param {Place} place
  */
 function content({ variants }, index, place) {
   const term = h("small", {}, place.term + "′".repeat(place.variant));

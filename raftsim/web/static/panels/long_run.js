@@ -1,6 +1,6 @@
 /**
- * Chooses the part of a long run that the page shows. The server of the page can send each part at once, while reading
- * the whole run takes many seconds.
+ * Selects which part of a long run to display. The server can send any part immediately, whereas loading the full run
+ * takes many seconds.
  */
 
 import { byId, h, setText } from "../page/dom.js";
@@ -13,15 +13,18 @@ import { BadTrace } from "../trace/trace_format.js";
 /** @typedef {import("../page/server_requests.js").Bytes} Bytes */
 /** @typedef {import("../page/server_requests.js").Overview} Overview */
 /**
- * `show` reads a trace, with a message on the page meanwhile. `watch` shows a run.
+ * `show` loads a trace and displays a progress message while it does. `watch` displays a run.
  * @typedef {{show: (trace: Bytes) => Promise<void>, watch: (run: import("../run/run.js").Run) => unknown,
  *   viewer: () => import("./run_view.js").RunView | null}} Page
  */
 
-const STEP = 1000; // events, of the slider
-const SHOWN = 2; // parts that the server sends at once
+const STEP = 1000; // slider granularity, in events
+const SHOWN = 2; // how many parts the server sends per request
 
-/** The parts of the run that the page was opened for; null if it is short, or has none. @param {Page} page */
+/**
+ * Return a part selector for the run being opened, or null if the run is short or has no parts.
+ * @param {Page} page
+ */
 export async function findLongRun(page) {
   const overview = await fetchOverview();
   return overview.parts?.length ? new LongRun(overview, page) : null;
@@ -31,7 +34,7 @@ export class LongRun {
   #slider = h("input", { type: "range", step: STEP, list: "long-marks", "aria-label": "Moment of the whole run" });
   #text = h("output", {});
   #row = h("div", { class: "row", id: "long" }, this.#slider);
-  #asked = 0; // the event that was chosen last
+  #asked = 0; // the most recently requested event
 
   /** @param {Overview} overview @param {Page} page */
   constructor(overview, page) {
@@ -45,7 +48,7 @@ export class LongRun {
     this.#slider.addEventListener("change", () => this.#go(Number(this.#slider.value)));
   }
 
-  /** Begins at the event in the URL, or else at a violation or the first election. */
+  /** Start at the event in the URL. If there isn't one, start at the violation or the first election. */
   async begin() {
     const { events, verdict, marks } = this.overview;
     byId("bar").append(this.#row);
@@ -54,7 +57,7 @@ export class LongRun {
     if (trace) await this.page.show(trace);
   }
 
-  /** Goes on with the next part when playing has reached the end of this one. */
+  /** Continue with the next part when playback reaches the end of this one. */
   draw() {
     const player = this.page.viewer()?.player;
     if (!player || !this.#row.isConnected) return;
@@ -70,7 +73,7 @@ export class LongRun {
     if (!trace) return;
     try {
       const run = await readTrace(trace, () => {});
-      if (event !== this.#asked) return; // another moment was chosen meanwhile
+      if (event !== this.#asked) return; // the user has since picked a different position
       setUrlValues({ event: String(Math.max(1, event)) });
       this.page.watch(run);
     } catch (error) {
@@ -79,7 +82,7 @@ export class LongRun {
     }
   }
 
-  /** The trace of the part with this event. @param {number} event */
+  /** Fetch the part that contains this event. @param {number} event */
   async #part(event) {
     this.#asked = event;
     this.#slider.value = String(event);

@@ -1,6 +1,6 @@
 /**
- * The steps of a planned maintenance above the player, in a report of `raftsim plan`: each with the number of servers
- * that may still fail after it. A press on a step goes to the moment right after it.
+ * Shows a maintenance plan's steps above the player in a `raftsim plan` report, each with the number of failures that
+ * the cluster tolerates afterward. Clicking a step jumps to just after it.
  */
 
 import { h, setAttributes, setText } from "../page/dom.js";
@@ -12,7 +12,7 @@ import { terminalCommand } from "./replay_command.js";
 /** @typedef {{title: string, verdict: string, safe: boolean, steps: Step[]}} PlanRun */
 
 const SIGNS = { good: "✓", bad: "✖" };
-const ROUNDING_S = 1e-6; // times in a trace are rounded
+const ROUNDING_S = 1e-6; // trace timestamps are rounded
 
 export class PlanSteps {
   #detail = h("p", { id: "plan-detail", role: "status" });
@@ -21,9 +21,9 @@ export class PlanSteps {
   #buttons;
   /** The run that the steps belong to. @type {import("../run/run.js").Run | null} */
   #run = null;
-  #isLinked = urlValue("event") !== ""; // the URL has the moment to begin with
+  #isLinked = urlValue("event") !== ""; // whether the URL specifies where to start
 
-  /** @param {PlanRun[]} runs those of the report, in its order @param {() => Player | undefined} player */
+  /** @param {PlanRun[]} runs the report's runs, in order @param {() => Player | undefined} player */
   constructor(runs, player) {
     const number = Number(urlValue("play")) - 1;
     const { title, verdict, safe, steps } = runs[number];
@@ -53,7 +53,7 @@ export class PlanSteps {
     return h("button", { type: "button", disabled: time_s === null, click: go }, h("b", {}, step), word);
   }
 
-  /** Marks the step of the shown moment. */
+  /** Highlight the step at the current playback position. */
   draw() {
     const player = this.player();
     if (!player) return;

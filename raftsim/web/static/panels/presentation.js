@@ -1,12 +1,12 @@
 /**
- * Presentation mode: the headline, the diagram, the logs and one caption fill the screen. The keys of a presenter lead
- * on and back.
+ * Presentation mode fills the screen with the headline, the diagram, the logs, and one caption. The presenter steps
+ * forward and back with the keyboard or a remote.
  */
 
 import { byId, setAttributes } from "../page/dom.js";
 
 export class Presentation {
-  /** @param {() => void} changed called at its beginning and its end */
+  /** @param {() => void} changed called when presentation mode starts or ends */
   constructor(changed) {
     this.changed = changed;
     byId("present").addEventListener("click", () => this.toggle());
@@ -19,12 +19,12 @@ export class Presentation {
     return document.body.hasAttribute("data-presents");
   }
 
-  /** Blackens the screen, or shows it again. @param {boolean} [isBlank] */
+  /** Blank or restore the screen. @param {boolean} [isBlank] */
   blank(isBlank = !document.body.hasAttribute("data-blank")) {
     setAttributes(document.body, { "data-blank": isBlank });
   }
 
-  /** Begins or ends the presentation. Browsers allow the full screen only after a click or a key. */
+  /** Enter or exit presentation mode. Browsers allow full screen only in response to a click or key press. */
   toggle() {
     this.show(!this.isShown);
     if (this.isShown) document.documentElement.requestFullscreen?.().catch(() => {});

@@ -1,43 +1,46 @@
-/** Commands that replay a run in a terminal, for pages without a server. */
+/** Builds terminal commands that replay a run, for when the web UI has no server. */
 
 import { h } from "../page/dom.js";
 
 /** @typedef {import("../run/run.js").Run} Run */
 
 const PROGRAM = ".py";
-const EXEC = "-exec="; // before the command line of a program that `raftsim test` judged
-const STOPPED = "stopped"; // verdict of a cluster that was saved after manual actions
+const EXEC = "-exec="; // prefixes the command line of a program that `raftsim test` tested
+const STOPPED = "stopped"; // the verdict of a cluster that was saved after manual actions
 
-/** Whether scenario and seed are enough to repeat the run. @param {Run} run */
+/** Return whether the scenario and seed are enough to reproduce the run. @param {Run} run */
 export function isRepeatable({ served, ending, header: { file } }) {
-  if (served || ending?.verdict === STOPPED) return false; // manual actions are not in the scenario
-  return !file.endsWith(PROGRAM) && !file.startsWith(EXEC); // a trace must not decide which programs run here
+  if (served || ending?.verdict === STOPPED) return false; // manual actions aren't in the scenario
+  return !file.endsWith(PROGRAM) && !file.startsWith(EXEC); // a trace must never choose which programs run here
 }
 
 /**
- * The command, and a link that saves the scenario as it was played. The reader of a report may not have the file, or
- * may have another version of it.
+ * Return the command and a link that downloads the scenario exactly as it was run. Someone reading a report may not
+ * have the file, or may have a different version of it.
  * @param {string} name @param {Run} run @param {string} mutant
  */
 export function terminalCommand(name, { header: { file, scenario, seed } }, mutant) {
-  const saved = scenario ? fileName(file) : file; // runs of the swarm have no file
+  const saved = scenario ? fileName(file) : file; // swarm runs have no file
   const line = `raftsim ${name} ${quoted(saved)} -seed=${seed}${mutant && ` -mutant=${quoted(mutant)}`}`;
   const copy = h("button", { type: "button", click: () => navigator.clipboard.writeText(line) }, "Copy");
   const way = h("p", {}, "In a terminal: ", h("code", {}, line), " ", copy);
   return scenario ? [h("p", {}, "Save ", downloadLink(scenario, saved), " first."), way] : [way];
 }
 
-/** A safe file name for a scenario. `file` may be its name or its path, or empty. @param {string} file */
+/** Return a safe filename for a scenario. `file` can be a name, a path, or empty. @param {string} file */
 function fileName(file) {
   const [name] = /[\w][\w.-]*$/.exec(file.replace(/\.ya?ml$/, "")) ?? [];
   return `${file.startsWith("-") || !name ? "scenario" : name}.yaml`;
 }
 
-/** A link that saves a scenario. @param {string} scenario @param {string} name @param {string} label */
+/**
+ * Return a link that downloads a scenario.
+ * @param {string} scenario @param {string} name @param {string} label
+ */
 export function downloadLink(scenario, name, label = name) {
   const href = URL.createObjectURL(new Blob([scenario], { type: "text/yaml" }));
   return h("a", { class: "button", href, download: name }, label);
 }
 
-/** Quotes a word for the shell. The word may come from an untrusted trace. @param {string} word */
+/** Quote an argument for the shell. It may come from an untrusted trace. @param {string} word */
 const quoted = (word) => (/^[\w./][\w./-]*$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);

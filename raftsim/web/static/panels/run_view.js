@@ -1,4 +1,4 @@
-/** Shows one run: all panels draw the same moment, and commands change it. */
+/** Displays one run. All panels draw the same moment, and commands move that moment through the run. */
 
 import { ClusterDiagram } from "../drawing/cluster_diagram.js";
 import { saveSvg } from "../drawing/diagram_file.js";
@@ -24,13 +24,16 @@ import { Story } from "./story.js";
 
 /** @typedef {import("../run/run.js").Run} Run */
 
-const READ_MS = 125; // shortest time between two updates of texts while playing
-const NEWS_MS = 2000; // between two announcements of a screen reader
+const READ_MS = 125; // minimum time between text updates during playback
+const NEWS_MS = 2000; // minimum time between screen reader announcements
 const SKIP_S = 0.1;
-const ELECTION_S = 1; // longest election timeout if the scenario has none
+const ELECTION_S = 1; // maximum election timeout, if the scenario doesn't set one
 
 export class RunView {
-  /** Returns whether it takes the touch of a server, which else selects the server. @type {(name: string) => boolean} */
+  /**
+   * Called when a server is clicked. Return true to keep the click from selecting the server.
+   * @type {(name: string) => boolean}
+   */
   onTouch = () => false;
   #closed = new AbortController();
   #frame = 0;
@@ -39,8 +42,8 @@ export class RunView {
   #firstSeq = 0;
 
   /**
-   * @param {Run} run @param {() => void} drawn called after every update of the page
-   * @param {import("../run/simulated_clock.js").SimulatedClock | null} clock the clock of a simulated cluster
+   * @param {Run} run @param {() => void} drawn called after every redraw
+   * @param {import("../run/simulated_clock.js").SimulatedClock | null} clock the clock, if the cluster is simulated
    */
   constructor(run, drawn, clock) {
     const player = (this.player = new Player(run, () => this.#changed(), clock));
@@ -71,7 +74,7 @@ export class RunView {
     this.search = new Search(player, this.#closed.signal);
   }
 
-  /** Shows the moment in the URL, or else the first interesting one. */
+  /** Start at the position in the URL, or at the first interesting event if there isn't one. */
   begin() {
     const { run, player } = this;
     this.#drawHeader();
@@ -88,22 +91,23 @@ export class RunView {
     this.#firstSeq = player.seq;
   }
 
-  /** Whether the user has not changed anything yet. */
+  /** Whether the user has yet to interact with the view. */
   get isUntouched() {
     const { playing, seq, chosen } = this.player;
     return !playing && !chosen && seq === this.#firstSeq && !this.bookmarks.asks;
   }
 
-  /** Takes over new events of the run. */
+  /** Pick up the run's new events. */
   extend() {
     const { player, run } = this;
     if (!run.live) this.#drawHeader();
     player.extend();
-    if ((player.live || player.returns) && run.ending) player.go(run.markers.violation?.seq ?? run.count); // a violation stops the clock
+    // A violation stops the clock.
+    if ((player.live || player.returns) && run.ending) player.go(run.markers.violation?.seq ?? run.count);
     void this.search.extend();
   }
 
-  /** Shows the past of a cluster that does not answer any more. */
+  /** Switch to showing the history of a cluster that has stopped responding. */
   lose() {
     if (!this.run.live) return;
     const isPresent = this.player.isPresent;
@@ -118,7 +122,7 @@ export class RunView {
     this.#closed.abort();
   }
 
-  /** Runs the command of a key or a button. @param {string} command @param {boolean} [back] */
+  /** Run a key or button command. @param {string} command @param {boolean} [back] */
   act(command, back = false) {
     const { player, run } = this;
     const jump = (/** @type {string} */ what) => {
@@ -154,13 +158,13 @@ export class RunView {
       },
       tables: () => {
         setAttributes(byId("servers"), { tabindex: byId("player").classList.toggle("tables") ? 0 : null });
-        this.#changed(); // the table takes room from the diagram
+        this.#changed(); // the table takes space away from the diagram
       },
     };
     if (!this.#controlClock(command)) (commands[command] ?? (() => jump(command)))();
   }
 
-  /** Plays until the next important event, or goes back to the last one. @param {1 | -1} step */
+  /** Play up to the next important event, or go back to the previous one. @param {1 | -1} step */
   #present(step) {
     const { player, run } = this;
     const seq = run.markers.beside("interesting", player.seq, step);
@@ -180,7 +184,8 @@ export class RunView {
   }
 
   /**
-   * Play and step control the clock of a simulated cluster while the page shows the present. Returns whether they did.
+   * Apply a play or step command to a simulated cluster's clock if the view is showing the present. Return whether the
+   * command was handled.
    * @param {string} command
    */
   #controlClock(command) {
@@ -197,14 +202,14 @@ export class RunView {
     return true;
   }
 
-  /** @param {number} number of the server, from 1 */
+  /** @param {number} number the server's number, counting from 1 */
   choose(number) {
     const name = [...this.run.names.ids.keys()][number - 1];
     if (name) this.#choose(name);
   }
 
   /**
-   * Selects a server. Its actions appear with the next frame, in case the user presses a key at once.
+   * Select a server. Its actions are drawn on the very next frame, in case the user presses a key right away.
    * @param {string} name
    */
   #choose(name) {
@@ -252,7 +257,7 @@ export class RunView {
       return;
     }
     setAttributes(byId("now"), { hidden: true });
-    const title = this.run.title || "Simulation"; // the scenario of a live simulation may have no name
+    const title = this.run.title || "Simulation"; // an interactive simulation's scenario may be unnamed
     document.title = `${title}${header.mutant && `, planted bug ${header.mutant}`} · raftsim`;
     setText(byId("title"), title);
     const bug = header.mutant ? h("span", { class: "mutant" }, `planted bug: ${header.mutant}`) : "";
@@ -276,7 +281,7 @@ export class RunView {
     this.#changed();
   }
 
-  /** Shows statistics of the visible part of the timeline, or hides them. */
+  /** Show or hide statistics for the visible part of the timeline. */
   #measure() {
     if (this.interval.part) return this.interval.close();
     const { axis } = this.player;
@@ -286,14 +291,14 @@ export class RunView {
     byId("interval-title").focus();
   }
 
-  /** Scrolls an element into view and opens its panel in a narrow window. @param {Element} element */
+  /** Scroll an element into view, switching to its panel if the window is narrow. @param {Element} element */
   reveal(element) {
     const panel = element.closest(".panel")?.id;
     if (panel && document.querySelector(`.tabs [data-tab="${panel}"]`)) this.showPanel(panel);
     element.scrollIntoView({ block: "nearest" });
   }
 
-  /** Chooses the panel that a narrow window shows. @param {string} name */
+  /** Choose which panel to show in a narrow window. @param {string} name */
   showPanel(name) {
     setAttributes(byId("player"), { "data-tab": name });
     for (const button of document.querySelectorAll(".tabs button")) {
@@ -315,14 +320,14 @@ export class RunView {
     const isRead = !playing || now - this.#drawnAt >= READ_MS;
     if (isRead) {
       this.#drawnAt = now;
-      this.#drawPanels(moment); // first, because it may change the size of the diagrams
+      this.#drawPanels(moment); // this goes first because it can resize the diagrams
     }
     this.timeline.draw(moment, this.interval.part, this.bookmarks.seen);
     this.diagram.move(moment);
     if (isRead) this.overview.draw(moment, this.timeline.sight, this.bookmarks.seen);
   }
 
-  /** Updates everything but the moving pictures. @param {import("../run/player.js").Moment} moment */
+  /** Update everything except the animations. @param {import("../run/player.js").Moment} moment */
   #drawPanels(moment) {
     const { player, run, clock } = this;
     const { seq, time, place, axis } = moment;
@@ -351,7 +356,7 @@ export class RunView {
   }
 
   /**
-   * Announces the headline to screen readers, or the present event, at most every two seconds.
+   * Announce the headline or the current event to screen readers, at most once every two seconds.
    * @param {import("../run/player.js").Moment} moment
    */
   #announceState({ seq, run }) {
@@ -369,7 +374,8 @@ export class RunView {
 }
 
 /**
- * The event to begin with: the one in the URL, or else the first interesting one; 0 until it is read.
+ * Return the event to start at: the one in the URL, or else the first interesting one. Returns 0 until that event has
+ * loaded.
  * @param {Run} run
  */
 export function firstEvent({ markers, count, ending }) {
@@ -377,7 +383,7 @@ export function firstEvent({ markers, count, ending }) {
   return ending || seq < count ? seq : 0;
 }
 
-/** The longest election timeout of a scenario, in seconds. @param {string} scenario */
+/** Return a scenario's maximum election timeout, in seconds. @param {string} scenario */
 function patience(scenario) {
   const [, number, unit] = /election:\s*\[[^,\]]*,\s*([\d.]+)(ms|s)\s*\]/.exec(scenario) ?? [];
   return number ? Number(number) * (unit === "ms" ? 0.001 : 1) : ELECTION_S;

@@ -1,4 +1,4 @@
-/** Searches the events of a run. The story panel lists the results while there is a query. */
+/** Searches a run's events. While a query is active, the Events panel lists the results. */
 
 import { byId, setAttributes, setText } from "../page/dom.js";
 import { count } from "../page/number_format.js";
@@ -7,12 +7,12 @@ import { BadQuery, parse } from "../run/search_query.js";
 
 /** @typedef {import("../run/player.js").Player} Player */
 
-const SLICE_MS = 12; // then the browser gets time to draw
+const SLICE_MS = 12; // how long to search before yielding so that the browser can draw
 
 export class Search {
-  /** Whether an event matches; null without a query. @type {import("../run/search_query.js").Test | null} */
+  /** The query's predicate, or null if there's no query. @type {import("../run/search_query.js").Test | null} */
   #test = null;
-  /** The last event that was tested. */
+  /** The last event that has been tested. */
   #tested = 0;
   #isRunning = false;
 
@@ -37,20 +37,20 @@ export class Search {
     this.ask(urlValue("find"));
   }
 
-  /** Searches as if the query had been typed. @param {string} query */
+  /** Search as if the user had typed the query. @param {string} query */
   ask(query) {
     byId("find").value = query;
     this.#start(query);
   }
 
-  /** Jumps to the next result, or the previous one. The first result follows the last. @param {boolean} back */
+  /** Jump to the next or previous result, wrapping around at either end. @param {boolean} back */
   go(back) {
     const { by } = this.run.markers;
     const seq = this.run.markers.beside("hit", this.player.seq, back ? -1 : 1) || by.hit?.at(back ? -1 : 0);
     if (seq) this.player.go(seq);
   }
 
-  /** Tests new events, in short slices. */
+  /** Test new events in short time slices. */
   async extend() {
     if (this.#isRunning) return;
     this.#isRunning = true;

@@ -1,4 +1,4 @@
-/** Shows the state of every server as a table, for screen readers and for exact numbers. */
+/** Shows every server's state in a table, for screen readers and for anyone who wants exact numbers. */
 
 import { serverStatus, statusText } from "../drawing/server_status.js";
 import { h, setText } from "../page/dom.js";
@@ -9,7 +9,7 @@ import { duration } from "../page/number_format.js";
 const HEAD = ["Server", "State", "Term", "Leader", "Log end", "Committed", "Applied", "Heard"];
 
 export class ServersTable {
-  /** By row. @type {HTMLTableCellElement[][]} */
+  /** The table's cells, by row and then column. @type {HTMLTableCellElement[][]} */
   #cells = [];
 
   /** @param {Element} place */
@@ -37,7 +37,8 @@ export class ServersTable {
   }
 
   /**
-   * The elements have explicit roles because CSS lays them out as blocks, which removes the roles of a table.
+   * Build the table. The elements need explicit roles because the CSS lays them out as blocks, which removes their
+   * implicit table roles.
    * @param {number} servers
    */
   #make(servers) {

@@ -1,8 +1,8 @@
-/** Plays a tone when the leader is lost or an invariant is broken. Off by default. */
+/** Plays a tone when the leader is lost or an invariant is violated. Off by default. */
 
 import { byId, setAttributes } from "../page/dom.js";
 
-const WANTED = "raftsim-sound"; // key in localStorage, which may be blocked
+const WANTED = "raftsim-sound"; // localStorage key; storage may be blocked
 const LOST_HZ = 330;
 const BROKEN_HZ = 165;
 const TONE_S = 0.4;
@@ -11,7 +11,7 @@ const TONE_S = 0.4;
 let audio;
 
 export class Sound {
-  /** The leader of the previous moment. @type {string | undefined} */
+  /** The leader at the previous redraw. @type {string | undefined} */
   #leader;
   #broken = false;
 
@@ -33,7 +33,7 @@ export class Sound {
   }
 
   /**
-   * Loss of a leader is played only while time passes, not when the user jumps to another moment.
+   * Play a tone if needed. Losing the leader only makes a sound during playback, not when the user jumps through time.
    * @param {import("../run/player.js").Moment} moment
    */
   draw({ run, state, seq }) {
@@ -55,7 +55,7 @@ export class Sound {
 /** @param {number} hertz */
 function tone(hertz) {
   audio ??= new AudioContext();
-  void audio.resume(); // browsers suspend a context that was created before the first click
+  void audio.resume(); // browsers suspend a context that's created before the first click
   const [source, volume] = [audio.createOscillator(), audio.createGain()];
   const end = audio.currentTime + TONE_S;
   source.frequency.value = hertz;

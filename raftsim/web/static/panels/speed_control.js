@@ -1,4 +1,4 @@
-/** The speed of playing, or of the clock of a simulated cluster while the page shows the present. */
+/** Controls the playback speed, or a simulated cluster's clock speed while the view is showing the present. */
 
 import { byId, h, setAttributes, setText } from "../page/dom.js";
 import { duration } from "../page/number_format.js";
@@ -6,22 +6,22 @@ import { SPEEDS } from "../run/player.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 
-/** Visible part of the timeline of a live cluster at first. */
+/** The initial width of a live cluster's timeline, in seconds. */
 export const LIVE_S = 8;
 const SLOWEST_CLOCK = 0.001;
 
-/** A speed in words. @param {number} speed */
+/** Format a speed for the menu. @param {number} speed */
 const speedText = (speed) => (speed === 1 ? "real time" : `1 s shows ${speed < 1 ? duration(speed) : `${speed} s`}`);
 
 export class SpeedControl {
   #select = byId("speed");
-  /** Tells why time passes at another speed than the chosen one. */
+  /** Explains why playback is running faster or slower than the selected speed. */
   #notice = h("p", { role: "status" });
   #skip = h("button", { type: "button", title: "Back to the usual speed (Esc)" }, "Skip");
 
   /**
    * @param {import("../run/player.js").Player} player
-   * @param {import("../drawing/timeline.js").Timeline} timeline shows less time while the cluster's clock is slow
+   * @param {import("../drawing/timeline.js").Timeline} timeline zoomed in while the cluster's clock runs slowly
    * @param {() => void} changed called after every change @param {AbortSignal} closed
    */
   constructor(player, timeline, changed, closed) {
@@ -35,17 +35,17 @@ export class SpeedControl {
     addEventListener("keydown", ({ key }) => key === "Escape" && player.pace.election && player.skip(), {
       signal: closed,
     });
-    byId("pace")?.remove(); // of the previous run
+    byId("pace")?.remove(); // left over from the previous run
     byId("cluster").append(h("div", { id: "pace" }, this.#notice, this.#skip));
   }
 
-  /** Chooses the next faster speed, or the next slower one. @param {1 | -1} step */
+  /** Select the next faster or slower speed. @param {1 | -1} step */
   change(step) {
     const place = this.speeds.indexOf(Number(this.#select.value)) + step;
     this.#set(this.speeds[Math.max(0, Math.min(this.speeds.length - 1, place))]);
   }
 
-  /** Whether the page shows the present, or returns to it after an election. */
+  /** Whether the view is showing the present or catching up to it after an election. */
   get #isLive() {
     return this.player.live || this.player.returns;
   }

@@ -1,4 +1,4 @@
-/** Describes the present event, its causes, and the interesting events of the run. */
+/** Describes the current event and its causes, and lists the run's interesting events. */
 
 import { h, setAttributes, setChildren, setText } from "../page/dom.js";
 import { duration } from "../page/number_format.js";
@@ -9,15 +9,15 @@ import { root } from "../trace/sentences.js";
 /** @typedef {import("../run/player.js").Moment} Moment */
 /** @typedef {import("../run/run.js").Run} Run */
 
-const CAUSES = 40; // the nearest causes that are shown
-const AROUND = 40; // events of the story before and after the present one
-const FIRST = 200; // events of the story in which new words are explained
+const CAUSES = 40; // how many of the most recent causes to show
+const AROUND = 40; // how many events to list before and after the current one
+const FIRST = 200; // Raft terms are explained only within this many initial events
 
 export class Story {
   #drawn = "";
   #drawnStory = "";
   #origin = 0;
-  /** The explanations of words that appear for the first time, by event. @type {Map<number, string>} */
+  /** Explanations of the terms that first appear in each event. @type {Map<number, string>} */
   #explained = new Map();
 
   /**
@@ -31,7 +31,10 @@ export class Story {
     this.story = new Events(places.story, go);
   }
 
-  /** For a live cluster, shows the last interesting event, since the others pass too quickly. @param {Moment} moment */
+  /**
+   * Draw the panels. For a live cluster, show the latest interesting event, because the rest go by too quickly.
+   * @param {Moment} moment
+   */
   draw({ run, seen_s, ...moment }) {
     const seq = seen_s ? run.markers.beside("interesting", moment.seq + 1, -1) : moment.seq;
     const origin = seen_s ? seq : moment.origin;
@@ -55,7 +58,7 @@ export class Story {
     return this.#explained.get(seq) ?? "";
   }
 
-  /** Scrolls to the present event. Reads the layout, so it is called after all changes. */
+  /** Scroll to the current event. This reads the layout, so call it after all other DOM updates. */
   scroll() {
     this.why.scroll();
     this.story.scroll();
@@ -69,7 +72,7 @@ export class Story {
     this.why.draw(run, chain.slice(0, CAUSES), seq, end ? h("li", { class: "root" }, end) : null);
   }
 
-  /** Lists the interesting events, or the results of a search. @param {Run} run @param {number} seq */
+  /** List the interesting events, or the search results. @param {Run} run @param {number} seq */
   #drawStory(run, seq) {
     const { hit, interesting } = run.markers.by;
     const all = hit ?? interesting;
@@ -83,11 +86,11 @@ export class Story {
   }
 }
 
-/** A list of events, each a button that leads to its moment. Reuses the elements of the previous list. */
+/** A list of events, each a button that jumps to that event. Elements are reused between redraws. */
 class Events {
   /** @type {Map<number, HTMLLIElement>} */
   #items = new Map();
-  #known = 0; // servers with a known name
+  #known = 0; // the number of servers whose names are known
   #moved = false;
   #focused = false;
 
@@ -111,7 +114,7 @@ class Events {
     setChildren(this.list, end ? [...this.#items.values(), end] : [...this.#items.values()]);
   }
 
-  /** Scrolls to the present event, and focuses it if the list had the focus. */
+  /** Scroll to the current event, and focus it if the list had the focus. */
   scroll() {
     if (!this.#moved || !this.list.offsetParent) return; // a hidden panel has no layout
     const current = /** @type {HTMLElement | null} */ (this.list.querySelector("[aria-current]"));
@@ -122,11 +125,14 @@ class Events {
   }
 }
 
-/** The events of one election differ in their milliseconds, however late it is. @param {number} time */
+/**
+ * Always show milliseconds, even late in a run, so that the events of one election can be told apart.
+ * @param {number} time
+ */
 const clockTime = (time) => (time < 1 ? duration(time) : `${time.toFixed(3)} s`);
 
 /**
- * A list item with time and sentence of an event, which leads there.
+ * Return a list item that shows an event's time and description, and jumps to the event when clicked.
  * @param {Run} run @param {number} seq @param {(seq: number) => void} go
  */
 export function eventItem(run, seq, go) {
