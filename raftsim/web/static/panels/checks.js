@@ -19,10 +19,10 @@ export class Checks {
   /** @param {Moment} moment */
   draw({ run, seq, time, real, state }) {
     const { ok, refused, unknown, open } = run.history.outcomes(seq);
-    const verdict = run.ending ? `The run ended with “${run.ending.verdict}”. ` : "";
-    const asked = `Requests until now: ${ok} ok, ${refused} refused, ${unknown} unknown, ${open} open.`;
+    const verdict = run.ending ? `Result: ${run.ending.verdict}. ` : "";
+    const asked = `Requests so far: ${ok} ok, ${refused} refused, ${unknown} unknown, ${open} pending.`;
     const since = run.history.leaderless(seq);
-    const headless = since ? ` Nobody has led for ${duration(time - run.time(Math.max(since, run.first)))}.` : "";
+    const headless = since ? ` No leader for ${duration(time - run.time(Math.max(since, run.first)))}.` : "";
     setText(
       this.places.verdict,
       verdict + asked + headless + felt(run.markers.lost, seq, !real && state.cuts.size > 0),
@@ -35,8 +35,10 @@ export class Checks {
     if (key === this.#drawn) return;
     this.#drawn = key;
     if (!run.ending) {
-      const live = real ? "The judges watch runs in virtual time." : "Time will stand still when one of them objects.";
-      const why = run.live ? live : "What they found is at the end of the trace.";
+      const live = real
+        ? "Invariants are only checked in simulated runs."
+        : "The simulation will pause if an invariant is violated.";
+      const why = run.live ? live : "Results will appear once the whole trace has loaded.";
       return this.places.list.replaceChildren(h("li", { class: "notice" }, why));
     }
     const sorted = [...INVARIANTS].sort(
@@ -47,8 +49,8 @@ export class Checks {
         const isBroken = name === broken?.invariant;
         const place =
           isBroken &&
-          h("button", { type: "button", click: () => this.go(broken.seq) }, `broken at ${duration(broken.time)}`);
-        const [sign, word, idle] = isBroken ? ["✖", "broken: "] : standing(time, judged[name]);
+          h("button", { type: "button", click: () => this.go(broken.seq) }, `violated at ${duration(broken.time)}`);
+        const [sign, word, idle] = isBroken ? ["✖", "violated: "] : standing(time, judged[name]);
         return h(
           "li",
           { class: isBroken && "broken" },
@@ -82,5 +84,8 @@ function felt(lost, seq, isCut) {
   const losses = until.filter(({ times }) => times);
   const parts = losses.map(({ why, times }) => `${count(times, "message")} (${lossText(why)})`);
   const idle = isCut && !losses.some(({ why }) => why === "cut");
-  return (parts.length ? ` Lost: ${parts.join(", ")}.` : "") + (idle ? " The cut has stopped no message yet." : "");
+  return (
+    (parts.length ? ` Lost: ${parts.join(", ")}.` : "") +
+    (idle ? " The partition hasn't blocked any messages yet." : "")
+  );
 }

@@ -11,7 +11,7 @@ const FRAME_GAP_MS = 40; // a higher frame rate would delay the cluster's startu
 
 export class ClusterStart {
   isOver = false;
-  #text = h("p", {}, "Your browser is loading a cluster that you can break. Until then, this is a recorded run.");
+  #text = h("p", {}, "Loading a cluster that you can break. In the meantime, here's a recorded run.");
   #bar = h("progress", { max: 1, value: 0, "aria-label": "Loading the cluster" });
   #row = h("div", { id: "loading", role: "status" }, this.#text, this.#bar);
 

@@ -19,12 +19,15 @@ export class HeadlineBanner {
     const { violation } = run.markers;
     const isBroken = violation && seq >= violation.seq;
     const isPast = run.lost ? seq < run.count : run.live && !live && !returns;
-    setText(this.#ago, isPast ? `the past, ${duration(run.end - time)} ago` : returns ? "replay" : "");
+    setText(this.#ago, isPast ? `viewing ${duration(run.end - time)} ago` : returns ? "replay" : "");
     setAttributes(byId("player"), { "data-broken": !!isBroken });
     const { text, health } = isBroken
-      ? /** @type {const} */ ({ text: `An invariant is broken: ${violation.invariant}`, health: "bad" })
+      ? /** @type {const} */ ({ text: `Invariant violated: ${violation.invariant}`, health: "bad" })
       : run.lost && !isPast
-        ? /** @type {const} */ ({ text: "The cluster is gone, its past is still here", health: "bad" })
+        ? /** @type {const} */ ({
+            text: "Disconnected from the cluster; its history is still available",
+            health: "bad",
+          })
         : headline(state, run.names);
     if (text === this.text) return;
     this.text = text;

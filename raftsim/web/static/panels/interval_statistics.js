@@ -76,11 +76,11 @@ function tells({ elections, leaderless_s, waits, took, ended, open, sent, lost }
   const ends = Object.entries({ ...ended, open }).filter(([, number]) => number);
   return [
     ["Elections", String(elections)],
-    ["Without a leader", duration(leaderless_s)],
+    ["No leader", duration(leaderless_s)],
     ["Longest waits", list(longest.slice(0, CLIENTS), ({ client, wait_s }) => `client ${client}: ${duration(wait_s)}`)],
     ["Requests", list(ends, ([outcome, number]) => `${number} ${outcome}`)],
     ...Object.entries(took).map(([asks, times]) => [
-      `Time of a ${asks}`,
+      `${asks === "read" ? "Read" : "Write"} latency`,
       `p50 ${duration(percentile(times, 0.5))}, p99 ${duration(percentile(times, 0.99))}`,
     ]),
     [

@@ -65,7 +65,7 @@ export class LecturerWindow {
     const { now, note, next } = this.#parts;
     setText(now, `Now: ${shown.stop.text}`);
     setText(note, shown.stop.note);
-    setText(next, shown.next ? `Next: ${shown.next.text}` : "This is the last stop of the scene.");
+    setText(next, shown.next ? `Next: ${shown.next.text}` : "This is the last step of the lesson.");
   }
 
   #tick() {

@@ -43,13 +43,16 @@ export class Linearizability {
     if (key === this.#drawn) return;
     this.#drawn = key;
     const again = judgement && run.live;
-    const label = again ? "Check newer requests, too" : "Check the client history";
+    const label = again ? "Recheck with newer requests" : "Check the client history";
     const button = h("button", { type: "button", click: () => this.#judge() }, label);
-    if (this.#isJudging) this.place.replaceChildren("What clients saw is being judged …");
+    if (this.#isJudging) this.place.replaceChildren("Checking the client history…");
     else if (judgement) this.place.replaceChildren(...this.#verdict(judgement), ...(again ? [button] : []));
-    else if (!isAsked) this.place.replaceChildren(line("nobody", "No client has asked for anything."));
+    else if (!isAsked) this.place.replaceChildren(line("nobody", "No client requests to check."));
     else if (canJudge) this.place.replaceChildren(button);
-    else this.place.replaceChildren(line("unknown", "What clients saw was not judged: raftsim judge does that."));
+    else
+      this.place.replaceChildren(
+        line("unknown", "The client history wasn't checked. Use 'raftsim judge' to check it."),
+      );
   }
 
   async #judge() {
@@ -57,8 +60,10 @@ export class Linearizability {
     this.#isJudging = true;
     this.draw();
     const answer =
-      trace.length > MOST ? { error: "it is too much for this page; raftsim judge takes it" } : await judge(trace);
-    const unknown = { verdict: "unknown", says: `Not judged: ${answer.error}`, operations: [] };
+      trace.length > MOST
+        ? { error: "the history is too large for the web UI; use 'raftsim judge' instead" }
+        : await judge(trace);
+    const unknown = { verdict: "unknown", says: `Not checked: ${answer.error}`, operations: [] };
     judged.set(this.run, "verdict" in answer ? answer : unknown);
     this.#isJudging = false;
     this.#drawn = "";
@@ -68,9 +73,9 @@ export class Linearizability {
   /** @param {Judgement} found */
   #verdict({ verdict, says, operations }) {
     const times = operations.flatMap(({ called_s, returned_s }) => [called_s, returned_s ?? Number.POSITIVE_INFINITY]);
-    const order = [...new Set(times)].sort((one, other) => one - other);
+    const order = [...new Set(times)].sort((a, b) => a - b);
     const items = operations.map((one, place) => this.#operation(one, order, place === operations.length - 1));
-    return [line(verdict, says), items.length && h("ol", {}, ...items)].filter((one) => one !== 0);
+    return [line(verdict, says), items.length && h("ol", {}, ...items)].filter((element) => element !== 0);
   }
 
   /**

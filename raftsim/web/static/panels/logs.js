@@ -43,7 +43,7 @@ export class Logs {
     const heads = [...state.servers].map(([name, server]) => [name, server.up ? server.role : "down", chosen === name]);
     const searched = Number(/(?:^|\s)entry:(\d+)/i.exec(byId("find").value)?.[1]);
     // Servers from other products report their commit index, but not their entries.
-    const empty = servers.some(({ commit }) => commit) ? "No entry of a log is known." : "No server has a log yet.";
+    const empty = servers.some(({ commit }) => commit) ? "Log entries aren't available." : "All logs are empty.";
     const drawn = JSON.stringify([heads, entries, match, searched, empty]);
     if (drawn === this.#drawn) return;
     this.#drawn = drawn;
@@ -69,7 +69,7 @@ export class Logs {
         ...all,
       );
     });
-    const caption = h("caption", { class: "sr" }, "The term of every entry in every log");
+    const caption = h("caption", { class: "sr" }, "The term of each entry in each server's log");
     const table = h("table", {}, caption, h("thead", {}, head), h("tbody", {}, ...body));
     this.place.style.setProperty("--rows", String(body.length + 1)); // lets the CSS scale the text to fill a projector
     this.place.style.setProperty("--columns", String(heads.length + 1));
@@ -96,7 +96,7 @@ export class Logs {
 const life = (index, pressed) =>
   h(
     "button",
-    { type: "button", value: index, "aria-pressed": String(pressed), title: "What becomes of it" },
+    { type: "button", value: index, "aria-pressed": String(pressed), title: "Show this entry's history" },
     digits(index),
   );
 
@@ -108,7 +108,7 @@ function entry(cell, match, content) {
   if (!cell) return h("td", { class: "none" });
   const { term, committed, applied, durable, known, gone } = cell;
   const marks = [committed && "committed", applied && "applied", known && !durable && "volatile", match && "match"];
-  const struck = gone === null ? null : h("del", { title: "thrown away just now" }, ...content(gone));
+  const struck = gone === null ? null : h("del", { title: "Just truncated" }, ...content(gone));
   if (!known) return h("td", { class: struck ? "none" : "snapshot" }, struck ?? "snapshot");
   const words = marks.filter(Boolean).join(" ");
   const said = h(

@@ -31,7 +31,7 @@ export async function findLongRun(page) {
 }
 
 export class LongRun {
-  #slider = h("input", { type: "range", step: STEP, list: "long-marks", "aria-label": "Moment of the whole run" });
+  #slider = h("input", { type: "range", step: STEP, list: "long-marks", "aria-label": "Position in the full run" });
   #text = h("output", {});
   #row = h("div", { class: "row", id: "long" }, this.#slider);
   #asked = 0; // the most recently requested event
@@ -41,7 +41,7 @@ export class LongRun {
     this.overview = overview;
     this.page = page;
     const marks = overview.marks.map((seq) => h("option", { value: Math.round(seq / STEP) * STEP }));
-    const whole = h("button", { type: "button", click: () => this.#readAll() }, "Read the whole run");
+    const whole = h("button", { type: "button", click: () => this.#readAll() }, "Load the full run");
     this.#row.append(h("datalist", { id: "long-marks" }, ...marks), this.#text, whole);
     this.#slider.max = String(overview.events);
     this.#slider.addEventListener("input", () => this.#describe());
@@ -102,6 +102,6 @@ export class LongRun {
     const { parts, end_s } = this.overview;
     const place = parts.findLastIndex(([before]) => before < Number(this.#slider.value));
     const [from, to] = [parts[place]?.[1] ?? 0, parts[place + SHOWN]?.[1] ?? end_s];
-    setText(this.#text, `${duration(from)} to ${duration(to)} of a long run, which takes ${duration(end_s)}`);
+    setText(this.#text, `Showing ${duration(from)} to ${duration(to)} of a ${duration(end_s)} run`);
   }
 }

@@ -126,7 +126,8 @@ export class RunView {
   act(command, back = false) {
     const { player, run } = this;
     const jump = (/** @type {string} */ what) => {
-      if (!player.jump(what, back ? -1 : 1)) this.#announce(`There is no ${back ? "earlier" : "later"} ${what}.`);
+      if (!player.jump(what, back ? -1 : 1))
+        this.#announce(`No ${back ? "earlier" : "later"} ${what === "interesting" ? "important event" : what}.`);
     };
     /** @type {Record<string, () => void>} */
     const commands = {
@@ -140,7 +141,7 @@ export class RunView {
       advance: () => this.#present(1),
       return: () => this.#present(-1),
       save: () => saveSvg(this.diagram.picture(player.moment), `${run.title || "raftsim"}-${player.seq}`),
-      why: () => player.why() || this.#announce("Nothing caused that."),
+      why: () => player.why() || this.#announce("This event has no recorded cause."),
       slower: () => this.speed.change(-1),
       faster: () => this.speed.change(1),
       closer: () => this.#zoom(0.7),
@@ -150,7 +151,7 @@ export class RunView {
       now: () => run.live && player.follow(),
       measure: () => this.#measure(),
       mark: () => this.bookmarks.mark(),
-      marked: () => this.bookmarks.go(back) || this.#announce(`There is no ${back ? "earlier" : "later"} mark.`),
+      marked: () => this.bookmarks.go(back) || this.#announce(`No ${back ? "earlier" : "later"} bookmark.`),
       hit: () => this.search.go(back),
       search: () => {
         this.#showStory();
@@ -250,7 +251,7 @@ export class RunView {
       setText(byId("title"), this.clock ? "Simulation" : "Live cluster");
       setText(
         byId("facts"),
-        `${count(this.run.present.servers.size, "server")}, ${where}; the last five minutes are kept`,
+        `${count(this.run.present.servers.size, "server")}, ${where}; keeps the last five minutes`,
       );
       setAttributes(byId("alarm"), { hidden: true });
       setAttributes(byId("now"), { hidden: lost });
@@ -258,9 +259,9 @@ export class RunView {
     }
     setAttributes(byId("now"), { hidden: true });
     const title = this.run.title || "Simulation"; // an interactive simulation's scenario may be unnamed
-    document.title = `${title}${header.mutant && `, planted bug ${header.mutant}`} · raftsim`;
+    document.title = `${title}${header.mutant && `, mutant ${header.mutant}`} · raftsim`;
     setText(byId("title"), title);
-    const bug = header.mutant ? h("span", { class: "mutant" }, `planted bug: ${header.mutant}`) : "";
+    const bug = header.mutant ? h("span", { class: "mutant" }, `mutant: ${header.mutant}`) : "";
     const verdict = ending ? h("span", { class: `verdict ${ending.verdict}` }, ending.verdict) : "";
     byId("facts").replaceChildren(
       `${count(this.run.present.servers.size, "server")}, seed ${header.seed}, `,

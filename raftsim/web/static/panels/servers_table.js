@@ -6,7 +6,7 @@ import { duration } from "../page/number_format.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 
-const HEAD = ["Server", "State", "Term", "Leader", "Log end", "Committed", "Applied", "Heard"];
+const HEAD = ["Server", "State", "Term", "Leader", "Last index", "Committed", "Applied", "Last contact"];
 
 export class ServersTable {
   /** The table's cells, by row and then column. @type {HTMLTableCellElement[][]} */
@@ -47,6 +47,6 @@ export class ServersTable {
     this.#cells = Array.from({ length: servers }, () => HEAD.map(cell));
     const head = HEAD.map((title) => h("th", { scope: "col", role: "columnheader" }, title));
     const rows = [head, ...this.#cells].map((cells) => h("tr", { role: "row" }, ...cells));
-    this.place.replaceChildren(h("table", { role: "table" }, h("caption", {}, "Every server at this moment"), ...rows));
+    this.place.replaceChildren(h("table", { role: "table" }, h("caption", {}, "Server status at this point"), ...rows));
   }
 }

@@ -11,13 +11,13 @@ export const LIVE_S = 8;
 const SLOWEST_CLOCK = 0.001;
 
 /** Format a speed for the menu. @param {number} speed */
-const speedText = (speed) => (speed === 1 ? "real time" : `1 s shows ${speed < 1 ? duration(speed) : `${speed} s`}`);
+const speedText = (speed) => (speed === 1 ? "real time" : `${speed < 1 ? duration(speed) : `${speed} s`} per second`);
 
 export class SpeedControl {
   #select = byId("speed");
   /** Explains why playback is running faster or slower than the selected speed. */
   #notice = h("p", { role: "status" });
-  #skip = h("button", { type: "button", title: "Back to the usual speed (Esc)" }, "Skip");
+  #skip = h("button", { type: "button", title: "Return to the selected speed (Esc)" }, "Skip");
 
   /**
    * @param {import("../run/player.js").Player} player
@@ -55,7 +55,7 @@ export class SpeedControl {
     const { clock, speed, playing, pace } = this.player;
     this.#select.value = this.#isLive ? (clock?.usual ?? 1) : speed;
     const passes = playing && !live;
-    const quiet = pace.quiet_s && `no events for ${duration(pace.quiet_s)}: time passes faster`;
+    const quiet = pace.quiet_s && `fast-forwarding: no events for ${duration(pace.quiet_s)}`;
     setText(this.#notice, (passes && (pace.election ? "slow motion: election" : quiet)) || "");
     setAttributes(this.#skip, { hidden: !passes || !pace.election });
   }

@@ -1,7 +1,7 @@
 /** Describes the current event and its causes, and lists the run's interesting events. */
 
 import { h, setAttributes, setChildren, setText } from "../page/dom.js";
-import { duration } from "../page/number_format.js";
+import { count, duration } from "../page/number_format.js";
 import { eventText } from "../run/event_text.js";
 import { explanations } from "../run/glossary.js";
 import { root } from "../trace/sentences.js";
@@ -67,7 +67,7 @@ export class Story {
   /** @param {Run} run @param {number} seq @param {number} origin */
   #drawCauses(run, seq, origin) {
     const chain = seq ? run.chain(origin) : [];
-    const more = `and ${chain.length - CAUSES} causes before that`;
+    const more = `and ${count(chain.length - CAUSES, "earlier cause")}`;
     const end = chain.length > CAUSES ? more : chain.length && root(run.event(chain[chain.length - 1]));
     this.why.draw(run, chain.slice(0, CAUSES), seq, end ? h("li", { class: "root" }, end) : null);
   }
