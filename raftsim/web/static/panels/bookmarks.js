@@ -20,9 +20,9 @@ export class Bookmarks {
   constructor(player, signal) {
     this.player = player;
     this.lasts = !player.run.served || !!player.clock;
-    if (this.lasts) this.#all = kept();
+    if (this.lasts) this.#all = bookmarksFromUrl();
     const [form, word] = [byId("noting"), byId("word")];
-    const leave = () => {
+    const closeForm = () => {
       setAttributes(form, { hidden: true });
       word.blur(); // a hidden input keeps the focus until the next frame, so it could swallow a keystroke
     };
@@ -30,12 +30,14 @@ export class Bookmarks {
       "submit",
       (/** @type {Event} */ event) => {
         event.preventDefault();
-        leave();
+        closeForm();
         this.#keep([...this.#all, { ...this.#typedFor, word: word.value.trim() }]);
       },
       { signal },
     );
-    word.addEventListener("keydown", (/** @type {KeyboardEvent} */ { key }) => key === "Escape" && leave(), { signal });
+    word.addEventListener("keydown", (/** @type {KeyboardEvent} */ { key }) => key === "Escape" && closeForm(), {
+      signal,
+    });
   }
 
   /** Whether the user is typing a bookmark's label. */
@@ -52,7 +54,7 @@ export class Bookmarks {
   /** Bookmark the current time and prompt for a label, or remove the bookmark if there already is one. */
   mark() {
     const { time, seq } = this.player;
-    const others = this.#all.filter((note) => note.time !== time);
+    const others = this.#all.filter((bookmark) => bookmark.time !== time);
     if (others.length < this.#all.length) return this.#keep(others);
     this.#typedFor = { time, seq };
     byId("word").value = "";
@@ -62,10 +64,10 @@ export class Bookmarks {
 
   /** Jump to the next or previous bookmark, and return whether there was one. @param {boolean} back */
   go(back) {
-    const { player, seen } = this;
+    const { player, seen: visible } = this;
     const bookmark = back
-      ? seen.findLast(({ time }) => time < player.time)
-      : seen.find(({ time }) => time > player.time);
+      ? visible.findLast(({ time }) => time < player.time)
+      : visible.find(({ time }) => time > player.time);
     if (bookmark) this.#show(bookmark);
     return !!bookmark;
   }
@@ -79,26 +81,31 @@ export class Bookmarks {
 
   /** Draw a button for each bookmark. */
   draw() {
-    const { seen } = this;
-    if (JSON.stringify(seen) === this.#drawn) return;
-    this.#drawn = JSON.stringify(seen);
+    const { seen: visible } = this;
+    if (JSON.stringify(visible) === this.#drawn) return;
+    this.#drawn = JSON.stringify(visible);
     byId("notes").replaceChildren(
-      ...seen.map((note) =>
-        h("button", { type: "button", click: () => this.#show(note) }, `⚑ ${note.word || duration(note.time)}`),
+      ...visible.map((bookmark) =>
+        h(
+          "button",
+          { type: "button", click: () => this.#show(bookmark) },
+          `⚑ ${bookmark.word || duration(bookmark.time)}`,
+        ),
       ),
     );
   }
 
-  /** @param {Bookmark[]} notes */
-  #keep(notes) {
-    this.#all = notes.sort((one, other) => one.time - other.time);
-    if (this.lasts) setUrlValues({ marks: notes.map(({ time, seq, word }) => `${time} ${seq} ${word}`).join("\n") });
+  /** @param {Bookmark[]} bookmarks */
+  #keep(bookmarks) {
+    this.#all = bookmarks.sort((a, b) => a.time - b.time);
+    if (this.lasts)
+      setUrlValues({ marks: bookmarks.map(({ time, seq, word }) => `${time} ${seq} ${word}`).join("\n") });
     this.player.changed();
   }
 }
 
 /** Read the bookmarks from the URL. @returns {Bookmark[]} */
-function kept() {
+function bookmarksFromUrl() {
   const lines = urlValue("marks").split("\n").filter(Boolean);
   return lines.map((line) => {
     const [time, seq, ...words] = line.split(" ");

@@ -20,44 +20,46 @@ export class Checks {
   draw({ run, seq, time, real, state }) {
     const { ok, refused, unknown, open } = run.history.outcomes(seq);
     const verdict = run.ending ? `Result: ${run.ending.verdict}. ` : "";
-    const asked = `Requests so far: ${ok} ok, ${refused} refused, ${unknown} unknown, ${open} pending.`;
+    const requests = `Requests so far: ${ok} ok, ${refused} refused, ${unknown} unknown, ${open} pending.`;
     const since = run.history.leaderless(seq);
-    const headless = since ? ` No leader for ${duration(time - run.time(Math.max(since, run.first)))}.` : "";
+    const leaderless = since ? ` No leader for ${duration(time - run.time(Math.max(since, run.first)))}.` : "";
     setText(
       this.places.verdict,
-      verdict + asked + headless + felt(run.markers.lost, seq, !real && state.cuts.size > 0),
+      verdict + requests + leaderless + lossSummary(run.markers.lost, seq, !real && state.cuts.size > 0),
     );
     const { violation } = run.markers;
-    const broken = violation && seq >= violation.seq ? violation : null;
-    const judged = run.ending?.judged ?? {};
-    const applicable = Object.values(judged).filter((since) => since <= time).length;
-    const key = `${broken?.invariant} ${run.ending?.verdict} ${applicable}`;
+    const violated = violation && seq >= violation.seq ? violation : null;
+    const applicableSince = run.ending?.judged ?? {};
+    const applicable = Object.values(applicableSince).filter((since) => since <= time).length;
+    const key = `${violated?.invariant} ${run.ending?.verdict} ${applicable}`;
     if (key === this.#drawn) return;
     this.#drawn = key;
     if (!run.ending) {
-      const live = real
+      const liveNotice = real
         ? "Invariants are only checked in simulated runs."
         : "The simulation will pause if an invariant is violated.";
-      const why = run.live ? live : "Results will appear once the whole trace has loaded.";
-      return this.places.list.replaceChildren(h("li", { class: "notice" }, why));
+      const notice = run.live ? liveNotice : "Results will appear once the whole trace has loaded.";
+      return this.places.list.replaceChildren(h("li", { class: "notice" }, notice));
     }
     const sorted = [...INVARIANTS].sort(
-      (one, other) => Number(other.name === violation?.invariant) - Number(one.name === violation?.invariant),
+      (a, b) => Number(b.name === violation?.invariant) - Number(a.name === violation?.invariant),
     );
     this.places.list.replaceChildren(
       ...sorted.map(({ name, says }) => {
-        const isBroken = name === broken?.invariant;
-        const place =
-          isBroken &&
-          h("button", { type: "button", click: () => this.go(broken.seq) }, `violated at ${duration(broken.time)}`);
-        const [sign, word, idle] = isBroken ? ["✖", "violated: "] : standing(time, judged[name]);
+        const isViolated = name === violated?.invariant;
+        const jumpButton =
+          isViolated &&
+          h("button", { type: "button", click: () => this.go(violated.seq) }, `violated at ${duration(violated.time)}`);
+        const [sign, spokenStatus, status] = isViolated
+          ? ["✖", "violated: "]
+          : invariantStatus(time, applicableSince[name]);
         return h(
           "li",
-          { class: isBroken && "broken" },
-          h("span", { class: "sign" }, sign, h("span", { class: "sr" }, word)),
+          { class: isViolated && "broken" },
+          h("span", { class: "sign" }, sign, h("span", { class: "sr" }, spokenStatus)),
           h("strong", {}, name),
           " ",
-          place || idle,
+          jumpButton || status,
           h("span", { class: "says" }, says),
         );
       }),
@@ -70,7 +72,7 @@ export class Checks {
  * something to check.
  * @param {number} time @param {number} [since] the time when it first has something to check
  */
-function standing(time, since = Infinity) {
+function invariantStatus(time, since = Infinity) {
   if (since <= time) return ["●", "holds: "];
   return ["○", "", since < Infinity ? `not applicable until ${duration(since)}` : "not applicable"];
 }
@@ -79,13 +81,16 @@ function standing(time, since = Infinity) {
  * Summarize the lost messages by reason. A fault that has no effect proves nothing, so the summary points that out.
  * @param {Map<string, number[]>} lost @param {number} seq @param {boolean} isCut whether any links are cut
  */
-function felt(lost, seq, isCut) {
-  const until = [...lost].map(([why, places]) => ({ why, times: places.findLastIndex((place) => place <= seq) + 1 }));
-  const losses = until.filter(({ times }) => times);
-  const parts = losses.map(({ why, times }) => `${count(times, "message")} (${lossText(why)})`);
-  const idle = isCut && !losses.some(({ why }) => why === "cut");
+function lossSummary(lost, seq, isCut) {
+  const totals = [...lost].map(([reason, events]) => ({
+    why: reason,
+    times: events.findLastIndex((event) => event <= seq) + 1,
+  }));
+  const losses = totals.filter(({ times: total }) => total);
+  const parts = losses.map(({ why: reason, times: total }) => `${count(total, "message")} (${lossText(reason)})`);
+  const hadNoEffect = isCut && !losses.some(({ why: reason }) => reason === "cut");
   return (
     (parts.length ? ` Lost: ${parts.join(", ")}.` : "") +
-    (idle ? " The partition hasn't blocked any messages yet." : "")
+    (hadNoEffect ? " The partition hasn't blocked any messages yet." : "")
   );
 }

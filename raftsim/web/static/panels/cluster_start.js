@@ -21,7 +21,7 @@ export class ClusterStart {
    */
   constructor(watchLoading, watch) {
     byId("player").before(this.#row);
-    watchLoading((part) => setAttributes(this.#bar, { value: part }));
+    watchLoading((fraction) => setAttributes(this.#bar, { value: fraction }));
     void this.#play(watch);
   }
 
@@ -41,9 +41,9 @@ export class ClusterStart {
     this.#row.remove();
   }
 
-  /** Explain why the cluster didn't start. The recorded run stays visible. @param {string} why */
-  fail(why) {
-    setText(this.#text, why);
+  /** Explain why the cluster didn't start. The recorded run stays visible. @param {string} reason */
+  fail(reason) {
+    setText(this.#text, reason);
     this.#bar.remove();
   }
 }

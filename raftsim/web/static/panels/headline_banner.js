@@ -6,7 +6,7 @@ import { duration } from "../page/number_format.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 
-const SIGNS = { good: "✓", weak: "!", bad: "✕" };
+const ICONS = { good: "✓", weak: "!", bad: "✕" };
 
 export class HeadlineBanner {
   /** The most recently drawn headline. */
@@ -17,11 +17,11 @@ export class HeadlineBanner {
   /** @param {Moment} moment */
   draw({ run, state, seq, time, live, returns }) {
     const { violation } = run.markers;
-    const isBroken = violation && seq >= violation.seq;
+    const isViolated = violation && seq >= violation.seq;
     const isPast = run.lost ? seq < run.count : run.live && !live && !returns;
     setText(this.#ago, isPast ? `viewing ${duration(run.end - time)} ago` : returns ? "replay" : "");
-    setAttributes(byId("player"), { "data-broken": !!isBroken });
-    const { text, health } = isBroken
+    setAttributes(byId("player"), { "data-broken": !!isViolated });
+    const { text, health } = isViolated
       ? /** @type {const} */ ({ text: `Invariant violated: ${violation.invariant}`, health: "bad" })
       : run.lost && !isPast
         ? /** @type {const} */ ({
@@ -31,8 +31,8 @@ export class HeadlineBanner {
         : headline(state, run.names);
     if (text === this.text) return;
     this.text = text;
-    const sign = h("span", { class: "sign", "aria-hidden": "true" }, SIGNS[health]);
-    byId("headline").replaceChildren(sign, text, this.#ago);
+    const icon = h("span", { class: "sign", "aria-hidden": "true" }, ICONS[health]);
+    byId("headline").replaceChildren(icon, text, this.#ago);
     setAttributes(byId("headline"), { class: health, hidden: false });
     if (run.live) document.title = `${text} · raftsim`;
   }

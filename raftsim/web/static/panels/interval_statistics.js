@@ -9,7 +9,7 @@ import { lossText } from "../trace/sentences.js";
 
 /** @typedef {[from_s: number, to_s: number]} Part */
 
-const CLIENTS = 6; // how many of the longest-waiting clients to list
+const MAX_CLIENTS = 6; // how many of the longest-waiting clients to list
 const MESSAGES = LEGEND.map(([sign, name]) => [sign, name.split(":")[0]]); // names only, without their explanations
 
 export class IntervalStatistics {
@@ -20,8 +20,8 @@ export class IntervalStatistics {
   /** @param {import("../run/player.js").Player} player @param {AbortSignal} signal removes the listeners */
   constructor(player, signal) {
     this.player = player;
-    const typed = () => this.show(byId("span-from").valueAsNumber, byId("span-to").valueAsNumber);
-    byId("interval").addEventListener("change", typed, { signal });
+    const onInput = () => this.show(byId("span-from").valueAsNumber, byId("span-to").valueAsNumber);
+    byId("interval").addEventListener("change", onInput, { signal });
     byId("unmeasure").addEventListener("click", () => this.close(), { signal });
     const [, from, to] = /^([\d.]+)-([\d.]+)$/.exec(urlValue("span")) ?? [];
     this.#take(from ? [Number(from), Number(to)] : null);
@@ -29,12 +29,12 @@ export class IntervalStatistics {
 
   /**
    * Show the interval between two times in seconds, given in either order.
-   * @param {number} one @param {number} other
+   * @param {number} first @param {number} second
    */
-  show(one, other) {
+  show(first, second) {
     // Round, because 8.05 * 1000 is slightly more than 8050.
     const ms = (/** @type {number} */ time) => Math.round(Math.max(0, time) * 1e9) / 1e6;
-    const [from, to] = [ms(Math.min(one, other)), ms(Math.max(one, other))];
+    const [from, to] = [ms(Math.min(first, second)), ms(Math.max(first, second))];
     if (Number.isFinite(from + to)) this.#take([Math.floor(from) / 1000, Math.ceil(to) / 1000]);
   }
 
@@ -42,14 +42,14 @@ export class IntervalStatistics {
     this.#take(null);
   }
 
-  /** @param {Part | null} part */
-  #take(part) {
-    this.part = part;
+  /** @param {Part | null} interval */
+  #take(interval) {
+    this.part = interval;
     this.#drawn = "";
     // Update the inputs right away, because by the next frame the user may be typing in the other one.
-    if (part) [byId("span-from").value, byId("span-to").value] = part;
-    setAttributes(byId("interval"), { hidden: !part });
-    const span = part?.join("-") ?? "";
+    if (interval) [byId("span-from").value, byId("span-to").value] = interval;
+    setAttributes(byId("interval"), { hidden: !interval });
+    const span = interval?.join("-") ?? "";
     if (span !== urlValue("span")) setUrlValues({ span });
     this.player.changed();
   }
@@ -61,8 +61,8 @@ export class IntervalStatistics {
     const end = Math.min(run.end, to);
     if (this.#drawn === String(end)) return; // later events don't change the statistics
     this.#drawn = String(end);
-    const lines = tells(statistics(run, from, end));
-    byId("figures").replaceChildren(...lines.flatMap(([what, text]) => [h("dt", {}, what), h("dd", {}, text)]));
+    const rows = statisticRows(statistics(run, from, end));
+    byId("figures").replaceChildren(...rows.flatMap(([label, text]) => [h("dt", {}, label), h("dd", {}, text)]));
   }
 }
 
@@ -70,17 +70,20 @@ export class IntervalStatistics {
  * Return a label and a formatted value for each statistic.
  * @param {import("../run/run_statistics.js").Statistics} found @returns {string[][]}
  */
-function tells({ elections, leaderless_s, waits, took, ended, open, sent, lost }) {
-  const longest = waits.map((wait_s, place) => ({ wait_s, client: place + 1 }));
-  longest.sort((one, other) => other.wait_s - one.wait_s);
-  const ends = Object.entries({ ...ended, open }).filter(([, number]) => number);
+function statisticRows({ elections, leaderless_s, waits, took, ended, open, sent, lost }) {
+  const longest = waits.map((wait_s, index) => ({ wait_s, client: index + 1 }));
+  longest.sort((a, b) => b.wait_s - a.wait_s);
+  const outcomes = Object.entries({ ...ended, open }).filter(([, total]) => total);
   return [
     ["Elections", String(elections)],
     ["No leader", duration(leaderless_s)],
-    ["Longest waits", list(longest.slice(0, CLIENTS), ({ client, wait_s }) => `client ${client}: ${duration(wait_s)}`)],
-    ["Requests", list(ends, ([outcome, number]) => `${number} ${outcome}`)],
-    ...Object.entries(took).map(([asks, times]) => [
-      `${asks === "read" ? "Read" : "Write"} latency`,
+    [
+      "Longest waits",
+      list(longest.slice(0, MAX_CLIENTS), ({ client, wait_s }) => `client ${client}: ${duration(wait_s)}`),
+    ],
+    ["Requests", list(outcomes, ([outcome, total]) => `${total} ${outcome}`)],
+    ...Object.entries(took).map(([operation, times]) => [
+      `${operation === "read" ? "Read" : "Write"} latency`,
       `p50 ${duration(percentile(times, 0.5))}, p99 ${duration(percentile(times, 0.99))}`,
     ]),
     [
@@ -90,9 +93,9 @@ function tells({ elections, leaderless_s, waits, took, ended, open, sent, lost }
         ([sign, name]) => `${name} ${sent[sign]}`,
       ),
     ],
-    ["Lost", list(Object.entries(lost), ([why, number]) => `${number}: ${lossText(why)}`)],
+    ["Lost", list(Object.entries(lost), ([reason, total]) => `${total}: ${lossText(reason)}`)],
   ];
 }
 
-/** @template T @param {readonly T[]} things @param {(thing: T) => string} words */
-const list = (things, words) => things.map(words).join(", ") || "none";
+/** @template T @param {readonly T[]} items @param {(thing: T) => string} format */
+const list = (items, format) => items.map(format).join(", ") || "none";

@@ -40,7 +40,7 @@ export const KEYS = {
   "?": ["help", "show this help"],
 };
 /** Keys for presentation mode. @type {Record<string, string>} */
-const PRESENTER = {
+const PRESENTER_KEYS = {
   PageDown: "advance",
   ArrowDown: "advance",
   PageUp: "return",
@@ -52,11 +52,18 @@ const PRESENTER = {
  * Presentation keys for a recorded run. With a running cluster, the extra keys pause and step as usual.
  * @type {Record<string, string>}
  */
-const RECORDED = { ...PRESENTER, " ": "advance", ArrowRight: "advance", ArrowLeft: "return", b: "blank", B: "blank" };
+const RECORDED_PRESENTER_KEYS = {
+  ...PRESENTER_KEYS,
+  " ": "advance",
+  ArrowRight: "advance",
+  ArrowLeft: "return",
+  b: "blank",
+  B: "blank",
+};
 /** In a lesson, these keys also work outside presentation mode, because some presentation remotes send Escape. */
-const PAGES = ["PageDown", "PageUp"];
+const PAGE_KEYS = ["PageDown", "PageUp"];
 /** Keys for actions on a live cluster. @type {Record<string, readonly [string, string]>} */
-const DEEDS = {
+const ACTION_KEYS = {
   x: ["do x", "kill or restart the selected server, or kill the leader if none is selected"],
   p: ["do p", "pause or resume the selected server"],
   i: ["do i", "isolate or reconnect the selected server, or isolate the leader if none is selected"],
@@ -85,7 +92,7 @@ const LABELS = {
 };
 
 // Shortcuts are disabled inside these elements.
-const TYPING = "select, textarea, dialog[open], #request input, #find, #word, #interval input";
+const TEXT_INPUTS = "select, textarea, dialog[open], #request input, #find, #word, #interval input";
 
 /**
  * Listen for keyboard shortcuts and run their commands, except while the user is typing.
@@ -95,30 +102,30 @@ const TYPING = "select, textarea, dialog[open], #request input, #find, #word, #i
 export function listen(act, choose) {
   addEventListener("keydown", (event) => {
     const { key, target, ctrlKey, metaKey, altKey } = event;
-    if (ctrlKey || metaKey || altKey || !(target instanceof Element) || target.closest(TYPING)) return;
+    if (ctrlKey || metaKey || altKey || !(target instanceof Element) || target.closest(TEXT_INPUTS)) return;
     // Let the space bar activate the focused control.
     if (key === " " && target.closest("button, summary, input:not([type=range])")) return;
     const { presents, live, tour } = document.body.dataset;
-    const isPresenter = presents !== undefined || (tour && PAGES.includes(key));
-    const presented = isPresenter && (live === undefined ? RECORDED : PRESENTER)[key];
-    if (presented) {
+    const isPresenter = presents !== undefined || (tour && PAGE_KEYS.includes(key));
+    const presenterCommand = isPresenter && (live === undefined ? RECORDED_PRESENTER_KEYS : PRESENTER_KEYS)[key];
+    if (presenterCommand) {
       event.preventDefault();
-      return act(presented, false);
+      return act(presenterCommand, false);
     }
     if (/^[1-9]$/.test(key)) return choose(Number(key));
     const shifted = event.shiftKey && KEYS[`Shift+${key}`];
-    const deed = shifted || (KEYS[key] ?? KEYS[key.toLowerCase()] ?? DEEDS[key]);
-    if (!deed) return;
+    const binding = shifted || (KEYS[key] ?? KEYS[key.toLowerCase()] ?? ACTION_KEYS[key]);
+    if (!binding) return;
     event.preventDefault();
-    act(deed[0], event.shiftKey && !(key in KEYS));
+    act(binding[0], event.shiftKey && !(key in KEYS));
   });
 }
 
 /** Return the contents of the help dialog. */
 export function help() {
   const rows = (/** @type {typeof KEYS} */ table) =>
-    Object.entries(table).map(([key, [, does]]) => [LABELS[key] ?? key, does]);
-  const signs = [["1 … 9", "select a server"], ...rows(KEYS)];
+    Object.entries(table).map(([key, [, description]]) => [LABELS[key] ?? key, description]);
+  const shortcuts = [["1 … 9", "select a server"], ...rows(KEYS)];
   /** @param {readonly (readonly (string | Element)[])[]} pairs */
   const list = (pairs) =>
     h("dl", {}, ...pairs.flatMap(([sign, text]) => [h("dt", {}, h("kbd", {}, sign)), h("dd", {}, text)]));
@@ -127,7 +134,7 @@ export function help() {
     h(
       "div",
       { class: "columns" },
-      h("section", {}, h("h3", {}, "Shortcuts"), list(signs)),
+      h("section", {}, h("h3", {}, "Shortcuts"), list(shortcuts)),
       h(
         "section",
         {},
@@ -180,7 +187,7 @@ export function help() {
           ["◂", "the leader knows that the logs match up to here"],
         ]),
         h("h3", {}, "Live cluster actions"),
-        list(rows(DEEDS)),
+        list(rows(ACTION_KEYS)),
       ),
     ),
   ];

@@ -13,13 +13,13 @@ import { SCHEMA } from "../trace/trace_format.js";
 /** @typedef {import("../page/server_requests.js").Operation} Operation */
 
 /** @type {Record<string, string>} */
-const SIGNS = { ok: "●", violated: "✖", unknown: "?", nobody: "○" };
+const ICONS = { ok: "●", violated: "✖", unknown: "?", nobody: "○" };
 const HEADER = { schema: SCHEMA, version: "", file: "", scenario: "", seed: 0, servers: {}, mutant: "" };
-const MOST = 1 << 24; // maximum history size, in characters
+const MAX_HISTORY_LENGTH = 1 << 24; // maximum history size, in characters
 const WIDTH = 60; // width of the graphic next to each operation
 
 /** The check result for each run. @type {WeakMap<Run, Judgement>} */
-const judged = new WeakMap();
+const results = new WeakMap();
 
 export class Linearizability {
   #drawn = "";
@@ -30,24 +30,24 @@ export class Linearizability {
     this.place = place;
     this.run = run;
     this.go = go;
-    const kept = byId("trace"); // a report embeds both the trace and the result
-    if (kept?.dataset.seen) judged.set(run, JSON.parse(kept.dataset.seen));
-    kept?.removeAttribute("data-seen");
+    const embedded = byId("trace"); // a report embeds both the trace and the result
+    if (embedded?.dataset.seen) results.set(run, JSON.parse(embedded.dataset.seen));
+    embedded?.removeAttribute("data-seen");
   }
 
   draw() {
     const { run } = this;
-    const judgement = judged.get(run);
-    const isAsked = run.history.calls.some(({ asks }) => asks);
-    const key = `${judgement?.says} ${this.#isJudging} ${isAsked} ${run.live}`;
+    const result = results.get(run);
+    const hasRequests = run.history.calls.some(({ asks }) => asks);
+    const key = `${result?.says} ${this.#isJudging} ${hasRequests} ${run.live}`;
     if (key === this.#drawn) return;
     this.#drawn = key;
-    const again = judgement && run.live;
-    const label = again ? "Recheck with newer requests" : "Check the client history";
+    const canRecheck = result && run.live;
+    const label = canRecheck ? "Recheck with newer requests" : "Check the client history";
     const button = h("button", { type: "button", click: () => this.#judge() }, label);
     if (this.#isJudging) this.place.replaceChildren("Checking the client history…");
-    else if (judgement) this.place.replaceChildren(...this.#verdict(judgement), ...(again ? [button] : []));
-    else if (!isAsked) this.place.replaceChildren(line("nobody", "No client requests to check."));
+    else if (result) this.place.replaceChildren(...this.#verdict(result), ...(canRecheck ? [button] : []));
+    else if (!hasRequests) this.place.replaceChildren(line("nobody", "No client requests to check."));
     else if (canJudge) this.place.replaceChildren(button);
     else
       this.place.replaceChildren(
@@ -59,12 +59,12 @@ export class Linearizability {
     const trace = history(this.run);
     this.#isJudging = true;
     this.draw();
-    const answer =
-      trace.length > MOST
+    const response =
+      trace.length > MAX_HISTORY_LENGTH
         ? { error: "the history is too large for the web UI; use 'raftsim judge' instead" }
         : await judge(trace);
-    const unknown = { verdict: "unknown", says: `Not checked: ${answer.error}`, operations: [] };
-    judged.set(this.run, "verdict" in answer ? answer : unknown);
+    const unknown = { verdict: "unknown", says: `Not checked: ${response.error}`, operations: [] };
+    results.set(this.run, "verdict" in response ? response : unknown);
     this.#isJudging = false;
     this.#drawn = "";
     this.draw();
@@ -74,7 +74,9 @@ export class Linearizability {
   #verdict({ verdict, says, operations }) {
     const times = operations.flatMap(({ called_s, returned_s }) => [called_s, returned_s ?? Number.POSITIVE_INFINITY]);
     const order = [...new Set(times)].sort((a, b) => a - b);
-    const items = operations.map((one, place) => this.#operation(one, order, place === operations.length - 1));
+    const items = operations.map((operation, index) =>
+      this.#operation(operation, order, index === operations.length - 1),
+    );
     return [line(verdict, says), items.length && h("ol", {}, ...items)].filter((element) => element !== 0);
   }
 
@@ -89,31 +91,31 @@ export class Linearizability {
     const x = order.indexOf(called_s) * scale;
     const end = (order.indexOf(returned_s ?? Number.POSITIVE_INFINITY) + 1) * scale;
     const box = svg("rect", { x, y: 2, width: end - x, height: 10, rx: 2 });
-    const picture = svg("svg", { viewBox: `0 0 ${WIDTH} 14`, width: WIDTH, height: 14, "aria-hidden": "true" }, box);
-    const seq = isLast && returned_s !== null ? answered(this.run, returned_s) : asked(this.run, called_s);
+    const graphic = svg("svg", { viewBox: `0 0 ${WIDTH} 14`, width: WIDTH, height: 14, "aria-hidden": "true" }, box);
+    const seq = isLast && returned_s !== null ? outcomeAt(this.run, returned_s) : requestAt(this.run, called_s);
     const time = h("time", {}, duration(this.run.time(seq)));
     const text = h("span", {}, isLast && "✖ ", says);
     return h(
       "li",
       { class: isLast && "violation" },
-      h("button", { type: "button", click: () => this.go(seq) }, time, picture, text),
+      h("button", { type: "button", click: () => this.go(seq) }, time, graphic, text),
     );
   }
 }
 
 /** @param {string} verdict @param {string} says */
 const line = (verdict, says) =>
-  h("p", { class: verdict }, h("span", { class: "sign", "aria-hidden": "true" }, SIGNS[verdict]), ` ${says}`);
+  h("p", { class: verdict }, h("span", { class: "sign", "aria-hidden": "true" }, ICONS[verdict]), ` ${says}`);
 
 /** Return the first request at or after this time. @param {Run} run @param {number} time */
-function asked(run, time) {
+function requestAt(run, time) {
   let seq = run.first + 1;
   while (seq < run.count && (run.time(seq) < time || run.kind(seq) !== "request")) seq++;
   return seq;
 }
 
 /** Return the last outcome at or before this time. @param {Run} run @param {number} time */
-function answered(run, time) {
+function outcomeAt(run, time) {
   let seq = run.seqAt(time);
   while (seq > run.first && run.kind(seq) !== "outcome") seq--;
   return seq;
@@ -125,11 +127,11 @@ function answered(run, time) {
  */
 function history(run) {
   const calls = run.history.calls.filter(({ asks, from }) => asks && from > run.first);
-  const drawn = new Set(calls.flatMap(({ from, to }) => [from, to]));
+  const callEvents = new Set(calls.flatMap(({ from, to }) => [from, to]));
   const applied = new Set();
   const events = [];
   for (let seq = run.first + 1; seq <= run.count; seq++) {
-    if (!drawn.has(seq) && run.kind(seq) !== "apply") continue;
+    if (!callEvents.has(seq) && run.kind(seq) !== "apply") continue;
     const event = JSON.parse(run.line(seq));
     const index = run.kind(seq) === "apply" && event.fields[0];
     if (applied.has(index)) continue;
@@ -137,5 +139,5 @@ function history(run) {
     events.push({ ...event, seq: events.length + 1, cause: null });
   }
   const ending = { events: events.length, digest: "", verdict: "", reason: "", judged: {} };
-  return [HEADER, ...events, ending].map((one) => `${JSON.stringify(one)}\n`).join("");
+  return [HEADER, ...events, ending].map((record) => `${JSON.stringify(record)}\n`).join("");
 }

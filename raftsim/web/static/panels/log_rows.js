@@ -16,65 +16,65 @@ import { at } from "../cluster/log.js";
 /**
  * Return the ranges in index order.
  * @param {readonly Server[]} servers
- * @param {(server: Server) => boolean} fresh whether to show the server's most recently truncated entries
+ * @param {(server: Server) => boolean} showsTruncated whether to show the server's most recently truncated entries
  * @returns {LogRange[]}
  */
-export function logRanges(servers, fresh) {
+export function logRanges(servers, showsTruncated) {
   const starts = new Set([1]);
   const end = Math.max(
     0,
-    ...servers.map((server) => Math.max(server.log.last, fresh(server) ? (server.cut?.log.last ?? 0) : 0)),
+    ...servers.map((server) => Math.max(server.log.last, showsTruncated(server) ? (server.cut?.log.last ?? 0) : 0)),
   );
-  for (const server of servers) for (const start of edges(server, fresh(server))) starts.add(start);
-  const order = [...starts].filter((start) => start >= 1 && start <= end).sort((one, other) => one - other);
-  return order.map((from, place) => ({
+  for (const server of servers) for (const start of edges(server, showsTruncated(server))) starts.add(start);
+  const order = [...starts].filter((start) => start >= 1 && start <= end).sort((a, b) => a - b);
+  return order.map((from, position) => ({
     from,
-    to: (order[place + 1] ?? end + 1) - 1,
-    cells: servers.map((server) => cell(server, from, fresh(server))),
+    to: (order[position + 1] ?? end + 1) - 1,
+    cells: servers.map((server) => cell(server, from, showsTruncated(server))),
   }));
 }
 
-/** Yield the indexes where a range can start. @param {Server} server @param {boolean} fresh */
-function* edges({ log, disk, commit, applied, cut }, fresh) {
-  for (const one of fresh && cut ? [log, disk, cut.log] : [log, disk]) {
-    yield one.base + 1;
-    yield one.last + 1;
-    for (const part of one.parts) yield part.from;
+/** Yield the indexes where a range can start. @param {Server} server @param {boolean} showsTruncated */
+function* edges({ log, disk, commit, applied, cut }, showsTruncated) {
+  for (const version of showsTruncated && cut ? [log, disk, cut.log] : [log, disk]) {
+    yield version.base + 1;
+    yield version.last + 1;
+    for (const part of version.parts) yield part.from;
   }
   yield commit + 1;
   yield applied + 1;
 }
 
-/** @param {Server} server @param {number} index @param {boolean} fresh @returns {Cell | null} */
-function cell({ log, disk, commit, applied, cut }, index, fresh) {
-  const here = index > log.base ? at(log, index) : null;
-  const before = fresh && cut ? at(cut.log, index) : null;
-  const gone = before && (before.term !== here?.term || before.variant !== here.variant) ? before : null;
-  const known = here !== null || index > log.base;
-  if (known && !here && gone === null) return null;
-  const synced = here && at(disk, index);
+/** @param {Server} server @param {number} index @param {boolean} showsTruncated @returns {Cell | null} */
+function cell({ log, disk, commit, applied, cut }, index, showsTruncated) {
+  const entry = index > log.base ? at(log, index) : null;
+  const previous = showsTruncated && cut ? at(cut.log, index) : null;
+  const gone = previous && (previous.term !== entry?.term || previous.variant !== entry.variant) ? previous : null;
+  const known = entry !== null || index > log.base;
+  if (known && !entry && gone === null) return null;
+  const synced = entry && at(disk, index);
   return {
-    term: here?.term ?? 0,
-    variant: here?.variant ?? 0,
+    term: entry?.term ?? 0,
+    variant: entry?.variant ?? 0,
     gone,
-    known: here !== null,
+    known: entry !== null,
     committed: index <= commit,
     applied: index <= applied,
-    durable: !!synced && synced.term === here.term && synced.variant === here.variant,
+    durable: !!synced && synced.term === entry.term && synced.variant === entry.variant,
   };
 }
 
 /**
  * Split ranges into rows. Each of the newest entries gets its own row, and each older range gets a single row.
- * @param {readonly LogRange[]} all @param {number} newest how many entries get their own row
+ * @param {readonly LogRange[]} ranges @param {number} newest how many entries get their own row
  * @returns {LogRange[]}
  */
-export function rows(all, newest) {
-  const single = (all.at(-1)?.to ?? 0) - newest + 1;
-  return all.flatMap((band) => {
-    const from = Math.max(band.from, single);
-    const old = band.from < from ? [{ ...band, to: Math.min(band.to, from - 1) }] : [];
-    const singles = Array.from({ length: Math.max(0, band.to - from + 1) }, (_, place) => from + place);
-    return [...old, ...singles.map((index) => ({ ...band, from: index, to: index }))];
+export function rows(ranges, newest) {
+  const firstSingle = (ranges.at(-1)?.to ?? 0) - newest + 1;
+  return ranges.flatMap((range) => {
+    const from = Math.max(range.from, firstSingle);
+    const old = range.from < from ? [{ ...range, to: Math.min(range.to, from - 1) }] : [];
+    const singles = Array.from({ length: Math.max(0, range.to - from + 1) }, (_, offset) => from + offset);
+    return [...old, ...singles.map((index) => ({ ...range, from: index, to: index }))];
   });
 }

@@ -10,7 +10,7 @@ import { logRanges, rows } from "./log_rows.js";
 /** @typedef {import("./log_rows.js").Cell} Cell */
 /** @typedef {import("../cluster/log.js").Place} Place */
 
-const SINGLE = 12; // how many of the newest entries get their own row
+const SINGLE_ROWS = 12; // how many of the newest entries get their own row
 
 export class Logs {
   #drawn = "";
@@ -34,29 +34,33 @@ export class Logs {
   draw({ state, axis, place, chosen, run }) {
     const servers = [...state.servers.values()];
     const leader = servers.filter((server) => server.up && server.role === "leader").sort((a, b) => b.term - a.term)[0];
-    const fresh = (/** @type {import("../cluster/cluster_state.js").Server} */ { cut }) =>
+    const showsTruncated = (/** @type {import("../cluster/cluster_state.js").Server} */ { cut }) =>
       cut !== null && axis.isNews(cut.time, place);
-    const entries = rows(logRanges(servers, fresh), SINGLE);
+    const entries = rows(logRanges(servers, showsTruncated), SINGLE_ROWS);
     const match = [...state.servers.keys()].map((name) => leader?.match[run.names.ids.get(name) ?? ""] ?? 0);
     const parts = quorumParts([...state.servers.values()], state, run.names);
     setText(byId("majorities"), parts.join("\n"));
-    const heads = [...state.servers].map(([name, server]) => [name, server.up ? server.role : "down", chosen === name]);
+    const columns = [...state.servers].map(([name, server]) => [
+      name,
+      server.up ? server.role : "down",
+      chosen === name,
+    ]);
     const searched = Number(/(?:^|\s)entry:(\d+)/i.exec(byId("find").value)?.[1]);
     // Servers from other products report their commit index, but not their entries.
     const empty = servers.some(({ commit }) => commit) ? "Log entries aren't available." : "All logs are empty.";
-    const drawn = JSON.stringify([heads, entries, match, searched, empty]);
+    const drawn = JSON.stringify([columns, entries, match, searched, empty]);
     if (drawn === this.#drawn) return;
     this.#drawn = drawn;
     const head = h(
       "tr",
       {},
       h("th", { scope: "col" }, "Index"),
-      ...heads.map(([name, role, is]) =>
-        h("th", { scope: "col", class: `${role}${is ? " chosen" : ""}` }, String(name)),
+      ...columns.map(([name, role, isChosen]) =>
+        h("th", { scope: "col", class: `${role}${isChosen ? " chosen" : ""}` }, String(name)),
       ),
     );
     const body = entries.map(({ from, to, cells }) => {
-      const label = from === to ? life(from, from === searched) : `${digits(from)} … ${digits(to)}`;
+      const label = from === to ? indexButton(from, from === searched) : `${digits(from)} … ${digits(to)}`;
       const all = cells.map((cell, column) =>
         entry(cell, match[column] >= from && match[column] <= to, (place) =>
           content(run, from === to ? from : 0, place),
@@ -72,7 +76,7 @@ export class Logs {
     const caption = h("caption", { class: "sr" }, "The term of each entry in each server's log");
     const table = h("table", {}, caption, h("thead", {}, head), h("tbody", {}, ...body));
     this.place.style.setProperty("--rows", String(body.length + 1)); // lets the CSS scale the text to fill a projector
-    this.place.style.setProperty("--columns", String(heads.length + 1));
+    this.place.style.setProperty("--columns", String(columns.length + 1));
     const buttons = () => [...this.place.querySelectorAll("button")];
     const focused = buttons().find((button) => button === document.activeElement)?.value;
     this.place.replaceChildren(entries.length ? table : h("p", { class: "empty" }, empty));
@@ -93,7 +97,7 @@ export class Logs {
  * Render an entry's index as a button that searches for its events.
  * @param {number} index @param {boolean} pressed
  */
-const life = (index, pressed) =>
+const indexButton = (index, pressed) =>
   h(
     "button",
     { type: "button", value: index, "aria-pressed": String(pressed), title: "Show this entry's history" },
@@ -110,13 +114,13 @@ function entry(cell, match, content) {
   const marks = [committed && "committed", applied && "applied", known && !durable && "volatile", match && "match"];
   const struck = gone === null ? null : h("del", { title: "Just truncated" }, ...content(gone));
   if (!known) return h("td", { class: struck ? "none" : "snapshot" }, struck ?? "snapshot");
-  const words = marks.filter(Boolean).join(" ");
-  const said = h(
+  const classes = marks.filter(Boolean).join(" ");
+  const spokenStatus = h(
     "span",
     { class: "sr" },
     ` ${committed ? "committed" : "not committed"}${durable ? "" : ", not on disk yet"}`,
   );
-  return h("td", { class: `entry t${term % 6} ${words}` }, struck, ...content(cell), said);
+  return h("td", { class: `entry t${term % 6} ${classes}` }, struck, ...content(cell), spokenStatus);
 }
 
 /**

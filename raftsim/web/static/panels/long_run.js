@@ -19,7 +19,7 @@ import { BadTrace } from "../trace/trace_format.js";
  */
 
 const STEP = 1000; // slider granularity, in events
-const SHOWN = 2; // how many parts the server sends per request
+const PARTS_PER_REQUEST = 2; // how many parts the server sends per request
 
 /**
  * Return a part selector for the run being opened, or null if the run is short or has no parts.
@@ -41,8 +41,8 @@ export class LongRun {
     this.overview = overview;
     this.page = page;
     const marks = overview.marks.map((seq) => h("option", { value: Math.round(seq / STEP) * STEP }));
-    const whole = h("button", { type: "button", click: () => this.#readAll() }, "Load the full run");
-    this.#row.append(h("datalist", { id: "long-marks" }, ...marks), this.#text, whole);
+    const loadAllButton = h("button", { type: "button", click: () => this.#readAll() }, "Load the full run");
+    this.#row.append(h("datalist", { id: "long-marks" }, ...marks), this.#text, loadAllButton);
     this.#slider.max = String(overview.events);
     this.#slider.addEventListener("input", () => this.#describe());
     this.#slider.addEventListener("change", () => this.#go(Number(this.#slider.value)));
@@ -100,8 +100,8 @@ export class LongRun {
 
   #describe() {
     const { parts, end_s } = this.overview;
-    const place = parts.findLastIndex(([before]) => before < Number(this.#slider.value));
-    const [from, to] = [parts[place]?.[1] ?? 0, parts[place + SHOWN]?.[1] ?? end_s];
+    const index = parts.findLastIndex(([before]) => before < Number(this.#slider.value));
+    const [from, to] = [parts[index]?.[1] ?? 0, parts[index + PARTS_PER_REQUEST]?.[1] ?? end_s];
     setText(this.#text, `Showing ${duration(from)} to ${duration(to)} of a ${duration(end_s)} run`);
   }
 }

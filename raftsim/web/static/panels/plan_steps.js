@@ -11,7 +11,7 @@ import { terminalCommand } from "./replay_command.js";
 /** @typedef {{step: string, status: string, safe: boolean, detail: string, time_s: number | null}} Step */
 /** @typedef {{title: string, verdict: string, safe: boolean, steps: Step[]}} PlanRun */
 
-const SIGNS = { good: "✓", bad: "✖" };
+const ICONS = { good: "✓", bad: "✖" };
 const ROUNDING_S = 1e-6; // trace timestamps are rounded
 
 export class PlanSteps {
@@ -30,14 +30,14 @@ export class PlanSteps {
     this.steps = steps;
     this.player = player;
     this.#buttons = steps.map((step) => this.#button(step));
-    const links = runs.map(({ title }, place) =>
-      h("a", { class: "button", href: `#play=${place + 1}`, "aria-current": place === number && "page" }, title),
+    const links = runs.map(({ title }, index) =>
+      h("a", { class: "button", href: `#play=${index + 1}`, "aria-current": index === number && "page" }, title),
     );
     const kind = safe ? "good" : "bad";
     this.element = h(
       "section",
       { id: "plan", "aria-labelledby": "plan-verdict" },
-      h("h2", { id: "plan-verdict", class: kind }, sign(kind), verdict),
+      h("h2", { id: "plan-verdict", class: kind }, icon(kind), verdict),
       links.length > 1 && h("nav", { "aria-label": "Runs" }, ...links),
       h("ol", { "aria-label": title }, ...this.#buttons.map((button) => h("li", {}, button))),
       this.#detail,
@@ -49,8 +49,8 @@ export class PlanSteps {
   #button({ step, status, safe, time_s }) {
     const kind = safe ? "good" : "bad";
     const go = () => time_s !== null && this.player()?.seek(time_s + ROUNDING_S);
-    const word = status && h("span", { class: kind }, sign(kind), status);
-    return h("button", { type: "button", disabled: time_s === null, click: go }, h("b", {}, step), word);
+    const badge = status && h("span", { class: kind }, icon(kind), status);
+    return h("button", { type: "button", disabled: time_s === null, click: go }, h("b", {}, step), badge);
   }
 
   /** Highlight the step at the current playback position. */
@@ -64,17 +64,17 @@ export class PlanSteps {
     setAttributes(this.element, { hidden: player.run !== this.#run });
     const fails = this.#run.ending && this.#run.ending.verdict !== "pass";
     if (fails && !this.#replay.firstChild) this.#replay.append(...terminalCommand("run", this.#run, ""));
-    const shown = this.steps.findLastIndex(({ time_s }) => time_s !== null && time_s <= player.time + ROUNDING_S);
-    for (const [place, button] of this.#buttons.entries()) {
-      if (place !== shown) setAttributes(button, { "aria-current": null });
+    const current = this.steps.findLastIndex(({ time_s }) => time_s !== null && time_s <= player.time + ROUNDING_S);
+    for (const [index, button] of this.#buttons.entries()) {
+      if (index !== current) setAttributes(button, { "aria-current": null });
       else if (!button.hasAttribute("aria-current")) {
         setAttributes(button, { "aria-current": "step" });
         button.scrollIntoView({ block: "nearest", inline: "nearest" });
       }
     }
-    setText(this.#detail, this.steps[shown]?.detail ?? "");
+    setText(this.#detail, this.steps[current]?.detail ?? "");
   }
 }
 
-/** @param {keyof typeof SIGNS} kind */
-const sign = (kind) => h("span", { class: "sign" }, `${SIGNS[kind]} `);
+/** @param {keyof typeof ICONS} kind */
+const icon = (kind) => h("span", { class: "sign" }, `${ICONS[kind]} `);

@@ -23,8 +23,8 @@ export function terminalCommand(name, { header: { file, scenario, seed } }, muta
   const saved = scenario ? fileName(file) : file; // swarm runs have no file
   const line = `raftsim ${name} ${quoted(saved)} -seed=${seed}${mutant && ` -mutant=${quoted(mutant)}`}`;
   const copy = h("button", { type: "button", click: () => navigator.clipboard.writeText(line) }, "Copy");
-  const way = h("p", {}, "In a terminal: ", h("code", {}, line), " ", copy);
-  return scenario ? [h("p", {}, "Save ", downloadLink(scenario, saved), " first."), way] : [way];
+  const instructions = h("p", {}, "In a terminal: ", h("code", {}, line), " ", copy);
+  return scenario ? [h("p", {}, "Save ", downloadLink(scenario, saved), " first."), instructions] : [instructions];
 }
 
 /** Return a safe filename for a scenario. `file` can be a name, a path, or empty. @param {string} file */
@@ -42,5 +42,5 @@ export function downloadLink(scenario, name, label = name) {
   return h("a", { class: "button", href, download: name }, label);
 }
 
-/** Quote an argument for the shell. It may come from an untrusted trace. @param {string} word */
-const quoted = (word) => (/^[\w./][\w./-]*$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`);
+/** Quote an argument for the shell. It may come from an untrusted trace. @param {string} argument */
+const quoted = (argument) => (/^[\w./][\w./-]*$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`);

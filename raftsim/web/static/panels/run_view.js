@@ -24,8 +24,8 @@ import { Story } from "./story.js";
 
 /** @typedef {import("../run/run.js").Run} Run */
 
-const READ_MS = 125; // minimum time between text updates during playback
-const NEWS_MS = 2000; // minimum time between screen reader announcements
+const TEXT_UPDATE_MS = 125; // minimum time between text updates during playback
+const ANNOUNCE_MS = 2000; // minimum time between screen reader announcements
 const SKIP_S = 0.1;
 const ELECTION_S = 1; // maximum election timeout, if the scenario doesn't set one
 
@@ -49,11 +49,11 @@ export class RunView {
     const player = (this.player = new Player(run, () => this.#changed(), clock));
     const go = (/** @type {number} */ seq, origin = 0) => player.go(seq, origin);
     const choose = (/** @type {string} */ name) => this.#choose(name);
-    const places = { ring: byId("ring"), quorum: byId("quorum"), standing: byId("standing"), flaws: byId("flaws") };
+    const elements = { ring: byId("ring"), quorum: byId("quorum"), standing: byId("standing"), flaws: byId("flaws") };
     this.run = run;
     this.clock = clock;
     this.drawn = drawn;
-    this.diagram = new ClusterDiagram(places, choose, patience(run.header.scenario));
+    this.diagram = new ClusterDiagram(elements, choose, maxElectionTimeout(run.header.scenario));
     this.logs = new Logs(byId("rows"), (query) => this.#searchFor(query));
     this.interval = new IntervalStatistics(player, this.#closed.signal);
     const measure = (/** @type {number} */ from, /** @type {number} */ to) => this.interval.show(from, to);
@@ -125,9 +125,9 @@ export class RunView {
   /** Run a key or button command. @param {string} command @param {boolean} [back] */
   act(command, back = false) {
     const { player, run } = this;
-    const jump = (/** @type {string} */ what) => {
-      if (!player.jump(what, back ? -1 : 1))
-        this.#announce(`No ${back ? "earlier" : "later"} ${what === "interesting" ? "important event" : what}.`);
+    const jump = (/** @type {string} */ kind) => {
+      if (!player.jump(kind, back ? -1 : 1))
+        this.#announce(`No ${back ? "earlier" : "later"} ${kind === "interesting" ? "important event" : kind}.`);
     };
     /** @type {Record<string, () => void>} */
     const commands = {
@@ -193,13 +193,13 @@ export class RunView {
     const { clock, player, run } = this;
     if (!clock || !run.live || !(player.isPresent || player.seq >= run.count)) return false;
     /** @type {Record<string, () => Promise<unknown>>} */
-    const deeds = {
+    const commands = {
       play: () => clock.toggle(),
       on: () => (clock.speed ? clock.set(0) : clock.step()),
     };
-    if (!deeds[command]) return false;
+    if (!commands[command]) return false;
     player.follow();
-    void deeds[command]().then(() => this.#changed());
+    void commands[command]().then(() => this.#changed());
     return true;
   }
 
@@ -261,12 +261,12 @@ export class RunView {
     const title = this.run.title || "Simulation"; // an interactive simulation's scenario may be unnamed
     document.title = `${title}${header.mutant && `, mutant ${header.mutant}`} · raftsim`;
     setText(byId("title"), title);
-    const bug = header.mutant ? h("span", { class: "mutant" }, `mutant: ${header.mutant}`) : "";
+    const mutantBadge = header.mutant ? h("span", { class: "mutant" }, `mutant: ${header.mutant}`) : "";
     const verdict = ending ? h("span", { class: `verdict ${ending.verdict}` }, ending.verdict) : "";
     byId("facts").replaceChildren(
       `${count(this.run.present.servers.size, "server")}, seed ${header.seed}, `,
       `${count(this.run.count - this.run.first, "event")} in ${duration(this.run.end - this.run.time(this.run.first))} `,
-      bug,
+      mutantBadge,
       " ",
       verdict,
     );
@@ -318,14 +318,14 @@ export class RunView {
   #draw() {
     const { moment, playing } = this.player;
     const now = performance.now();
-    const isRead = !playing || now - this.#drawnAt >= READ_MS;
-    if (isRead) {
+    const updatesText = !playing || now - this.#drawnAt >= TEXT_UPDATE_MS;
+    if (updatesText) {
       this.#drawnAt = now;
       this.#drawPanels(moment); // this goes first because it can resize the diagrams
     }
     this.timeline.draw(moment, this.interval.part, this.bookmarks.seen);
     this.diagram.move(moment);
-    if (isRead) this.overview.draw(moment, this.timeline.sight, this.bookmarks.seen);
+    if (updatesText) this.overview.draw(moment, this.timeline.sight, this.bookmarks.seen);
   }
 
   /** Update everything except the animations. @param {import("../run/player.js").Moment} moment */
@@ -345,9 +345,9 @@ export class RunView {
       "aria-valuetext": `${duration(time)}${seq ? `: ${eventText(run, seq)}` : ""}`,
     });
     scrub.value = place;
-    const passes = player.playing && !(clock && moment.live && !clock.speed);
-    setAttributes(byId("play"), { "aria-pressed": String(passes) });
-    setAttributes(byId("sign"), { d: passes ? "M3 2h4v12H3zM9 2h4v12H9z" : "M4 2v12l10-6z" });
+    const isRunning = player.playing && !(clock && moment.live && !clock.speed);
+    setAttributes(byId("play"), { "aria-pressed": String(isRunning) });
+    setAttributes(byId("sign"), { d: isRunning ? "M3 2h4v12H3zM9 2h4v12H9z" : "M4 2v12l10-6z" });
     setAttributes(byId("player"), { "data-event": seq });
     this.#announceState(moment);
     if (run.live) setUrlValues({ at: player.playing ? "" : time.toFixed(6) });
@@ -362,7 +362,7 @@ export class RunView {
    */
   #announceState({ seq, run }) {
     const now = performance.now();
-    if (now - this.#announcedAt < NEWS_MS) return;
+    if (now - this.#announcedAt < ANNOUNCE_MS) return;
     this.#announcedAt = now;
     if (this.player.playing || !seq) this.#announce(this.headline.text);
     else this.#announce(eventText(run, seq));
@@ -385,7 +385,7 @@ export function firstEvent({ markers, count, ending }) {
 }
 
 /** Return a scenario's maximum election timeout, in seconds. @param {string} scenario */
-function patience(scenario) {
+function maxElectionTimeout(scenario) {
   const [, number, unit] = /election:\s*\[[^,\]]*,\s*([\d.]+)(ms|s)\s*\]/.exec(scenario) ?? [];
   return number ? Number(number) * (unit === "ms" ? 0.001 : 1) : ELECTION_S;
 }

@@ -22,8 +22,8 @@ export class Search {
     this.run = player.run;
     this.closed = closed;
     const field = byId("find");
-    const on = (/** @type {Element} */ place, /** @type {string} */ event, /** @type {(event: any) => void} */ act) =>
-      place.addEventListener(event, act, { signal: closed });
+    const on = (/** @type {Element} */ element, /** @type {string} */ event, /** @type {(event: any) => void} */ act) =>
+      element.addEventListener(event, act, { signal: closed });
     on(field, "input", () => this.#start(field.value));
     on(field, "keydown", (event) => {
       if (event.key === "Enter") this.go(event.shiftKey);
@@ -69,8 +69,8 @@ export class Search {
     const { run } = this;
     const { hit } = run.markers.by;
     const isFirst = !hit.length;
-    const until = performance.now() + SLICE_MS;
-    while (this.#tested < run.count && performance.now() < until) {
+    const deadline = performance.now() + SLICE_MS;
+    while (this.#tested < run.count && performance.now() < deadline) {
       this.#tested = Math.max(this.#tested, run.first) + 1;
       if (test(run, this.#tested)) hit.push(this.#tested);
     }
@@ -80,7 +80,7 @@ export class Search {
   /** @param {string} query */
   #start(query) {
     const { run } = this;
-    let complaint = "";
+    let errorText = "";
     this.#test = null;
     this.#tested = 0;
     delete run.markers.by.hit;
@@ -88,11 +88,11 @@ export class Search {
       if (query.trim()) this.#test = parse(query, run.names.ids.keys());
     } catch (error) {
       if (!(error instanceof BadQuery)) throw error;
-      complaint = error.message;
+      errorText = error.message;
     }
     if (this.#test) run.markers.by.hit = [];
-    setText(byId("found"), complaint);
-    setAttributes(byId("find"), { "aria-invalid": complaint ? "true" : null });
+    setText(byId("found"), errorText);
+    setAttributes(byId("find"), { "aria-invalid": errorText ? "true" : null });
     setAttributes(byId("ways"), { hidden: !this.#test });
     if (query !== urlValue("find")) setUrlValues({ find: query });
     this.player.changed();

@@ -6,7 +6,7 @@ import { duration } from "../page/number_format.js";
 
 /** @typedef {import("../run/player.js").Moment} Moment */
 
-const HEAD = ["Server", "State", "Term", "Leader", "Last index", "Committed", "Applied", "Last contact"];
+const COLUMNS = ["Server", "State", "Term", "Leader", "Last index", "Committed", "Applied", "Last contact"];
 
 export class ServersTable {
   /** The table's cells, by row and then column. @type {HTMLTableCellElement[][]} */
@@ -44,8 +44,8 @@ export class ServersTable {
   #make(servers) {
     const cell = (/** @type {string} */ title, /** @type {number} */ column) =>
       column ? h("td", { role: "cell", "data-title": title }) : h("th", { scope: "row", role: "rowheader" });
-    this.#cells = Array.from({ length: servers }, () => HEAD.map(cell));
-    const head = HEAD.map((title) => h("th", { scope: "col", role: "columnheader" }, title));
+    this.#cells = Array.from({ length: servers }, () => COLUMNS.map(cell));
+    const head = COLUMNS.map((title) => h("th", { scope: "col", role: "columnheader" }, title));
     const rows = [head, ...this.#cells].map((cells) => h("tr", { role: "row" }, ...cells));
     this.place.replaceChildren(h("table", { role: "table" }, h("caption", {}, "Server status at this point"), ...rows));
   }

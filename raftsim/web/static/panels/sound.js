@@ -2,9 +2,9 @@
 
 import { byId, setAttributes } from "../page/dom.js";
 
-const WANTED = "raftsim-sound"; // localStorage key; storage may be blocked
-const LOST_HZ = 330;
-const BROKEN_HZ = 165;
+const STORAGE_KEY = "raftsim-sound"; // localStorage key; storage may be blocked
+const LEADER_LOST_HZ = 330;
+const VIOLATION_HZ = 165;
 const TONE_S = 0.4;
 
 /** @type {AudioContext | undefined} */
@@ -21,12 +21,12 @@ export class Sound {
     const box = byId("sound");
     setAttributes(box.parentElement, { hidden: !("AudioContext" in window) });
     try {
-      box.checked = localStorage.getItem(WANTED) === "yes";
+      box.checked = localStorage.getItem(STORAGE_KEY) === "yes";
     } catch {} // localStorage is blocked
     const changed = () => {
-      if (box.checked) tone(LOST_HZ);
+      if (box.checked) tone(LEADER_LOST_HZ);
       try {
-        localStorage.setItem(WANTED, box.checked ? "yes" : "no");
+        localStorage.setItem(STORAGE_KEY, box.checked ? "yes" : "no");
       } catch {}
     };
     box.addEventListener("change", changed, { signal });
@@ -39,16 +39,16 @@ export class Sound {
   draw({ run, state, seq }) {
     const [leader] = [...state.servers]
       .filter(([, { up, role }]) => up && role === "leader")
-      .sort(([, one], [, other]) => other.term - one.term)
+      .sort(([, a], [, b]) => b.term - a.term)
       .map(([name]) => name);
-    const broken = seq >= (run.markers.violation?.seq ?? Infinity);
-    const passes = this.player.playing;
+    const isViolated = seq >= (run.markers.violation?.seq ?? Infinity);
+    const isPlaying = this.player.playing;
     if (byId("sound").checked) {
-      if (broken && !this.#broken && (passes || run.served)) tone(BROKEN_HZ);
-      else if (passes && this.#leader && leader !== this.#leader) tone(LOST_HZ);
+      if (isViolated && !this.#broken && (isPlaying || run.served)) tone(VIOLATION_HZ);
+      else if (isPlaying && this.#leader && leader !== this.#leader) tone(LEADER_LOST_HZ);
     }
     this.#leader = leader;
-    this.#broken = broken;
+    this.#broken = isViolated;
   }
 }
 

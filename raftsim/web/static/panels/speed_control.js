@@ -41,8 +41,8 @@ export class SpeedControl {
 
   /** Select the next faster or slower speed. @param {1 | -1} step */
   change(step) {
-    const place = this.speeds.indexOf(Number(this.#select.value)) + step;
-    this.#set(this.speeds[Math.max(0, Math.min(this.speeds.length - 1, place))]);
+    const index = this.speeds.indexOf(Number(this.#select.value)) + step;
+    this.#set(this.speeds[Math.max(0, Math.min(this.speeds.length - 1, index))]);
   }
 
   /** Whether the view is showing the present or catching up to it after an election. */
@@ -54,10 +54,10 @@ export class SpeedControl {
   draw({ live }) {
     const { clock, speed, playing, pace } = this.player;
     this.#select.value = this.#isLive ? (clock?.usual ?? 1) : speed;
-    const passes = playing && !live;
+    const isReplaying = playing && !live;
     const quiet = pace.quiet_s && `fast-forwarding: no events for ${duration(pace.quiet_s)}`;
-    setText(this.#notice, (passes && (pace.election ? "slow motion: election" : quiet)) || "");
-    setAttributes(this.#skip, { hidden: !passes || !pace.election });
+    setText(this.#notice, (isReplaying && (pace.election ? "slow motion: election" : quiet)) || "");
+    setAttributes(this.#skip, { hidden: !isReplaying || !pace.election });
   }
 
   /** @param {number} speed */

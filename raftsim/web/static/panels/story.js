@@ -9,9 +9,9 @@ import { root } from "../trace/sentences.js";
 /** @typedef {import("../run/player.js").Moment} Moment */
 /** @typedef {import("../run/run.js").Run} Run */
 
-const CAUSES = 40; // how many of the most recent causes to show
-const AROUND = 40; // how many events to list before and after the current one
-const FIRST = 200; // Raft terms are explained only within this many initial events
+const MAX_CAUSES = 40; // how many of the most recent causes to show
+const CONTEXT_EVENTS = 40; // how many events to list before and after the current one
+const EXPLAINED_EVENTS = 200; // Raft terms are explained only within this many initial events
 
 export class Story {
   #drawn = "";
@@ -21,14 +21,14 @@ export class Story {
   #explained = new Map();
 
   /**
-   * @param {{what: Element, terms: Element, why: HTMLElement, story: HTMLElement}} places
+   * @param {{what: Element, terms: Element, why: HTMLElement, story: HTMLElement}} elements
    * @param {(seq: number, origin?: number) => void} go
    */
-  constructor(places, go) {
-    this.what = places.what;
-    this.terms = places.terms;
-    this.why = new Events(places.why, (seq) => go(seq, this.#origin));
-    this.story = new Events(places.story, go);
+  constructor(elements, go) {
+    this.what = elements.what;
+    this.terms = elements.terms;
+    this.why = new Events(elements.why, (seq) => go(seq, this.#origin));
+    this.story = new Events(elements.story, go);
   }
 
   /**
@@ -50,10 +50,10 @@ export class Story {
 
   /** @param {Run} run @param {number} seq */
   #explain(run, seq) {
-    const events = run.markers.by.interesting.slice(0, FIRST);
+    const events = run.markers.by.interesting.slice(0, EXPLAINED_EVENTS);
     if (this.#explained.size < events.length) {
       const texts = explanations(events.map((seq) => eventText(run, seq)));
-      this.#explained = new Map(events.map((seq, place) => [seq, texts[place]]));
+      this.#explained = new Map(events.map((seq, index) => [seq, texts[index]]));
     }
     return this.#explained.get(seq) ?? "";
   }
@@ -67,22 +67,22 @@ export class Story {
   /** @param {Run} run @param {number} seq @param {number} origin */
   #drawCauses(run, seq, origin) {
     const chain = seq ? run.chain(origin) : [];
-    const more = `and ${count(chain.length - CAUSES, "earlier cause")}`;
-    const end = chain.length > CAUSES ? more : chain.length && root(run.event(chain[chain.length - 1]));
-    this.why.draw(run, chain.slice(0, CAUSES), seq, end ? h("li", { class: "root" }, end) : null);
+    const more = `and ${count(chain.length - MAX_CAUSES, "earlier cause")}`;
+    const end = chain.length > MAX_CAUSES ? more : chain.length && root(run.event(chain[chain.length - 1]));
+    this.why.draw(run, chain.slice(0, MAX_CAUSES), seq, end ? h("li", { class: "root" }, end) : null);
   }
 
   /** List the interesting events, or the search results. @param {Run} run @param {number} seq */
   #drawStory(run, seq) {
     const { hit, interesting } = run.markers.by;
-    const all = hit ?? interesting;
-    const next = all.findIndex((place) => place > seq);
-    const here = (next < 0 ? all.length : next) - 1;
-    const shown = all.slice(Math.max(0, here - AROUND), here + AROUND);
-    const key = `${here} ${shown}`;
+    const events = hit ?? interesting;
+    const next = events.findIndex((event) => event > seq);
+    const current = (next < 0 ? events.length : next) - 1;
+    const shown = events.slice(Math.max(0, current - CONTEXT_EVENTS), current + CONTEXT_EVENTS);
+    const key = `${current} ${shown}`;
     if (key === this.#drawnStory) return;
     this.#drawnStory = key;
-    this.story.draw(run, shown, all[here]);
+    this.story.draw(run, shown, events[current]);
   }
 }
 
@@ -102,9 +102,9 @@ class Events {
 
   /** @param {Run} run @param {number[]} events @param {number} current @param {HTMLLIElement | null} [end] */
   draw(run, events, current, end = null) {
-    const before = run.names.ids.size === this.#known ? this.#items : new Map();
+    const reusable = run.names.ids.size === this.#known ? this.#items : new Map();
     this.#known = run.names.ids.size;
-    this.#items = new Map(events.map((seq) => [seq, before.get(seq) ?? eventItem(run, seq, this.go)]));
+    this.#items = new Map(events.map((seq) => [seq, reusable.get(seq) ?? eventItem(run, seq, this.go)]));
     for (const [seq, item] of this.#items) {
       setAttributes(item, { class: run.markers.violation?.seq === seq ? "violation" : run.kind(seq) });
       setAttributes(/** @type {Element} */ (item.firstElementChild), { "aria-current": seq === current && "step" });
@@ -137,6 +137,6 @@ const clockTime = (time) => (time < 1 ? duration(time) : `${time.toFixed(3)} s`)
  */
 export function eventItem(run, seq, go) {
   const time = h("time", {}, run.isBefore(seq) ? "before" : clockTime(run.time(seq)));
-  const said = h("span", {}, eventText(run, seq));
-  return h("li", { class: run.kind(seq) }, h("button", { type: "button", click: () => go(seq) }, time, said));
+  const description = h("span", {}, eventText(run, seq));
+  return h("li", { class: run.kind(seq) }, h("button", { type: "button", click: () => go(seq) }, time, description));
 }
