@@ -1,7 +1,7 @@
-# A decision of the page; guided_tour/decisions.js has its outcomes. The same steps are played with the planted bug
-# any-append-cuts, so the captions after the question fit both runs.
+# A decision exercise for the web UI. Its outcomes are in guided_tour/decisions.js. The same steps also run with the
+# mutant any-append-cuts, so the captions after the question must be true for both runs.
 name: decide-append
-about: An old message arrives again at the only follower that has an acknowledged write.
+about: A duplicate of an old message reaches the only follower that has an acknowledged write.
 
 cluster: {nodes: 3, prevote: false}
 settings: {max_append_entries: 1, stickiness: false, fast_failover: false}
@@ -29,15 +29,15 @@ steps:
   - until: {node: n1, applied: 4}
   - crash: n1
   - ask: >
-      Clients got an ok for x = 4 and for x = 5, then the leader n1 died. You are n2. An old message of n1 arrives again:
-      it ends with x = 4. What becomes of your entry behind that?
+      You are n2. Clients successfully wrote x = 4 and then x = 5 before the leader, n1, crashed. Now a duplicate of an
+      old message from n1 arrives, and it ends at x = 4. What do you do with your entry for x = 5?
   - deliver: late
   - run: 5ms
   - heal: all
   - clock: {node: n2, jump: 2s}
   - until: {leader: n2}
-  - say: You are elected, and your log is the log of the cluster now.
+  - say: You're elected leader, so your log becomes the cluster's log.
   - get: x
     via: n2
   - run: 10ms
-  - note: The client has its answer.
+  - note: The client has received a response.

@@ -1,8 +1,10 @@
-# A decision of the page; guided_tour/decisions.js has its outcomes. The same steps are played with the planted bug
-# commit-prior-term, so the captions after the question fit both runs. This is Figure 8 of the Raft paper. The writer of
-# x = 5 gets no ok from a new term, so the promise is made to a reader: a stale read shows committed values only.
+# A decision exercise for the web UI. Its outcomes are in guided_tour/decisions.js. The same steps also run with the
+# mutant commit-prior-term, so the captions after the question must be true for both runs.
+#
+# This is Figure 8 of the Raft paper. The client that wrote x = 5 gets no acknowledgment once the term has changed, so
+# the scenario makes the promise to a reader instead. A stale read only returns committed values.
 name: decide-commit
-about: A leader has an entry of an earlier term on a majority.
+about: A leader has replicated an entry from an earlier term to a majority.
 
 cluster: {nodes: 5, prevote: false}
 settings: {max_append_entries: 1, stickiness: false, fast_failover: false}
@@ -40,12 +42,14 @@ steps:
     as: answers
   - deliver: copies
   - run: 5ms
-  - ask: You are n1, and lead in term 3. Your entry x = 5 is of term 1. Now you hear that four of five servers have it.
+  - ask: >
+      You are n1, the leader in term 3. Your entry x = 5 dates from term 1, and you've just learned that four of the
+      five servers have it.
   - deliver: answers
   - run: 5ms
   - operator: {node: n1, get: "/v1/var/x?stale"}
   - run: 5ms
-  - say: A client has asked you for the committed value of x.
+  - say: A client just asked you for the committed value of x.
   - crash: n1
   - drop: newer
   - restart: n5
@@ -55,8 +59,10 @@ steps:
   - clock: {node: n5, jump: 2s}
   - until: {leader: n5}
   - until: {node: [n2, n3, n4], last_index: 5}
-  - say: You die, and n5 is elected, since its entry 4 is of a newer term. It overwrites x = 5 on all servers that run.
+  - say: >
+      You crash, and n5 wins the election because its entry 4 is from a later term. It overwrites x = 5 on every running
+      server.
   - get: x
     via: n5
   - run: 10ms
-  - note: The client has its answer.
+  - note: The client has received a response.

@@ -1,7 +1,7 @@
-# A decision of the page; guided_tour/decisions.js has its outcomes. The same steps are played with the planted bug
-# any-log-gets-the-vote, so the captions after the question fit both runs.
+# A decision exercise for the web UI. Its outcomes are in guided_tour/decisions.js. The same steps also run with the
+# mutant any-log-gets-the-vote, so the captions after the question must be true for both runs.
 name: decide-vote
-about: A server that lacks an acknowledged write asks for votes.
+about: A server that's missing an acknowledged write asks for votes.
 
 cluster: {nodes: 3, prevote: false}
 settings: {stickiness: false, fast_failover: false}
@@ -20,14 +20,14 @@ steps:
   - clock: {node: n3, jump: 2s}
   - until: {held: request}
   - ask: >
-      A client got an ok for x = 5, then the leader n1 died. You are n2, and have that entry. n3 does not have it, and
-      asks for your vote.
+      You are n2. A client successfully wrote x = 5, and then the leader, n1, crashed. You have that entry, but n3
+      doesn't. Now n3 is asking for your vote.
   - deliver: request
   - until: {leader: one}
     as: next
   - until: {node: [n2, n3], committed: "== next.last_index"}
-  - say: "{next} is elected, and makes the other log equal to its own."
+  - say: "{next} wins the election and updates the other server's log to match its own."
   - get: x
     via: next
   - run: 10ms
-  - note: The client has its answer.
+  - note: The client has received a response.

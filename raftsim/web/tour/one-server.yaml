@@ -1,6 +1,6 @@
-# The first picture of the guided tour. guided_tour/first_minute.js has its texts; each note is one of its stops.
+# The guided tour's first lesson. Each note is a stop, and the captions are in guided_tour/first_minute.js.
 name: one-server
-about: A value on one server is lost with that server.
+about: A value stored on a single server is lost when that server fails.
 
 cluster: {nodes: 1}
 

@@ -19,7 +19,7 @@ export class HeadlineBanner {
     const { violation } = run.markers;
     const isViolated = violation && seq >= violation.seq;
     const isPast = run.lost ? seq < run.count : run.live && !live && !returns;
-    setText(this.#ago, isPast ? `viewing ${duration(run.end - time)} ago` : returns ? "replay" : "");
+    setText(this.#ago, isPast ? `${duration(run.end - time)} in the past` : returns ? "replay" : "");
     setAttributes(byId("player"), { "data-broken": !!isViolated });
     const { text, health } = isViolated
       ? /** @type {const} */ ({ text: `Invariant violated: ${violation.invariant}`, health: "bad" })
