@@ -13,11 +13,11 @@ from typing import IO, Any, Final
 from raftsim.base.errors import Refused
 from raftsim.web.cluster_control import Clock, StepRunner, TimeTravel
 
-Answer = dict[str, Any] | IO[bytes]
-Action = Callable[[dict[str, Any]], Answer | Future[Answer]]  # the call or its future may raise Refused
+ActionResult = dict[str, Any] | IO[bytes]
+Action = Callable[[dict[str, Any]], ActionResult | Future[ActionResult]]  # the call or its future may raise Refused
 Work = Generator[Future[str], None, dict[str, Any]]  # yields each future that it needs to wait for
 
-OFFER: Final = "actions"  # the only read-only action
+LIST_ACTIONS: Final = "actions"  # the only read-only action
 
 
 def page_actions(
@@ -28,21 +28,21 @@ def page_actions(
     if search is not None:
         actions["search"] = search
     if clock is not None:
-        actions["time"] = partial(_pass_time, clock)
+        actions["time"] = partial(_control_clock, clock)
     if runner is not None:
-        actions[OFFER] = lambda _: _offer(runner, clock)
-        actions["do"] = lambda request: _result(_do(runner, request))
+        actions[LIST_ACTIONS] = lambda _: _list_actions(runner, clock)
+        actions["do"] = lambda request: _drive(_do(runner, request))
         if clock is not None and past is not None:
-            actions["back"] = lambda request: _result(_go_back(past, runner, clock, request))
+            actions["back"] = lambda request: _drive(_go_back(past, runner, clock, request))
     return actions
 
 
-def _result(work: Work) -> Future[Answer]:
+def _drive(work: Work) -> Future[ActionResult]:
     """Return a future for the result of `work`.
 
     Each time a future that `work` yielded completes, `work` resumes in the thread that completed it.
     """
-    result: Future[Answer] = Future()
+    result: Future[ActionResult] = Future()
     result.set_running_or_notify_cancel()  # steps can't be canceled once they've started
 
     def resume(_: object = None) -> None:
@@ -57,13 +57,13 @@ def _result(work: Work) -> Future[Answer]:
     return result
 
 
-def _offer(runner: StepRunner, clock: Clock | None) -> dict[str, Any]:
+def _list_actions(runner: StepRunner, clock: Clock | None) -> dict[str, Any]:
     """Return the steps that `runner` supports, its current state, and the clock speed."""
     speed = {} if clock is None else {"speed": clock.speed}
-    return {"steps": list(runner.steps), **_so_far(runner), **speed}
+    return {"steps": list(runner.steps), **_recorded_state(runner), **speed}
 
 
-def _so_far(runner: StepRunner) -> dict[str, Any]:
+def _recorded_state(runner: StepRunner) -> dict[str, Any]:
     """Return the recorded steps and the held messages."""
     return {"script": runner.script, "holds": runner.holds}
 
@@ -85,11 +85,11 @@ def _do(runner: StepRunner, request: dict[str, Any]) -> Work:
         except Refused as error:
             if not descriptions:
                 raise
-            return {"error": str(error), **_so_far(runner)}
-    return {"told": ", ".join(descriptions), **_so_far(runner)}
+            return {"error": str(error), **_recorded_state(runner)}
+    return {"told": ", ".join(descriptions), **_recorded_state(runner)}
 
 
-def _pass_time(clock: Clock, request: dict[str, Any]) -> dict[str, Any]:
+def _control_clock(clock: Clock, request: dict[str, Any]) -> dict[str, Any]:
     """Change the clock's speed or advance a stopped clock.
 
     `{"speed": 0.1}` sets the speed. `{"step_ms": 10}` advances the clock by 10 ms, and `{"step": "event"}` advances it
@@ -130,4 +130,4 @@ def _go_back(past: TimeTravel, runner: StepRunner, clock: Clock, request: dict[s
     else:
         raise Refused('invalid rewind request: expected {"time": 1.5, "nth": 1} or {"undo": "deed"}')
     yield outcome
-    return {"told": outcome.result(), **_so_far(runner), "speed": clock.speed}
+    return {"told": outcome.result(), **_recorded_state(runner), "speed": clock.speed}

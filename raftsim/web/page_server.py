@@ -31,7 +31,7 @@ from raftsim.trace.kept_events import AT_ONCE
 from raftsim.web.assets import HEADERS
 from raftsim.web.bundle import served_files
 from raftsim.web.cluster_control import Clock, StepRunner, TimeTravel
-from raftsim.web.page_actions import OFFER, Action, Answer, page_actions
+from raftsim.web.page_actions import LIST_ACTIONS, Action, ActionResult, page_actions
 from raftsim.web.pending_calls import PendingCalls, in_thread
 from raftsim.web.trace_parts import TraceParts
 
@@ -42,8 +42,8 @@ WINDOW_S: Final = 0.03  # events within this window are sent as one batch
 MAX_STEP_BYTES: Final = 1 << 16
 MAX_HISTORY_BYTES: Final = 1 << 25  # largest client history that can be checked
 TRACE_TYPE: Final = "application/octet-stream"
-PATIENCE_S: Final = 60  # how long to wait for a browser that has stopped sending or reading
-STOP_S: Final = 0.1  # on shutdown, responses that are still unfinished after this long are canceled
+IDLE_TIMEOUT_S: Final = 60  # how long to wait for a browser that has stopped sending or reading
+SHUTDOWN_TIMEOUT_S: Final = 0.1  # on shutdown, responses that are still unfinished after this long are canceled
 
 # A feed yields new trace lines. It never blocks, and yields an empty list if there are none.
 Feed = Callable[[], Generator[list[str], None, None]]
@@ -77,7 +77,7 @@ class PageServer:
         clock: Clock | None = None,
         past: TimeTravel | None = None,
         other: Path | None = None,
-        search: Callable[[dict[str, Any]], Answer] | None = None,
+        search: Callable[[dict[str, Any]], ActionResult] | None = None,
         document: str | None = None,
     ) -> None:
         self._socket = socket.create_server(("127.0.0.1", port))
@@ -120,8 +120,8 @@ class PageServer:
             access_log=None,
             logger=LOGGER,
             handler_cancellation=True,  # ends an event stream when its browser disconnects
-            keepalive_timeout=PATIENCE_S,
-            shutdown_timeout=STOP_S,
+            keepalive_timeout=IDLE_TIMEOUT_S,
+            shutdown_timeout=SHUTDOWN_TIMEOUT_S,
         )
         await runner.setup()
         await web.SockSite(runner, self._socket).start()
@@ -141,12 +141,12 @@ class PageServer:
         if self._past is not None:
             yield web.get(PAGE + "recorded", partial(self._send_recorded, self._past))
         for name, action in self._actions.items():
-            if name == OFFER:
+            if name == LIST_ACTIONS:
                 yield web.get(PAGE + name, partial(self._list_actions, action))
             else:
                 max_bytes = MAX_HISTORY_BYTES if name == "search" else MAX_STEP_BYTES
-                yield web.post(PAGE + name, partial(self._act, action, max_bytes))
-        yield web.get(PAGE + "tour/{name:.*}", self._play)
+                yield web.post(PAGE + name, partial(self._handle_action, action, max_bytes))
+        yield web.get(PAGE + "tour/{name:.*}", self._send_tour_run)
         yield web.get(PAGE + "{file:.*}", _send_file)
 
     @web.middleware
@@ -179,23 +179,23 @@ class PageServer:
                 catching_up = len(lines) >= AT_ONCE  # a full batch means that more history is waiting
                 kind = "event: past\n" if catching_up else ""
                 text = "".join(f"data: {line}\n" for line in lines) or "data:\n"
-                async with asyncio.timeout(PATIENCE_S):
+                async with asyncio.timeout(IDLE_TIMEOUT_S):
                     await response.write(f"{kind}{text}\n".encode())
             await asyncio.sleep(0 if catching_up else WINDOW_S)
             if self._stopped.done():
                 return
 
     async def _send_recorded(self, past: TimeTravel, _: web.Request) -> web.Response:
-        lines = await self._calls.result(in_thread, _text, past.recorded())
+        lines = await self._calls.result(in_thread, _join_lines, past.recorded())
         return web.Response(body=lines.encode(errors="backslashreplace"), content_type="application/x-ndjson")
 
     async def _send_parts(self, request: web.Request) -> web.Response:
         """Send the overview of a long trace, or the part that contains the event number `around`."""
         if self._parts is None:
-            return _tell(200, parts=[])
+            return _json_response(200, parts=[])
         around = request.query.get("around", "")
         if not around:
-            return _tell(200, **self._parts.overview)
+            return _json_response(200, **self._parts.overview)
         if not (around.isascii() and around.isdigit() and len(around) < 16):
             raise web.HTTPBadRequest(text="'around' must be an event number\n")
         try:
@@ -204,7 +204,7 @@ class PageServer:
             raise web.HTTPInternalServerError(text=f"can't read the trace: {error}\n") from None
         return web.Response(body=part, content_type=TRACE_TYPE)
 
-    async def _play(self, request: web.Request) -> web.Response:
+    async def _send_tour_run(self, request: web.Request) -> web.Response:
         try:
             trace = await self._calls.result(in_thread, self._tour, request.match_info["name"])
         except OSError as error:
@@ -213,34 +213,34 @@ class PageServer:
             raise web.HTTPNotFound
         return web.Response(body=trace, content_type=TRACE_TYPE)
 
-    async def _list_actions(self, offer: Action, request: web.Request) -> web.Response:
-        if reason := self._forbids(request):
-            return _tell(403, error=reason)
-        return await self._answer(offer, {})
+    async def _list_actions(self, action: Action, request: web.Request) -> web.Response:
+        if reason := self._access_error(request):
+            return _json_response(403, error=reason)
+        return await self._respond(action, {})
 
-    async def _act(self, action: Action, max_bytes: int, request: web.Request) -> web.Response:
-        if reason := self._forbids(request):
-            return _tell(403, error=reason)
+    async def _handle_action(self, action: Action, max_bytes: int, request: web.Request) -> web.Response:
+        if reason := self._access_error(request):
+            return _json_response(403, error=reason)
         if request.content_type != "application/json":
-            return _tell(415, error="Content-Type must be application/json")
+            return _json_response(415, error="Content-Type must be application/json")
         if request.content_length is None or request.content_length > max_bytes:
-            return _tell(413, error=f"Content-Length is required and must be at most {max_bytes} bytes")
+            return _json_response(413, error=f"Content-Length is required and must be at most {max_bytes} bytes")
         try:
             step = json.loads(await request.read())
         except (ValueError, RecursionError):
             step = None
         if not isinstance(step, dict):
-            return _tell(400, error='the request body must be a JSON object, such as {"crash": "leader"}')
-        return await self._answer(action, step)
+            return _json_response(400, error='the request body must be a JSON object, such as {"crash": "leader"}')
+        return await self._respond(action, step)
 
-    async def _answer(self, action: Action, body: dict[str, Any]) -> web.Response:
+    async def _respond(self, action: Action, body: dict[str, Any]) -> web.Response:
         try:
-            result: Answer = await self._calls.result(action, body)
+            result: ActionResult = await self._calls.result(action, body)
         except Refused as error:
-            return _tell(200, error=str(error))  # browsers log any other status as an error
-        return _tell(200, **result) if isinstance(result, dict) else _stream(result)
+            return _json_response(200, error=str(error))  # browsers log any other status as an error
+        return _json_response(200, **result) if isinstance(result, dict) else _stream(result)
 
-    def _forbids(self, request: web.Request) -> str | None:
+    def _access_error(self, request: web.Request) -> str | None:
         """Return an error message if the request didn't come from the web UI or lacks the token, otherwise None."""
         headers = request.headers
         if (
@@ -254,7 +254,7 @@ class PageServer:
         return None
 
 
-def _text(trace: Iterator[list[str]]) -> str:
+def _join_lines(trace: Iterator[list[str]]) -> str:
     return "".join(f"{line}\n" for lines in trace for line in lines)
 
 
@@ -297,7 +297,7 @@ def _stream(trace: IO[bytes]) -> web.Response:
     return web.Response(body=BufferedReaderPayload(trace, filename=None), content_type=TRACE_TYPE)
 
 
-def _tell(status: int, **values: Any) -> web.Response:
+def _json_response(status: int, **values: Any) -> web.Response:
     return web.Response(status=status, body=json.dumps(values).encode(), content_type="application/json")
 
 

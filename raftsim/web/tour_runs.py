@@ -7,8 +7,12 @@ from typing import Final
 
 LECTURES: Final = "lectures"  # the name of a scenario group
 TOUR: Final = Path(__file__).parent / "tour"  # scenarios that only the web UI uses
-WRONG: Final = ("decide-vote/any-log-gets-the-vote", "decide-append/any-append-cuts", "decide-commit/commit-prior-term")
-EARLIER: Final = (  # Runs from the tour in 0.2.0, kept so that old links still work.
+WRONG_DECISION_RUNS: Final = (
+    "decide-vote/any-log-gets-the-vote",
+    "decide-append/any-append-cuts",
+    "decide-commit/commit-prior-term",
+)
+LEGACY_RUNS: Final = (  # Runs from the tour in 0.2.0, kept so that old links still work.
     "delayed-append",
     "delayed-append/any-append-cuts",
     "figure-8",
@@ -19,14 +23,22 @@ EARLIER: Final = (  # Runs from the tour in 0.2.0, kept so that old links still 
     "remove-dead-peer",
     "split-vote",
 )
-MEANWHILE: Final = "leader-crash"  # plays while the browser loads the simulator
+LOADING_RUN: Final = "leader-crash"  # plays while the browser loads the simulator
 
 
 def run_names() -> list[str]:
     """Return the names of all runs that the web UI can request."""
     from raftsim.scenario.library import groups
 
-    return sorted({MEANWHILE, *WRONG, *EARLIER, *(path.stem for path in TOUR.glob("*.yaml")), *groups()[LECTURES]})
+    return sorted(
+        {
+            LOADING_RUN,
+            *WRONG_DECISION_RUNS,
+            *LEGACY_RUNS,
+            *(path.stem for path in TOUR.glob("*.yaml")),
+            *groups()[LECTURES],
+        }
+    )
 
 
 def scenario_and_mutant(name: str) -> tuple[str, str]:

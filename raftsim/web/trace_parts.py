@@ -14,8 +14,8 @@ from raftsim.trace.event_json import compact
 from raftsim.trace.file import GZIP, Ending, TraceReader
 from raftsim.trace.trace_parts import SCHEMA, Part, parts_file, tail
 
-AT_ONCE: Final = 2
-ROOM: Final = 1 << 28  # limit on the decompressed size of one read; anything beyond it is truncated
+PARTS_PER_READ: Final = 2
+MAX_READ_BYTES: Final = 1 << 28  # limit on the decompressed size of one read; anything beyond it is truncated
 
 
 class TraceParts:
@@ -31,7 +31,7 @@ class TraceParts:
             raise ValueError("the index belongs to a different trace")
         self._trace = trace
         self._parts = [Part(*json.loads(line)) for line in lines]
-        self._places = [part.before for part in self._parts]
+        self._starts = [part.before for part in self._parts]
         with TraceReader(str(trace)) as reader:
             self._header = reader.header.plain()
 
@@ -44,22 +44,20 @@ class TraceParts:
 
     @property
     def overview(self) -> dict[str, Any]:
-        """A summary of the run: its event count, its elections and faults, and the event and time where each part
-        starts.
-        """
+        """The run's event count, its elections and faults, and the event and time at which each part starts."""
         keys = ("events", "end_s", "verdict", "marks")
         return {key: self._run[key] for key in keys} | {"parts": [[part.before, part.time] for part in self._parts]}
 
     def read(self, event: int) -> bytes:
         """Return a trace made of the part that contains `event` and the next part. Raises OSError or zlib.error."""
-        index = max(0, bisect_left(self._places, event) - 1)
+        index = max(0, bisect_left(self._starts, event) - 1)
         part = self._parts[index]
-        following = self._parts[index + AT_ONCE : index + AT_ONCE + 1]
+        following = self._parts[index + PARTS_PER_READ : index + PARTS_PER_READ + 1]
         with self._trace.open("rb") as file:
             compressed = file.peek(len(GZIP)).startswith(GZIP)
             file.seek(part.offset)
             content = file.read(following[0].offset - part.offset if following else -1)
-        lines = zlib.decompressobj(-zlib.MAX_WBITS).decompress(content, ROOM) if compressed else content
+        lines = zlib.decompressobj(-zlib.MAX_WBITS).decompress(content, MAX_READ_BYTES) if compressed else content
         so_far = {"before": part.before, "time": part.time, "events": part.so_far}
         header = compact({**self._header, "so_far": so_far})
         end = self._end(following[0].before) if following else ""

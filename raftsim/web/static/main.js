@@ -37,7 +37,7 @@ const actions = new ActionsPanel(
 const timeTravel = new TimeTravel(
   () => viewer?.player.moment,
   () => clock,
-  (label, answer) => actions.tell(label, answer),
+  (label, answer) => actions.showResult(label, answer),
 );
 const presentation = new Presentation(() => viewer?.showPanel("logs"));
 let reading = new AbortController();

@@ -15,7 +15,7 @@ from raftsim.web.page_actions import page_actions
 
 Send = Callable[[str], None]
 
-BEGUN_S: Final = 2.0  # simulated up front, so the cluster already has a leader when the UI first shows it
+WARMUP_S: Final = 2.0  # simulated up front, so the cluster already has a leader when the UI first shows it
 
 
 class LiveCluster:
@@ -29,8 +29,8 @@ class LiveCluster:
             raise ValueError(f"a simulated cluster must have 1 to {MAX_NODES} servers, got {nodes}")
         scenario = headed({"name": "demo", "disks": {"form": "bytes"}, "cluster": {"nodes": nodes}}, "")
         self._cluster = cluster = RewindableCluster(scenario, seed)
-        cluster.pace.step(BEGUN_S)
-        while cluster.present.target.now() < BEGUN_S:
+        cluster.pace.step(WARMUP_S)
+        while cluster.present.target.now() < WARMUP_S:
             cluster.turn()
         self._actions = page_actions(cluster, cluster.pace, cluster, None)
         self._lines = cluster.follow()

@@ -12,7 +12,7 @@ from typing import Final
 
 from raftsim.base.errors import BAD_INPUT, Failure
 
-LIST: Final = "SHA256SUMS"  # lists the site's files and their digests, in sha256sum format
+CHECKSUM_FILE: Final = "SHA256SUMS"  # lists the site's files and their digests, in sha256sum format
 
 
 @contextmanager
@@ -23,7 +23,7 @@ def new_site(directory: Path) -> Iterator[Path]:
     """
     try:
         directory.mkdir(parents=True, exist_ok=True)
-        old_files = list(_former_files(directory))
+        old_files = list(_existing_files(directory))
         with TemporaryDirectory(dir=directory, prefix=".raftsim-site-") as temporary:
             staging = Path(temporary)
             yield staging
@@ -31,7 +31,7 @@ def new_site(directory: Path) -> Iterator[Path]:
             digests = "".join(f"{_digest(staging / name)}  {name.as_posix()}\n" for name in files)
             for path in old_files:
                 path.unlink()
-            (directory / LIST).write_text(digests, encoding="utf-8")
+            (directory / CHECKSUM_FILE).write_text(digests, encoding="utf-8")
             for name in files:
                 (directory / name).parent.mkdir(parents=True, exist_ok=True)
                 (staging / name).replace(directory / name)
@@ -39,14 +39,14 @@ def new_site(directory: Path) -> Iterator[Path]:
         raise Failure(f"can't write {error.filename or directory}: {error.strerror}", code=BAD_INPUT) from None
 
 
-def _former_files(directory: Path) -> Iterator[Path]:
+def _existing_files(directory: Path) -> Iterator[Path]:
     """Yield the files of the existing site. Raises Failure if a file was modified or isn't part of the site."""
-    checksums = _listed(directory / LIST)
+    checksums = _read_checksums(directory / CHECKSUM_FILE)
     for root, subdirectories, names in os.walk(directory):
         subdirectories[:] = [name for name in subdirectories if not name.startswith(".")]
         for path in (Path(root, name) for name in names if not name.startswith(".")):
             name = path.relative_to(directory).as_posix()
-            if name != LIST and (name not in checksums or checksums[name] != _digest(path)):
+            if name != CHECKSUM_FILE and (name not in checksums or checksums[name] != _digest(path)):
                 reason = (
                     "was modified after raftsim wrote it" if name in checksums else "wasn't written by 'raftsim site'"
                 )
@@ -54,7 +54,7 @@ def _former_files(directory: Path) -> Iterator[Path]:
             yield path
 
 
-def _listed(path: Path) -> dict[str, str]:
+def _read_checksums(path: Path) -> dict[str, str]:
     """Read the checksum file and return the digests, keyed by filename."""
     lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
     return {name: digest for digest, _, name in (line.partition("  ") for line in lines)}

@@ -13,7 +13,7 @@ from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.web.static_site.python_archive import write_modules
 
 VERSION: Final = "314"  # the Pyodide release that ships CPython 3.14
-FOLDER: Final = "pyodide"  # relative to the site's root
+DIRECTORY: Final = "pyodide"  # relative to the site's root
 _COPIED: Final = ("pyodide.mjs", "pyodide.asm.mjs", "pyodide.asm.wasm", "pyodide-lock.json")
 _DISTRIBUTIONS: Final = ("raftsim", "click", "msgpack", "ruamel.yaml")
 _HERE: Final = Path(__file__).parent
@@ -30,7 +30,7 @@ python.zip contains compiled modules from Python, raftsim, and raftsim's depende
 def add_live_cluster(site: Path, package: Path, progress: Callable[[str], None]) -> None:
     """Copy Pyodide from its npm package into the site and compile the modules. Raises Failure or OSError."""
     version = _version(package)
-    directory = site / FOLDER
+    directory = site / DIRECTORY
     directory.mkdir(exist_ok=True)
     for name in _COPIED:
         shutil.copyfile(package / name, directory / name)

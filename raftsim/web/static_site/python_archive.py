@@ -16,13 +16,13 @@ from raftsim.web.search_commands import COMMANDS, JUDGE
 
 ARCHIVE: Final = "python.zip"
 _PACKAGES: Final = ("raftsim", "click", "msgpack", "ruamel")
-_NEEDED: Final = "raftsim.cli.page.worker_entry"  # the worker cannot start without it
+_REQUIRED: Final = "raftsim.cli.page.worker_entry"  # the worker cannot start without it
 _ENTRIES: Final = (
-    _NEEDED,
+    _REQUIRED,
     *(f"raftsim.cli.commands.{command}" for command in (*COMMANDS, JUDGE)),
     *(f"encodings.{codec}" for codec in ("utf_8_sig", "utf_16", "utf_16_le", "utf_16_be")),  # see `decode_text`
 )
-_LEFT_OUT: Final = (  # These modules start processes or produce output that the web UI never requests.
+_EXCLUDED: Final = (  # These modules start processes or produce output that the web UI never requests.
     "ctypes",
     "raftsim.local_cluster.cluster",
     "raftsim.cli.printing.go_template",
@@ -55,9 +55,9 @@ write_archive(needed, JSON.parse(names), `/target/${archive}`, (text) => console
 def write_modules(package: Path, directory: Path, progress: Callable[[str], None]) -> None:
     """Run the Pyodide in the npm package `package` to write python.zip into `directory`. Raises Failure."""
     names = sorted(_imported_modules())
-    packages = {name: _folder_of(name) for name in _PACKAGES}
+    packages = {name: _package_directory(name) for name in _PACKAGES}
     url = (package / "pyodide.mjs").resolve().as_uri()
-    data = (str(directory.resolve()), ARCHIVE, json.dumps(packages), _NEEDED, json.dumps(names))
+    data = (str(directory.resolve()), ARCHIVE, json.dumps(packages), _REQUIRED, json.dumps(names))
     command = ("node", "--input-type=module", "--eval", _COMPILE, url, *data)
     with subprocess.Popen(command, stdout=subprocess.PIPE, encoding="utf-8") as compiler:
         for line in compiler.stdout or ():
@@ -76,7 +76,7 @@ def _imported_modules() -> set[str]:
     pending = list(_ENTRIES)
     while pending:
         name = pending.pop()
-        if name not in modules and name not in _LEFT_OUT:
+        if name not in modules and name not in _EXCLUDED:
             modules.add(name)
             pending += _imports(name)
     return modules
@@ -108,7 +108,7 @@ def _source(name: str) -> Path | None:
     return next((file for file in files if file.is_file()), None)
 
 
-def _folder_of(package: str) -> str:
+def _package_directory(package: str) -> str:
     spec = find_spec(package)
     assert spec is not None
     assert spec.submodule_search_locations

@@ -160,10 +160,11 @@ export class ActionsPanel {
     return true;
   }
 
-  /** @param {import("./server_actions.js").ServerAction} verb */
-  #button({ label, step, key, lasting }) {
+  /** @param {import("./server_actions.js").ServerAction} action */
+  #button({ label, step, key, irreversible }) {
     const runNow = () => this.#runStep(label, step);
-    const act = () => (lasting && this.moment()?.real ? doAfterDelay(`${this.#chosen}: ${label}`, runNow) : runNow());
+    const act = () =>
+      irreversible && this.moment()?.real ? doAfterDelay(`${this.#chosen}: ${label}`, runNow) : runNow();
     return h(
       "button",
       { type: "button", "aria-keyshortcuts": key, title: key && `${label} (${key})`, click: act },
@@ -226,9 +227,9 @@ export class ActionsPanel {
   async #onCluster(label, plan) {
     const moment = this.moment();
     if (!moment) return;
-    const { steps, says } = plan(moment.run);
+    const { steps, message } = plan(moment.run);
     const { error } = steps.length ? await this.#runStep(label, { steps }) : {};
-    if (says && !error) setText(byId("done"), `${says}.`);
+    if (message && !error) setText(byId("done"), `${message}.`);
   }
 
   /** @param {Step} step */
@@ -237,14 +238,14 @@ export class ActionsPanel {
   /** @param {string} label @param {Step} step */
   #runStep = (label, step) => {
     this.now();
-    return this.tell(label, doStep(step));
+    return this.showResult(label, doStep(step));
   };
 
   /**
    * Show that an action is in progress, then show its result.
    * @param {string} label @param {Promise<import("../page/server_requests.js").Answer>} response
    */
-  async tell(label, response) {
+  async showResult(label, response) {
     setText(byId("done"), `${label}…`);
     const result = await response;
     const { told: description, error, script, holds } = result;

@@ -7,11 +7,11 @@ import { newestConfig } from "../cluster/quorum.js";
 /** @typedef {import("../run/run.js").Run} Run */
 /**
  * `message` describes the result when the steps' own descriptions don't.
- * @typedef {{steps: Step[], says?: string}} ClusterAction
+ * @typedef {{steps: Step[], message?: string}} ClusterAction
  */
 
 const CLOCK_JUMP = "5s"; // longer than an election timeout
-const LINK_DELAY = "20ms"; // makes the vote requests cross in flight, even if the clocks don't jump at exactly the same time
+const LINK_DELAY = "20ms"; // so the vote requests cross in flight even if the clocks don't jump simultaneously
 
 /** The actions offered when no server is selected. @type {import("./server_actions.js").ServerAction[]} */
 export const LEADER_ACTIONS = [
@@ -32,10 +32,10 @@ export function splitVote({ present }) {
     ...(others.length < up.length ? [{ isolate: "leader" }] : []),
     { clock: { node: others, jump: CLOCK_JUMP } },
   ];
-  const says = `${others.join(" and ")} request votes at the same time, and each votes for itself`;
+  const message = `${others.join(" and ")} request votes at the same time, and each votes for itself`;
   return others.length > 1
-    ? { steps, says }
-    : { steps: [], says: "A split vote needs at least two running servers besides the leader" };
+    ? { steps, message }
+    : { steps: [], message: "A split vote needs at least two running servers besides the leader" };
 }
 
 /**
@@ -63,5 +63,5 @@ export function repairs({ present, names }) {
     ...(pausedServers.length ? [{ resume: pausedServers }] : []),
     ...(down.length ? [{ restart: down }] : []),
   ];
-  return steps.length ? { steps } : { steps, says: "Nothing to repair" };
+  return steps.length ? { steps } : { steps, message: "Nothing to repair" };
 }

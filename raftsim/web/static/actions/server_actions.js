@@ -6,7 +6,7 @@ import { newestConfig } from "../cluster/quorum.js";
 /** @typedef {import("../page/server_requests.js").Step} Step */
 /**
  * `irreversible` marks an action that can't be undone.
- * @typedef {{label: string, step: Step, key?: string, lasting?: boolean}} ServerAction
+ * @typedef {{label: string, step: Step, key?: string, irreversible?: boolean}} ServerAction
  */
 
 /**
@@ -33,7 +33,7 @@ export function serverActions(name, run) {
     up && mayVote && role !== "leader" && { label: "Make leader", step: { transfer: name } },
     isNonVoter && { label: "Promote", step: { promote: name } },
     mayVote || isNonVoter
-      ? { label: "Remove", step: { remove: name }, lasting: true }
+      ? { label: "Remove", step: { remove: name }, irreversible: true }
       : { label: "Add back", step: { change: { [name]: "non-voter" } } },
   ].filter((action) => !!action);
 }
@@ -76,5 +76,5 @@ export const faultActions = (node) => [
   { label: "Fail syncs", step: { disk: { node, fail: "sync" } } },
   { label: "Read-only disk", step: { disk: { node, read_only: true } } },
   { label: "Repair disk", step: { disk: { node, mend: true } } },
-  { label: "Wipe disk", step: { wipe: node }, lasting: true },
+  { label: "Wipe disk", step: { wipe: node }, irreversible: true },
 ];

@@ -17,15 +17,14 @@ export class TimeTravel {
   /**
    * @param {() => Moment | undefined} moment returns the moment being displayed
    * @param {() => SimulatedClock | null} clock returns the clock, or null if the cluster isn't simulated
-   * @param {(label: string, answer: Promise<import("../page/server_requests.js").Answer>) => void} tell shows the
-   *   result
+   * @param {(label: string, answer: Promise<import("../page/server_requests.js").Answer>) => void} showResult
    */
-  constructor(moment, clock, tell) {
+  constructor(moment, clock, showResult) {
     this.moment = moment;
     this.clock = clock;
-    this.tell = tell;
+    this.showResult = showResult;
     for (const command of Object.keys(COMMANDS)) byId(command).addEventListener("click", () => this.handle(command));
-    byId("recorded").addEventListener("click", () => this.tell("Saving the run", saveRun()));
+    byId("recorded").addEventListener("click", () => this.showResult("Saving the run", saveRun()));
   }
 
   draw() {
@@ -43,7 +42,7 @@ export class TimeTravel {
     if (!moment || !clock) return true;
     const request =
       command === "undo" ? { undo: "deed" } : { ...locateEvent(moment), otherwise: command === "otherwise" };
-    this.tell(COMMANDS[command], clock.back(request));
+    this.showResult(COMMANDS[command], clock.back(request));
     return true;
   }
 }

@@ -45,7 +45,7 @@ export function chosenCourse() {
 /** Load the trace of a tour or lecture run. Throws BadTrace. @param {string} name */
 export const tourRun = async (name) => traceOrThrow(await openTourRun(name));
 
-/** @param {import("../page/server_requests.js").Opened} answer */
+/** @param {import("../page/server_requests.js").Opened} response */
 function traceOrThrow({ trace, error }) {
   if (!trace) throw new BadTrace(error ?? "");
   return trace;

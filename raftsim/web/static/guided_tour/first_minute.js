@@ -17,7 +17,7 @@ export function oneServer(run) {
       stored,
       "This server is storing a value for you: x = 5. But machines fail. Click the server to see what happens.",
       {
-        touch: ["n1"],
+        clickable: ["n1"],
       },
     ),
     stop(lost, "The server is gone, and so is x. One server isn't enough.", { label: "Try three servers" }),
@@ -36,26 +36,26 @@ export function threeServers(run, guess) {
       `With three servers, you can keep three copies. To keep those copies in sync, the servers elect a leader. Each
       one starts a random countdown, shown as a shrinking arc, and asks for votes when it runs out. Click the server you
       think will ask first.`,
-      { touch: [...run.names.ids.keys()] },
+      { clickable: [...run.names.ids.keys()] },
     ),
     stop(
       elected,
       `${feedback}${first} had the shortest timer, so it asked first. It won a majority of the votes and is now the
       leader.`,
       {
-        meanwhile: "The timers are counting down…",
+        transitionText: "The timers are counting down…",
         label: "Write x = 5",
       },
     ),
     stop(copied, `The leader has copied x = 5 to the other two servers. Now click ${first} to kill the leader.`, {
-      meanwhile: "The leader accepts the write and sends it to the other servers…",
-      touch: [first],
+      transitionText: "The leader accepts the write and sends it to the other servers…",
+      clickable: [first],
     }),
     stop(
       replaced,
       `${second} took over after ${failover_s.toFixed(1)} seconds, and x is still 5. Two out of three servers is a
       majority, so they were able to elect a new leader on their own. That's Raft in slow motion.`,
-      { meanwhile: "The leader is gone. The other servers stop hearing from it, so their timers run down…" },
+      { transitionText: "The leader is gone. The other servers stop hearing from it, so their timers run down…" },
     ),
   ];
 }

@@ -24,59 +24,60 @@ const LECTURE_EXTRAS = {
   election: {
     unnamed: ["term", "log"],
     task: {
-      says: "Get the dead server elected leader again.",
+      prompt: "Get the dead server elected leader again.",
       isSolved: ({ state, start }) =>
         [...state.servers].some(([name, { role }]) => role === "leader" && !start.has(name)),
-      moral: "No server is special. Any of them can become the leader once it has caught up.",
+      takeaway: "No server is special. Any of them can become the leader once it has caught up.",
     },
   },
   "split-vote": {
     unnamed: ["log"],
     task: {
-      says: "Are four servers safer than three? Stop the cluster from accepting writes by killing as few servers as possible.",
+      prompt: `Are four servers safer than three? Stop the cluster from accepting writes by killing as few servers as
+        possible.`,
       isSolved: stopsWrites,
-      moral:
-        "It takes two kills, just as with three servers, because a majority of four is three. That's why clusters usually have an odd number of servers.",
+      takeaway: `It takes two kills, just as with three servers, because a majority of four is three. That's why
+        clusters usually have an odd number of servers.`,
     },
   },
   replication: {
     unnamed: ["log"],
     task: {
-      says: "Try to make the cluster forget x. Kill every server, then restart enough of them to get a response.",
+      prompt: "Try to make the cluster forget x. Kill every server, then restart enough of them to get a response.",
       reads: true,
       isSolved: ({ mostDead, isAnswered }) => mostDead === 3 && isAnswered,
-      moral: "A committed entry is on disk on a majority of the servers, so it survives even if they all crash.",
+      takeaway: "A committed entry is on disk on a majority of the servers, so it survives even if they all crash.",
     },
   },
   conflict: {
     task: {
-      says: "Make a server discard an entry from its log.",
-      cuts: true,
+      prompt: "Make a server discard an entry from its log.",
+      isolates: true,
       isSolved: ({ state, since }) => [...state.servers.values()].some(({ cut }) => cut && cut.time > since),
-      moral: "That entry never reached a majority, so the client was never told that its write succeeded.",
+      takeaway: "That entry never reached a majority, so the client was never told that its write succeeded.",
     },
   },
   "figure-8": {
     task: {
-      says: "Get a write committed without the client ever finding out that it succeeded.",
+      prompt: "Get a write committed without the client ever finding out that it succeeded.",
       isSolved: commitsUnanswered,
-      moral: "“Unknown” doesn't mean “failed.” A later leader can still commit the entry.",
+      takeaway: "“Unknown” doesn't mean “failed.” A later leader can still commit the entry.",
     },
   },
   membership: {
     task: {
-      says: "Kill three of these five servers without stopping writes.",
+      prompt: "Kill three of these five servers without stopping writes.",
       isSolved: ({ dead, isAnswered }) => dead === 3 && isAnswered,
-      moral: "Only members count toward a majority, so remove a dead server before the next one fails.",
+      takeaway: "Only members count toward a majority, so remove a dead server before the next one fails.",
     },
   },
   reads: {
     task: {
-      says: "Stop the leader from answering a read, even though it has the value.",
-      cuts: true,
+      prompt: "Stop the leader from answering a read, even though it has the value.",
+      isolates: true,
       reads: true,
       isSolved: ({ isAnswered }) => !isAnswered,
-      moral: "Without hearing from a majority, the leader can't be sure that its value is still the latest.",
+      takeaway: "Without hearing from a majority, the leader can't be sure that its value is still the latest.",
     },
   },
 };
@@ -91,10 +92,10 @@ export const LESSONS = [
     isPlain: true,
     stops: threeServers,
     task: {
-      says: "Stop the cluster from accepting writes by killing as few servers as possible.",
+      prompt: "Stop the cluster from accepting writes by killing as few servers as possible.",
       isSolved: stopsWrites,
-      moral:
-        "One out of three isn't a majority. A three-server cluster can survive one failure, and a five-server cluster can survive two.",
+      takeaway: `One out of three isn't a majority. A three-server cluster can survive one failure, and a five-server
+        cluster can survive two.`,
     },
   },
   ...LECTURES.map((lecture) => ({ ...lecture, ...LECTURE_EXTRAS[lecture.name] })),

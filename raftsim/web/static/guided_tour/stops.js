@@ -14,21 +14,28 @@ import { sceneCalls } from "../drawing/clients.js";
  * - `transitionText`: the text shown while playing up to this stop, which then happens in real time
  * - `isQuestion`: whether the next stop gives the answer
  * - `note`: the speaker notes
- * @typedef {{seq: number, text: string, label: string, touch: string[], choices: string[], again: string,
- *   meanwhile: string, isQuestion: boolean, note: string}} Stop
+ * @typedef {{seq: number, text: string, label: string, clickable: string[], choices: string[], retryLabel: string,
+ *   transitionText: string, isQuestion: boolean, note: string}} Stop
  */
 /**
  * `run` is the name of the lesson's run. A lesson without `stops` is a lecture. With `isPlain`, the diagram shows only
  * the servers and their values. `unnamed` lists the parts of the diagram that stay hidden until a caption mentions
  * them.
- * @typedef {{name: string, title: string, run: string, stops?: (run: Run, touched: string) => Stop[], isPlain?:
- *   boolean,
- *   unnamed?: ("term" | "log")[], task?: import("./task.js").Goal, decision?: import("./decisions.js").Decision}}
+ * @typedef {{name: string, title: string, run: string, stops?: (run: Run, clicked: string) => Stop[],
+ *   isPlain?: boolean, unnamed?: ("term" | "log")[], task?: import("./task.js").Goal, decision?: import("./decisions.js").Decision}}
  *   Lesson
  */
 
 /** Default values for a stop. */
-const DEFAULTS = { label: "", touch: [], choices: [], again: "", meanwhile: "", isQuestion: false, note: "" };
+const DEFAULTS = {
+  label: "",
+  clickable: [],
+  choices: [],
+  retryLabel: "",
+  transitionText: "",
+  isQuestion: false,
+  note: "",
+};
 
 /** @param {number} seq @param {string} text @param {Partial<Stop>} [overrides] @returns {Stop} */
 export const stop = (seq, text, overrides = {}) => ({ ...DEFAULTS, seq, text, ...overrides });
@@ -40,7 +47,8 @@ export function stopsOf(run) {
     // Nothing may come between a question and its answer.
     const followsQuestion = captions.findLast((caption) => caption.seq < seq)?.isQuestion;
     const next = captions.find((caption) => caption.seq > seq);
-    return !next || (!followsQuestion && run.time(next.seq) > run.time(seq)); // a caption at the same time replaces the request
+    // A caption at the same time replaces the request's stop.
+    return !next || (!followsQuestion && run.time(next.seq) > run.time(seq));
   });
   return withNotes(
     [...captions, ...requests].sort((a, b) => a.seq - b.seq),

@@ -37,8 +37,8 @@ export const lastStep = ({ markers }) => markers.by.caption.at(-1) ?? 0;
 
 /** Describe a challenge and how to play it. @param {Goal} goal */
 export const taskText = ({ prompt, isolates, reads }) =>
-  `Your turn! ${prompt} Click a server to ${isolates ? "isolate or reconnect" : "kill or restart"} it. After each move, a
-  client tries to ${reads ? "read" : "write"} x.`;
+  `Your turn! ${prompt} Click a server to ${isolates ? "isolate or reconnect" : "kill or restart"} it. After each
+  move, a client tries to ${reads ? "read" : "write"} x.`;
 
 export class Task {
   isSolved = false;
@@ -55,8 +55,8 @@ export class Task {
     this.run = run;
     this.play = play;
     this.scenario = `${run.header.scenario.split("\nexpect:")[0].trimEnd()}\n`;
-    this.began = lastStep(run);
-    this.start = new Set(running(run.stateAfter(this.began)));
+    this.startSeq = lastStep(run);
+    this.start = new Set(running(run.stateAfter(this.startSeq)));
   }
 
   /**
@@ -73,13 +73,14 @@ export class Task {
     Object.assign(this, { run, scenario });
     this.#moves += 1;
     const state = run.stateAfter(lastStep(run));
-    const calls = run.history.staged.filter(({ from }) => from > this.began);
+    const calls = run.history.staged.filter(({ from }) => from > this.startSeq);
     const call = calls.findLast(({ from }) => from > before);
     const dead = state.servers.size - running(state).length;
     const mostDead = (this.#mostDead = Math.max(this.#mostDead, dead));
-    const progress = { start: this.start, since: run.time(this.began), calls, mostDead };
+    const progress = { start: this.start, since: run.time(this.startSeq), calls, mostDead };
     this.isSolved = this.goal.isSolved({ run, state, dead, isAnswered: call?.outcome === "ok", ...progress });
-    const result = `${description} ${call?.outcome === "ok" ? answerText(call) : `The ${this.goal.reads ? "read" : "write"} doesn't succeed.`}`;
+    const failure = `The ${this.goal.reads ? "read" : "write"} doesn't succeed.`;
+    const result = `${description} ${call?.outcome === "ok" ? answerText(call) : failure}`;
     return this.isSolved ? `Solved! ${result} ${this.goal.takeaway}` : `${result} Keep going! ${this.goal.prompt}`;
   }
 

@@ -19,7 +19,7 @@ import { lastStep, Task, taskText } from "./task.js";
 /**
  * `watch` displays a run. `present` enters or exits presentation mode. `end` is called after the last lesson.
  * @typedef {{watch: (run: Run) => RunView, present: (isShown: boolean) => void, end: () => void,
- *   fail: (why: string) => void}} Page
+ *   fail: (reason: string) => void}} Page
  */
 
 const LAST_STOP = 1e6; // an index past the last stop of any lesson
@@ -27,7 +27,7 @@ const MOVE_S = 3; // playback time for one move in a challenge
 
 export class Tour {
   #lesson = 0;
-  #place = 0;
+  #stopIndex = 0;
   /** The current lesson's stops. @type {Stop[]} */
   #stops = [];
   /** Null when no tour is active. @type {RunView | null} */
@@ -58,7 +58,7 @@ export class Tour {
 
   /** The current and next stops, or null when no tour is active. */
   get shown() {
-    return this.#viewer && { stop: this.#stops[this.#place], next: this.#stops[this.#place + 1] ?? null };
+    return this.#viewer && { stop: this.#stops[this.#stopIndex], next: this.#stops[this.#stopIndex + 1] ?? null };
   }
 
   /** Resume at the stop given in the URL. */
@@ -79,18 +79,18 @@ export class Tour {
     try {
       const run = await this.#load(this.#wrongRun || lesson.run);
       if (request !== this.#request) return;
-      const isNext = this.#viewer && lessonIndex === this.#lesson && stopIndex === this.#place + 1;
-      const from = isNext ? this.#stops[this.#place].seq : 0;
+      const isNext = this.#viewer && lessonIndex === this.#lesson && stopIndex === this.#stopIndex + 1;
+      const from = isNext ? this.#stops[this.#stopIndex].seq : 0;
       this.#stops = lesson.stops?.(run, clicked) ?? stopsOf(run);
       const { task } = lesson;
       const { play } = this.course;
-      if (task && play) this.#stops.push(stop(lastStep(run), taskText(task), { touch: [...run.names.ids.keys()] }));
+      if (task && play) this.#stops.push(stop(lastStep(run), taskText(task), { clickable: [...run.names.ids.keys()] }));
       this.#lesson = lessonIndex;
-      this.#place = Math.min(stopIndex, this.#stops.length - 1);
-      this.#task = task && play && this.#place === this.#stops.length - 1 ? new Task(task, run, play) : null;
-      const { seq, meanwhile } = this.#stops[this.#place];
-      this.#play(run, from, meanwhile ? run.time(seq) - run.time(from) : undefined);
-      setUrlValues({ stop: `${lessonIndex}.${lesson.decision ? 0 : this.#place}` });
+      this.#stopIndex = Math.min(stopIndex, this.#stops.length - 1);
+      this.#task = task && play && this.#stopIndex === this.#stops.length - 1 ? new Task(task, run, play) : null;
+      const { seq, transitionText } = this.#stops[this.#stopIndex];
+      this.#play(run, from, transitionText ? run.time(seq) - run.time(from) : undefined);
+      setUrlValues({ stop: `${lessonIndex}.${lesson.decision ? 0 : this.#stopIndex}` });
       const following = this.course.lessons[lessonIndex + 1];
       if (following) this.#load(following.run).catch(() => {}); // prefetch while the user reads
     } catch (error) {
@@ -109,8 +109,8 @@ export class Tour {
     const isNew = this.#viewer?.run !== run;
     const viewer = (this.#viewer = isNew || !this.#viewer ? this.page.watch(run) : this.#viewer);
     const { player } = viewer;
-    const { seq } = this.#stops[this.#place];
-    viewer.onTouch = (name) => this.#touch(name);
+    const { seq } = this.#stops[this.#stopIndex];
+    viewer.onServerClick = (name) => this.#handleClick(name);
     viewer.showPanel("logs");
     if (this.course.lessons[this.#lesson].isPlain) player.draw(true);
     if (isNew || !from) player.go(from || seq);
@@ -121,7 +121,7 @@ export class Tour {
   leave() {
     this.#request += 1;
     if (!this.#viewer) return;
-    this.#viewer.onTouch = () => false;
+    this.#viewer.onServerClick = () => false;
     this.#viewer = null;
     this.page.present(false);
     setAttributes(byId("tour"), { hidden: true });
@@ -138,74 +138,76 @@ export class Tour {
     if (!this.#viewer || (command !== "advance" && command !== "return")) return false;
     if (command === "return") this.#back();
     // Stay on the last stop, in case the presenter presses the key once too often.
-    else if (this.#hasNext && !this.#stops[this.#place].choices.length) this.#next();
+    else if (this.#hasNext && !this.#stops[this.#stopIndex].choices.length) this.#next();
     return true;
   }
 
   /** Show the stop's caption or transition text, and highlight the clickable servers. Called after every redraw. */
   draw() {
-    const clickableServers = this.#touchable;
+    const clickableServers = this.#clickableServers;
     for (const server of /** @type {NodeListOf<SVGElement>} */ (document.querySelectorAll(".server"))) {
       setAttributes(server, { "data-touchable": clickableServers.includes(server.dataset.name ?? "") });
     }
     if (!this.#viewer) return;
-    const { text, meanwhile } = this.#stops[this.#place];
-    setText(byId("tour-text"), this.#isComing ? meanwhile : text);
+    const { text, transitionText } = this.#stops[this.#stopIndex];
+    setText(byId("tour-text"), this.#isInTransition ? transitionText : text);
   }
 
   /** Whether playback is still approaching a stop whose caption would give away the outcome. */
-  get #isComing() {
-    return !!this.#viewer?.player.playing && !!this.#viewer.player.goal && !!this.#stops[this.#place].meanwhile;
+  get #isInTransition() {
+    return (
+      !!this.#viewer?.player.playing && !!this.#viewer.player.goal && !!this.#stops[this.#stopIndex].transitionText
+    );
   }
 
-  get #touchable() {
-    return this.#viewer && !this.#isComing ? this.#stops[this.#place].touch : [];
+  get #clickableServers() {
+    return this.#viewer && !this.#isInTransition ? this.#stops[this.#stopIndex].clickable : [];
   }
 
   /**
    * Return whether the tour handles this click on a server. If it doesn't, the click selects the server.
    * @param {string} name
    */
-  #touch(name) {
-    if (!this.#touchable.includes(name)) return !!this.course.lessons[this.#lesson].isPlain;
-    void (this.#task ? this.#move(this.#task, name) : this.go(this.#lesson, this.#place + 1, name));
+  #handleClick(name) {
+    if (!this.#clickableServers.includes(name)) return !!this.course.lessons[this.#lesson].isPlain;
+    void (this.#task ? this.#move(this.#task, name) : this.go(this.#lesson, this.#stopIndex + 1, name));
     return true;
   }
 
   /** @param {Task} task @param {string} name the server that was clicked */
   async #move(task, name) {
     const request = ++this.#request;
-    const { seq, touch } = this.#stops[this.#place];
+    const { seq, clickable } = this.#stops[this.#stopIndex];
     const show = (/** @type {Stop} */ stop) => {
-      this.#stops[this.#place] = { ...stop, again: "Start over" };
+      this.#stops[this.#stopIndex] = { ...stop, retryLabel: "Start over" };
       this.#drawCard();
     };
-    const meanwhile = `Simulating your move on ${name}…`;
-    show(stop(seq, meanwhile));
+    const transitionText = `Simulating your move on ${name}…`;
+    show(stop(seq, transitionText));
     try {
       const text = await task.move(name);
       if (request !== this.#request) return;
-      show(stop(lastStep(task.run), text, { meanwhile, touch: task.isSolved ? [] : touch }));
+      show(stop(lastStep(task.run), text, { transitionText, clickable: task.isSolved ? [] : clickable }));
       this.#play(task.run, seq, MOVE_S);
     } catch (error) {
       if (!(error instanceof BadTrace)) throw error;
-      if (request === this.#request) show(stop(seq, `Can't make this move: ${error.message}`, { touch }));
+      if (request === this.#request) show(stop(seq, `Can't make this move: ${error.message}`, { clickable }));
     }
   }
 
   /** @param {number} choice */
   #decide(choice) {
     const { run, decision } = this.course.lessons[this.#lesson];
-    this.#wrongRun = choice === decision?.right ? "" : `${run}/${decision?.mutant}`;
+    this.#wrongRun = choice === decision?.correct ? "" : `${run}/${decision?.mutant}`;
     void this.go(this.#lesson, 1);
   }
 
   get #hasNext() {
-    return this.#place + 1 < this.#stops.length || this.#lesson + 1 < this.course.lessons.length;
+    return this.#stopIndex + 1 < this.#stops.length || this.#lesson + 1 < this.course.lessons.length;
   }
 
   #next() {
-    if (this.#place + 1 < this.#stops.length) return void this.go(this.#lesson, this.#place + 1);
+    if (this.#stopIndex + 1 < this.#stops.length) return void this.go(this.#lesson, this.#stopIndex + 1);
     if (this.#hasNext) return void this.go(this.#lesson + 1, 0);
     this.leave();
     this.page.end();
@@ -213,17 +215,17 @@ export class Tour {
 
   #back() {
     const isDecision = this.course.lessons[this.#lesson - 1]?.decision;
-    if (this.#place) void this.go(this.#lesson, this.#place - 1);
+    if (this.#stopIndex) void this.go(this.#lesson, this.#stopIndex - 1);
     else if (this.#lesson) void this.go(this.#lesson - 1, isDecision ? 0 : LAST_STOP);
   }
 
   /** The label of the Next button, or "" to hide it. */
   get #nextLabel() {
     const { lessons, isLecture, play } = this.course;
-    const { label, touch, choices, again } = this.#stops[this.#place];
-    const remaining = this.#stops.length - 1 - this.#place;
-    if (label || choices.length || (touch.length && !this.#task)) return label;
-    if (remaining || (again && this.#hasNext))
+    const { label, clickable, choices, retryLabel } = this.#stops[this.#stopIndex];
+    const remaining = this.#stops.length - 1 - this.#stopIndex;
+    if (label || choices.length || (clickable.length && !this.#task)) return label;
+    if (remaining || (retryLabel && this.#hasNext))
       return remaining === 1 && play && lessons[this.#lesson].task ? "Now you try" : "Next";
     return this.#hasNext ? `Next: ${lessons[this.#lesson + 1].title}` : isLecture ? "" : "Finish the tour";
   }
@@ -231,9 +233,9 @@ export class Tour {
   #drawCard() {
     const { isLecture, lessons } = this.course;
     const { title, isPlain, unnamed = [] } = lessons[this.#lesson];
-    const { isQuestion, choices, again } = this.#stops[this.#place];
+    const { isQuestion, choices, retryLabel } = this.#stops[this.#stopIndex];
     const hadFocus = byId("tour").hidden || byId("tour").contains(document.activeElement);
-    const captions = this.#stops.slice(0, this.#place + 1).map(({ text }) => text);
+    const captions = this.#stops.slice(0, this.#stopIndex + 1).map(({ text }) => text);
     setAttributes(document.body, {
       "data-tour": isPlain ? "plain" : isLecture ? "lecture" : "lesson",
       "data-unnamed": unnamed.filter((keyword) => !captions.some((text) => text.includes(` ${keyword}`))).join(" "),
@@ -245,12 +247,12 @@ export class Tour {
       h("button", { type: "button", click }, label);
     byId("tour-choices").replaceChildren(
       ...choices.map((label, choice) => button(label, () => this.#decide(choice))),
-      again && button(again, () => void this.go(this.#lesson, this.#task ? this.#place : 0)),
+      retryLabel && button(retryLabel, () => void this.go(this.#lesson, this.#task ? this.#stopIndex : 0)),
     );
     const label = this.#nextLabel;
     setText(byId("tour-next"), label);
     setAttributes(byId("tour-next"), { hidden: !label, class: (!this.#task || this.#task.isSolved) && "main" });
-    setAttributes(byId("tour-back"), { disabled: !this.#place && !this.#lesson });
+    setAttributes(byId("tour-back"), { disabled: !this.#stopIndex && !this.#lesson });
     setAttributes(byId("tour-leave"), { "aria-label": isLecture ? "Exit the lecture" : "Exit the tour" });
     for (const [index, item] of [...byId("tour-lessons").children].entries()) {
       setAttributes(item.firstChild, { "aria-current": index === this.#lesson && "step" });

@@ -9,7 +9,7 @@ export class CodeEditor {
   #mark = h("div", { class: "mark", hidden: true });
   #text;
   /** Whether the next Tab moves the focus out of the editor, because the last key was Escape. */
-  #leaves = false;
+  #tabExits = false;
 
   /** @param {string} name the editor's accessible name @param {string} text @param {() => void} changed */
   constructor(name, text, changed) {
@@ -20,16 +20,16 @@ export class CodeEditor {
       spellcheck: "false",
       autocapitalize: "off",
       autocomplete: "off",
-      keydown: (/** @type {KeyboardEvent} */ event) => this.#press(event),
+      keydown: (/** @type {KeyboardEvent} */ event) => this.#handleKey(event),
       input: () => {
         this.mark(0);
-        this.#measure();
+        this.#resize();
         changed();
       },
     });
     this.element = h("div", { class: "code" }, this.#mark, this.#lines, this.#text);
     this.#text.value = text;
-    this.#measure();
+    this.#resize();
   }
 
   get text() {
@@ -61,7 +61,7 @@ export class CodeEditor {
   }
 
   /** Resize the text area to fit its contents, so that the container scrolls the code and line numbers together. */
-  #measure() {
+  #resize() {
     const lines = this.text.split("\n");
     setAttributes(this.#text, { rows: lines.length, cols: Math.max(...lines.map((line) => line.length)) + 1 });
     this.#lines.textContent = lines.map((_, index) => index + 1).join("\n");
@@ -73,11 +73,11 @@ export class CodeEditor {
   }
 
   /** @param {KeyboardEvent} event */
-  #press(event) {
+  #handleKey(event) {
     const { key, shiftKey } = event;
-    const leaves = this.#leaves && key === "Tab";
-    this.#leaves = key === "Escape" || (this.#leaves && key === "Shift");
-    if (leaves || event.isComposing || !["Tab", "Enter"].includes(key)) return;
+    const exits = this.#tabExits && key === "Tab";
+    this.#tabExits = key === "Escape" || (this.#tabExits && key === "Shift");
+    if (exits || event.isComposing || !["Tab", "Enter"].includes(key)) return;
     event.preventDefault();
     if (key === "Enter") this.#breakLine();
     else this.#indent(shiftKey);

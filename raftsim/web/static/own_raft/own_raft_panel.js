@@ -3,8 +3,8 @@
 import { h, saveFile, setAttributes, setText } from "../page/dom.js";
 import { setUrlValues } from "../page/url_state.js";
 import { CodeEditor } from "./code_editor.js";
-import { brokenLine, judgementText } from "./judgement.js";
 import { TEMPLATE } from "./template.js";
+import { failingLine, renderResult } from "./test_result.js";
 
 const FILE = "my_raft.py";
 const STORAGE_KEY = "raftsim-own-raft"; // localStorage key; storage may be blocked
@@ -27,7 +27,7 @@ export class OwnRaftPanel {
   #progress = h("p", {});
   #result = h("div", { role: "status" }, h("div", {}, ...INTRO.map((text) => h("p", {}, text))));
   #stop = h("button", { type: "button", hidden: true, click: () => this.#worker.end(STOPPED) }, "Stop");
-  #part = h("select", { change: () => this.#keep() }, ...PARTS.map(option), option("everything"));
+  #part = h("select", { change: () => this.#saveDraft() }, ...PARTS.map(option), option("everything"));
   #file = h("input", { type: "file", accept: ".py", hidden: true, change: () => this.#open(this.#file.files) });
   #editor;
 
@@ -37,7 +37,7 @@ export class OwnRaftPanel {
     this.startPython = startPython;
     this.page = page;
     this.#worker = startPython();
-    this.#editor = new CodeEditor(FILE, text, () => this.#keep());
+    this.#editor = new CodeEditor(FILE, text, () => this.#saveDraft());
     this.#part.value = part;
     const tools = h(
       "div",
@@ -88,11 +88,11 @@ export class OwnRaftPanel {
     previous.end("");
   }
 
-  /** @param {import("./judgement.js").Judgement} result */
+  /** @param {import("./test_result.js").TestResult} result */
   async #show(result) {
     const { failure, trace } = result;
-    this.#result.replaceChildren(judgementText(result, (line) => this.#editor.go(line)));
-    this.#editor.mark(brokenLine(result));
+    this.#result.replaceChildren(renderResult(result, (line) => this.#editor.go(line)));
+    this.#editor.mark(failingLine(result));
     if (!trace) return this.page.clear();
     setUrlValues({ event: failure ? String(failure.event) : "", server: "" });
     await this.page.show(new Blob([trace]).stream());
@@ -105,7 +105,7 @@ export class OwnRaftPanel {
     this.#file.value = ""; // so that the same file can be opened again
   }
 
-  #keep() {
+  #saveDraft() {
     try {
       localStorage.setItem(STORAGE_KEY, JSON.stringify({ text: this.#editor.text, part: this.#part.value }));
     } catch {} // storage is blocked or full

@@ -11,17 +11,17 @@
 
 export class PythonWorker {
   /** Pending requests, keyed by number. @type {Map<number, (text: string) => void>} */
-  #waiting = new Map();
-  #asked = 0;
+  #pending = new Map();
+  #lastNumber = 0;
   #failure = "";
   /** Lines that arrived before the UI started following the cluster. @type {string[]} */
-  #early = [];
+  #bufferedLines = [];
   /** @type {(lines: string) => void} */
-  #told = (lines) => this.#early.push(lines);
-  /** @type {(part: number) => void} */
-  #loaded = () => {};
-  /** @type {(why: string) => void} */
-  #lost = () => {};
+  #onLines = (lines) => this.#bufferedLines.push(lines);
+  /** @type {(fraction: number) => void} */
+  #onProgress = () => {};
+  /** @type {(reason: string) => void} */
+  #onLost = () => {};
 
   /** @param {string} query */
   constructor(query) {
@@ -31,7 +31,7 @@ export class PythonWorker {
   }
 
   get isBusy() {
-    return this.#waiting.size > 0;
+    return this.#pending.size > 0;
   }
 
   /**
@@ -40,24 +40,24 @@ export class PythonWorker {
    */
   ask(path, request) {
     if (this.#failure) return Promise.resolve(JSON.stringify({ error: this.#failure }));
-    const number = ++this.#asked;
+    const number = ++this.#lastNumber;
     this.worker.postMessage({ number, path, body: request ? JSON.stringify(request) : "" });
-    return new Promise((resolve) => this.#waiting.set(number, resolve));
+    return new Promise((resolve) => this.#pending.set(number, resolve));
   }
 
-  /** @param {(part: number) => void} progress called with the fraction loaded, from 0 to 1 */
+  /** @param {(fraction: number) => void} progress called with the fraction loaded, from 0 to 1 */
   watchLoading(progress) {
-    this.#loaded = progress;
+    this.#onProgress = progress;
   }
 
   /**
    * Subscribe to the trace's lines.
-   * @param {(lines: string) => void} onLines @param {(why: string) => void} onLost
+   * @param {(lines: string) => void} onLines @param {(reason: string) => void} onLost
    */
   follow(onLines, onLost) {
-    this.#early.splice(0).forEach(onLines);
-    this.#told = onLines;
-    this.#lost = onLost;
+    this.#bufferedLines.splice(0).forEach(onLines);
+    this.#onLines = onLines;
+    this.#onLost = onLost;
     if (this.#failure) onLost(this.#failure);
   }
 
@@ -65,19 +65,19 @@ export class PythonWorker {
   end(reason) {
     this.worker.terminate();
     this.#failure = reason;
-    for (const resolve of this.#waiting.values()) resolve(JSON.stringify({ error: reason }));
-    this.#waiting.clear();
-    this.#lost(reason);
+    for (const resolve of this.#pending.values()) resolve(JSON.stringify({ error: reason }));
+    this.#pending.clear();
+    this.#onLost(reason);
   }
 
   /** @param {{number?: number, text?: string, lines?: string, progress?: number, failure?: string}} message */
   #receive({ number = 0, text = "", lines, progress, failure }) {
-    if (lines !== undefined) this.#told(lines);
-    else if (progress !== undefined) this.#loaded(progress);
+    if (lines !== undefined) this.#onLines(lines);
+    else if (progress !== undefined) this.#onProgress(progress);
     else if (failure) this.end(failure);
     else {
-      this.#waiting.get(number)?.(text);
-      this.#waiting.delete(number);
+      this.#pending.get(number)?.(text);
+      this.#pending.delete(number);
     }
   }
 }

@@ -13,15 +13,15 @@ import { siteFolder } from "./site_folder.js";
  * history arrives first, in several calls to `past`. `lost` signals that the stream has ended, with a title and a
  * reason.
  * @typedef {{opened: () => void, past: (lines: string) => void, told: (lines: string) => void,
- *   lost: (title: string, why: string) => void}} Follower
+ *   lost: (title: string, reason: string) => void}} Follower
  */
 /**
  * A backend. `acts` is true if it can control a cluster, run scenarios, and run searches. `ask` returns a JSON object,
  * and `open` returns a trace. On failure, both return an object with an `error`. `watchLoading`, `prepareRuns`, and
  * `startTest` exist only when raftsim runs in the browser.
- * @typedef {{acts: boolean, ask: (path: string, wish?: object) => Promise<any>,
- *   open: (path: string, wish?: object) => Promise<Opened>, follow: (follower: Follower) => void,
- *   watchLoading?: (progress: (part: number) => void) => void, prepareRuns?: () => void,
+ * @typedef {{acts: boolean, ask: (path: string, request?: object) => Promise<any>,
+ *   open: (path: string, request?: object) => Promise<Opened>, follow: (follower: Follower) => void,
+ *   watchLoading?: (progress: (fraction: number) => void) => void, prepareRuns?: () => void,
  *   startTest?: () => import("./python_worker.js").PythonWorker}} Host
  */
 
@@ -89,18 +89,18 @@ export const doStep = (step) => host.ask("do", step);
 
 /**
  * Change the speed of virtual time, or advance it by one event.
- * @type {(wish: {speed: number} | {step: "event"}) => Promise<Answer>}
+ * @type {(request: {speed: number} | {step: "event"}) => Promise<Answer>}
  */
 export const changeTime = (request) => host.ask("time", request);
 
 /** @typedef {{undo: string} | {time: number, nth: number, otherwise: boolean}} GoBack */
-/** Rewind a simulated cluster to an earlier point. @type {(wish: GoBack) => Promise<Answer>} */
+/** Rewind a simulated cluster to an earlier point. @type {(request: GoBack) => Promise<Answer>} */
 export const goBack = (request) => host.ask("back", request);
 
 /** Whether the backend can rerun a scenario to investigate a failure. */
 export const canSearch = host.acts && !live;
 /** Whether the backend can check a client history. */
-export const canJudge = host.acts;
+export const canCheckHistory = host.acts;
 
 /**
  * The output of a search command run with `-json`.
@@ -109,7 +109,7 @@ export const canJudge = host.acts;
  */
 /**
  * Start a search across many runs. The promise resolves when the search finishes or is stopped.
- * @type {(wish: Record<string, unknown>) => Promise<SearchResult>}
+ * @type {(request: Record<string, unknown>) => Promise<SearchResult>}
  */
 export const search = (request) => host.ask("search", request);
 
@@ -117,10 +117,10 @@ export const search = (request) => host.ask("search", request);
  * The result of checking a client history: a verdict (ok, violated, unknown, or nobody) and the few operations that
  * demonstrate it.
  * @typedef {{says: string, called_s: number, returned_s: number | null}} Operation
- * @typedef {{error?: string, verdict: string, says: string, operations: Operation[]}} Judgement
+ * @typedef {{error?: string, verdict: string, says: string, operations: Operation[]}} HistoryCheck
  */
-/** Check a trace's client history for linearizability. @type {(trace: string) => Promise<Judgement>} */
-export const judge = (trace) => host.ask("search", { search: "judge", trace });
+/** Check a trace's client history for linearizability. @type {(trace: string) => Promise<HistoryCheck>} */
+export const checkHistory = (trace) => host.ask("search", { search: "judge", trace });
 
 /**
  * Run a scenario from the start, injecting `mutant` if it's given.

@@ -13,14 +13,14 @@ export class Bookmarks {
   /** Sorted by time. Includes times that this run hasn't reached or has discarded. @type {Bookmark[]} */
   #all = [];
   /** The position of the bookmark whose label is being typed. */
-  #typedFor = { time: 0, seq: 0 };
+  #pending = { time: 0, seq: 0 };
   #drawn = "";
 
   /** @param {import("../run/player.js").Player} player @param {AbortSignal} signal removes the listeners */
   constructor(player, signal) {
     this.player = player;
-    this.lasts = !player.run.served || !!player.clock;
-    if (this.lasts) this.#all = bookmarksFromUrl();
+    this.isPersistent = !player.run.served || !!player.clock;
+    if (this.isPersistent) this.#all = bookmarksFromUrl();
     const [form, word] = [byId("noting"), byId("word")];
     const closeForm = () => {
       setAttributes(form, { hidden: true });
@@ -31,7 +31,7 @@ export class Bookmarks {
       (/** @type {Event} */ event) => {
         event.preventDefault();
         closeForm();
-        this.#keep([...this.#all, { ...this.#typedFor, word: word.value.trim() }]);
+        this.#save([...this.#all, { ...this.#pending, word: word.value.trim() }]);
       },
       { signal },
     );
@@ -41,12 +41,12 @@ export class Bookmarks {
   }
 
   /** Whether the user is typing a bookmark's label. */
-  get asks() {
+  get isTyping() {
     return !byId("noting").hidden;
   }
 
   /** The bookmarks that fall within the current run. @returns {Bookmark[]} */
-  get seen() {
+  get visible() {
     const { run } = this.player;
     return this.#all.filter(({ time }) => time >= run.time(run.first) && time <= run.end);
   }
@@ -55,8 +55,8 @@ export class Bookmarks {
   mark() {
     const { time, seq } = this.player;
     const others = this.#all.filter((bookmark) => bookmark.time !== time);
-    if (others.length < this.#all.length) return this.#keep(others);
-    this.#typedFor = { time, seq };
+    if (others.length < this.#all.length) return this.#save(others);
+    this.#pending = { time, seq };
     byId("word").value = "";
     setAttributes(byId("noting"), { hidden: false });
     byId("word").focus();
@@ -64,7 +64,7 @@ export class Bookmarks {
 
   /** Jump to the next or previous bookmark, and return whether there was one. @param {boolean} back */
   go(back) {
-    const { player, seen: visible } = this;
+    const { player, visible } = this;
     const bookmark = back
       ? visible.findLast(({ time }) => time < player.time)
       : visible.find(({ time }) => time > player.time);
@@ -72,7 +72,7 @@ export class Bookmarks {
     return !!bookmark;
   }
 
-  /** @param {Bookmark} note */
+  /** @param {Bookmark} bookmark */
   #show({ time, seq }) {
     const { player } = this;
     if (player.run.time(seq) === time) player.go(seq);
@@ -81,7 +81,7 @@ export class Bookmarks {
 
   /** Draw a button for each bookmark. */
   draw() {
-    const { seen: visible } = this;
+    const { visible } = this;
     if (JSON.stringify(visible) === this.#drawn) return;
     this.#drawn = JSON.stringify(visible);
     byId("notes").replaceChildren(
@@ -96,9 +96,9 @@ export class Bookmarks {
   }
 
   /** @param {Bookmark[]} bookmarks */
-  #keep(bookmarks) {
+  #save(bookmarks) {
     this.#all = bookmarks.sort((a, b) => a.time - b.time);
-    if (this.lasts)
+    if (this.isPersistent)
       setUrlValues({ marks: bookmarks.map(({ time, seq, word }) => `${time} ${seq} ${word}`).join("\n") });
     this.player.changed();
   }

@@ -10,9 +10,9 @@ import { lossText } from "../trace/sentences.js";
 export class Checks {
   #drawn = "";
 
-  /** @param {{verdict: Element, list: Element}} places @param {(seq: number) => void} go */
-  constructor(places, go) {
-    this.places = places;
+  /** @param {{verdict: Element, list: Element}} elements @param {(seq: number) => void} go */
+  constructor(elements, go) {
+    this.elements = elements;
     this.go = go;
   }
 
@@ -24,7 +24,7 @@ export class Checks {
     const since = run.history.leaderless(seq);
     const leaderless = since ? ` No leader for ${duration(time - run.time(Math.max(since, run.first)))}.` : "";
     setText(
-      this.places.verdict,
+      this.elements.verdict,
       verdict + requests + leaderless + lossSummary(run.markers.lost, seq, !real && state.cuts.size > 0),
     );
     const { violation } = run.markers;
@@ -39,12 +39,12 @@ export class Checks {
         ? "Invariants are only checked in simulated runs."
         : "The simulation will pause if an invariant is violated.";
       const notice = run.live ? liveNotice : "Results will appear once the whole trace has loaded.";
-      return this.places.list.replaceChildren(h("li", { class: "notice" }, notice));
+      return this.elements.list.replaceChildren(h("li", { class: "notice" }, notice));
     }
     const sorted = [...INVARIANTS].sort(
       (a, b) => Number(b.name === violation?.invariant) - Number(a.name === violation?.invariant),
     );
-    this.places.list.replaceChildren(
+    this.elements.list.replaceChildren(
       ...sorted.map(({ name, says }) => {
         const isViolated = name === violated?.invariant;
         const jumpButton =
@@ -68,7 +68,7 @@ export class Checks {
 }
 
 /**
- * Return the icon and status for an invariant that hasn't been violated. An invariant is “not applicable” until it has
+ * Return the icon and status for an invariant that hasn't been violated. An invariant is "not applicable" until it has
  * something to check.
  * @param {number} time @param {number} [since] the time when it first has something to check
  */

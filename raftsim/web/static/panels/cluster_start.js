@@ -16,7 +16,7 @@ export class ClusterStart {
   #row = h("div", { id: "loading", role: "status" }, this.#text, this.#bar);
 
   /**
-   * @param {(progress: (part: number) => void) => void} watchLoading starts the cluster
+   * @param {(progress: (fraction: number) => void) => void} watchLoading starts the cluster
    * @param {Watch} watch displays a run
    */
   constructor(watchLoading, watch) {

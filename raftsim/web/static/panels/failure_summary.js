@@ -5,8 +5,8 @@ import { count, duration } from "../page/number_format.js";
 import { canSearch, search } from "../page/server_requests.js";
 import { urlValue } from "../page/url_state.js";
 import { INVARIANTS } from "../trace/invariants.js";
+import { eventItem } from "./events_panel.js";
 import { downloadLink, isRepeatable, terminalCommand } from "./replay_command.js";
-import { eventItem } from "./story.js";
 
 /** @typedef {import("../run/run.js").Run} Run */
 /** @typedef {(seq: number) => void} Go */
@@ -60,7 +60,7 @@ function searchButtons(run, go) {
   return [...buttons, results];
 }
 
-/** @param {import("../page/server_requests.js").SearchResult} found @param {Run} run @param {Go} go */
+/** @param {import("../page/server_requests.js").SearchResult} result @param {Run} run @param {Go} go */
 function inevitable({ reason, last, without, way, runs }, run, go) {
   if (reason !== run.ending?.reason)
     return [h("p", {}, "That seed produces a different run in this version of raftsim.")];
@@ -82,7 +82,7 @@ function inevitable({ reason, last, without, way, runs }, run, go) {
   return [h("ol", {}, ...events), caveat];
 }
 
-/** @param {import("../page/server_requests.js").SearchResult} found @param {Run} run */
+/** @param {import("../page/server_requests.js").SearchResult} result @param {Run} run */
 function shrunk({ scenario, steps, runs }, { header: { seed, mutant } }) {
   const href = `?by-hand=${seed}#${new URLSearchParams({ token: urlValue("token"), script: scenario, mutant })}`;
   const play = h("a", { class: "button", href, target: "_blank" }, "Run it");

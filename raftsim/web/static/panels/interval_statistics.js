@@ -7,13 +7,13 @@ import { percentile, statistics } from "../run/run_statistics.js";
 import { LEGEND } from "../trace/messages.js";
 import { lossText } from "../trace/sentences.js";
 
-/** @typedef {[from_s: number, to_s: number]} Part */
+/** @typedef {[from_s: number, to_s: number]} Interval */
 
 const MAX_CLIENTS = 6; // how many of the longest-waiting clients to list
 const MESSAGES = LEGEND.map(([sign, name]) => [sign, name.split(":")[0]]); // names only, without their explanations
 
 export class IntervalStatistics {
-  /** @type {Part | null} */
+  /** @type {Interval | null} */
   part = null;
   #drawn = "";
 
@@ -24,7 +24,7 @@ export class IntervalStatistics {
     byId("interval").addEventListener("change", onInput, { signal });
     byId("unmeasure").addEventListener("click", () => this.close(), { signal });
     const [, from, to] = /^([\d.]+)-([\d.]+)$/.exec(urlValue("span")) ?? [];
-    this.#take(from ? [Number(from), Number(to)] : null);
+    this.#select(from ? [Number(from), Number(to)] : null);
   }
 
   /**
@@ -35,15 +35,15 @@ export class IntervalStatistics {
     // Round, because 8.05 * 1000 is slightly more than 8050.
     const ms = (/** @type {number} */ time) => Math.round(Math.max(0, time) * 1e9) / 1e6;
     const [from, to] = [ms(Math.min(first, second)), ms(Math.max(first, second))];
-    if (Number.isFinite(from + to)) this.#take([Math.floor(from) / 1000, Math.ceil(to) / 1000]);
+    if (Number.isFinite(from + to)) this.#select([Math.floor(from) / 1000, Math.ceil(to) / 1000]);
   }
 
   close() {
-    this.#take(null);
+    this.#select(null);
   }
 
-  /** @param {Part | null} interval */
-  #take(interval) {
+  /** @param {Interval | null} interval */
+  #select(interval) {
     this.part = interval;
     this.#drawn = "";
     // Update the inputs right away, because by the next frame the user may be typing in the other one.
@@ -68,7 +68,7 @@ export class IntervalStatistics {
 
 /**
  * Return a label and a formatted value for each statistic.
- * @param {import("../run/run_statistics.js").Statistics} found @returns {string[][]}
+ * @param {import("../run/run_statistics.js").Statistics} stats @returns {string[][]}
  */
 function statisticRows({ elections, leaderless_s, waits, took, ended, open, sent, lost }) {
   const longest = waits.map((wait_s, index) => ({ wait_s, client: index + 1 }));
@@ -97,5 +97,5 @@ function statisticRows({ elections, leaderless_s, waits, took, ended, open, sent
   ];
 }
 
-/** @template T @param {readonly T[]} items @param {(thing: T) => string} format */
+/** @template T @param {readonly T[]} items @param {(item: T) => string} format */
 const list = (items, format) => items.map(format).join(", ") || "none";

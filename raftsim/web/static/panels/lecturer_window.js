@@ -17,7 +17,7 @@ const STYLE = {
 export class LecturerWindow {
   /** @type {Window | null} */
   #window = null;
-  #began = 0;
+  #openedAt = 0;
   #parts = {
     time: h("div", { role: "timer" }),
     now: h("p"),
@@ -39,7 +39,7 @@ export class LecturerWindow {
     if (!this.#window) return;
     const { document: page } = this.#window;
     const { time, now, note, next } = this.#parts;
-    this.#began = Date.now();
+    this.#openedAt = Date.now();
     page.title = "Notes · raftsim";
     page.documentElement.lang = "en";
     page.body.style.cssText = STYLE.body;
@@ -70,7 +70,7 @@ export class LecturerWindow {
 
   #tick() {
     if (!this.#window || this.#window.closed) return;
-    const seconds = Math.floor((Date.now() - this.#began) / 1000);
+    const seconds = Math.floor((Date.now() - this.#openedAt) / 1000);
     setText(this.#parts.time, `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")}`);
   }
 }

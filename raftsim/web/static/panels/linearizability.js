@@ -5,11 +5,11 @@
 
 import { byId, h, svg } from "../page/dom.js";
 import { duration } from "../page/number_format.js";
-import { canJudge, judge } from "../page/server_requests.js";
+import { canCheckHistory, checkHistory } from "../page/server_requests.js";
 import { SCHEMA } from "../trace/trace_format.js";
 
 /** @typedef {import("../run/run.js").Run} Run */
-/** @typedef {import("../page/server_requests.js").Judgement} Judgement */
+/** @typedef {import("../page/server_requests.js").HistoryCheck} HistoryCheck */
 /** @typedef {import("../page/server_requests.js").Operation} Operation */
 
 /** @type {Record<string, string>} */
@@ -18,16 +18,16 @@ const HEADER = { schema: SCHEMA, version: "", file: "", scenario: "", seed: 0, s
 const MAX_HISTORY_LENGTH = 1 << 24; // maximum history size, in characters
 const WIDTH = 60; // width of the graphic next to each operation
 
-/** The check result for each run. @type {WeakMap<Run, Judgement>} */
+/** The check result for each run. @type {WeakMap<Run, HistoryCheck>} */
 const results = new WeakMap();
 
 export class Linearizability {
   #drawn = "";
-  #isJudging = false;
+  #isChecking = false;
 
-  /** @param {Element} place @param {Run} run @param {(seq: number) => void} go */
-  constructor(place, run, go) {
-    this.place = place;
+  /** @param {Element} container @param {Run} run @param {(seq: number) => void} go */
+  constructor(container, run, go) {
+    this.container = container;
     this.run = run;
     this.go = go;
     const embedded = byId("trace"); // a report embeds both the trace and the result
@@ -39,38 +39,38 @@ export class Linearizability {
     const { run } = this;
     const result = results.get(run);
     const hasRequests = run.history.calls.some(({ asks }) => asks);
-    const key = `${result?.says} ${this.#isJudging} ${hasRequests} ${run.live}`;
+    const key = `${result?.says} ${this.#isChecking} ${hasRequests} ${run.live}`;
     if (key === this.#drawn) return;
     this.#drawn = key;
     const canRecheck = result && run.live;
     const label = canRecheck ? "Recheck with newer requests" : "Check the client history";
-    const button = h("button", { type: "button", click: () => this.#judge() }, label);
-    if (this.#isJudging) this.place.replaceChildren("Checking the client history…");
-    else if (result) this.place.replaceChildren(...this.#verdict(result), ...(canRecheck ? [button] : []));
-    else if (!hasRequests) this.place.replaceChildren(line("nobody", "No client requests to check."));
-    else if (canJudge) this.place.replaceChildren(button);
+    const button = h("button", { type: "button", click: () => this.#check() }, label);
+    if (this.#isChecking) this.container.replaceChildren("Checking the client history…");
+    else if (result) this.container.replaceChildren(...this.#verdict(result), ...(canRecheck ? [button] : []));
+    else if (!hasRequests) this.container.replaceChildren(line("nobody", "No client requests to check."));
+    else if (canCheckHistory) this.container.replaceChildren(button);
     else
-      this.place.replaceChildren(
+      this.container.replaceChildren(
         line("unknown", "The client history wasn't checked. Use 'raftsim judge' to check it."),
       );
   }
 
-  async #judge() {
+  async #check() {
     const trace = history(this.run);
-    this.#isJudging = true;
+    this.#isChecking = true;
     this.draw();
     const response =
       trace.length > MAX_HISTORY_LENGTH
         ? { error: "the history is too large for the web UI; use 'raftsim judge' instead" }
-        : await judge(trace);
+        : await checkHistory(trace);
     const unknown = { verdict: "unknown", says: `Not checked: ${response.error}`, operations: [] };
     results.set(this.run, "verdict" in response ? response : unknown);
-    this.#isJudging = false;
+    this.#isChecking = false;
     this.#drawn = "";
     this.draw();
   }
 
-  /** @param {Judgement} found */
+  /** @param {HistoryCheck} result */
   #verdict({ verdict, says, operations }) {
     const times = operations.flatMap(({ called_s, returned_s }) => [called_s, returned_s ?? Number.POSITIVE_INFINITY]);
     const order = [...new Set(times)].sort((a, b) => a - b);

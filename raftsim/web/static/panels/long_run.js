@@ -34,7 +34,7 @@ export class LongRun {
   #slider = h("input", { type: "range", step: STEP, list: "long-marks", "aria-label": "Position in the full run" });
   #text = h("output", {});
   #row = h("div", { class: "row", id: "long" }, this.#slider);
-  #asked = 0; // the most recently requested event
+  #requested = 0; // the most recently requested event
 
   /** @param {Overview} overview @param {Page} page */
   constructor(overview, page) {
@@ -73,7 +73,7 @@ export class LongRun {
     if (!trace) return;
     try {
       const run = await readTrace(trace, () => {});
-      if (event !== this.#asked) return; // the user has since picked a different position
+      if (event !== this.#requested) return; // the user has since picked a different position
       setUrlValues({ event: String(Math.max(1, event)) });
       this.page.watch(run);
     } catch (error) {
@@ -84,7 +84,7 @@ export class LongRun {
 
   /** Fetch the part that contains this event. @param {number} event */
   async #part(event) {
-    this.#asked = event;
+    this.#requested = event;
     this.#slider.value = String(event);
     this.#describe();
     const { trace, error = "" } = await openPart(event);

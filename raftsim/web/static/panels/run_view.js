@@ -11,6 +11,7 @@ import { eventText } from "../run/event_text.js";
 import { Player } from "../run/player.js";
 import { Bookmarks } from "./bookmarks.js";
 import { Checks } from "./checks.js";
+import { EventsPanel } from "./events_panel.js";
 import { failureSummary } from "./failure_summary.js";
 import { HeadlineBanner } from "./headline_banner.js";
 import { IntervalStatistics } from "./interval_statistics.js";
@@ -20,7 +21,6 @@ import { Search } from "./search.js";
 import { ServersTable } from "./servers_table.js";
 import { Sound } from "./sound.js";
 import { LIVE_S, SpeedControl } from "./speed_control.js";
-import { Story } from "./story.js";
 
 /** @typedef {import("../run/run.js").Run} Run */
 
@@ -34,7 +34,7 @@ export class RunView {
    * Called when a server is clicked. Return true to keep the click from selecting the server.
    * @type {(name: string) => boolean}
    */
-  onTouch = () => false;
+  onServerClick = () => false;
   #closed = new AbortController();
   #frame = 0;
   #announcedAt = 0;
@@ -61,15 +61,18 @@ export class RunView {
     this.speed = new SpeedControl(player, this.timeline, () => this.#changed(), this.#closed.signal);
     this.headline = new HeadlineBanner();
     this.overview = new Overview(byId("overview"));
-    this.story = new Story({ what: byId("what"), terms: byId("terms"), why: byId("why"), story: byId("told") }, go);
+    this.events = new EventsPanel(
+      { what: byId("what"), terms: byId("terms"), why: byId("why"), events: byId("told") },
+      go,
+    );
     this.table = new ServersTable(byId("servers"));
     this.bookmarks = new Bookmarks(player, this.#closed.signal);
     this.sound = new Sound(player, this.#closed.signal);
     this.checks = new Checks({ verdict: byId("verdict"), list: byId("invariants") }, go);
     this.linearizability = new Linearizability(byId("seen"), run, go);
-    const { headline, diagram, logs, story, table, speed } = this;
+    const { headline, diagram, logs, events, table, speed } = this;
     const others = [this.checks, this.linearizability, this.interval, this.bookmarks, this.sound];
-    this.panels = [headline, diagram, logs, story, table, speed, ...others];
+    this.panels = [headline, diagram, logs, events, table, speed, ...others];
     this.#addListeners();
     this.search = new Search(player, this.#closed.signal);
   }
@@ -94,7 +97,7 @@ export class RunView {
   /** Whether the user has yet to interact with the view. */
   get isUntouched() {
     const { playing, seq, chosen } = this.player;
-    return !playing && !chosen && seq === this.#firstSeq && !this.bookmarks.asks;
+    return !playing && !chosen && seq === this.#firstSeq && !this.bookmarks.isTyping;
   }
 
   /** Pick up the run's new events. */
@@ -154,7 +157,7 @@ export class RunView {
       marked: () => this.bookmarks.go(back) || this.#announce(`No ${back ? "earlier" : "later"} bookmark.`),
       hit: () => this.search.go(back),
       search: () => {
-        this.#showStory();
+        this.#showEvents();
         byId("find").select();
       },
       tables: () => {
@@ -177,10 +180,10 @@ export class RunView {
   /** @param {string} query */
   #searchFor(query) {
     this.search.ask(query);
-    if (query) this.#showStory();
+    if (query) this.#showEvents();
   }
 
-  #showStory() {
+  #showEvents() {
     this.reveal(byId("search"));
   }
 
@@ -214,7 +217,7 @@ export class RunView {
    * @param {string} name
    */
   #choose(name) {
-    if (this.onTouch(name)) return;
+    if (this.onServerClick(name)) return;
     this.#drawnAt = 0;
     this.player.choose(name);
   }
@@ -323,9 +326,9 @@ export class RunView {
       this.#drawnAt = now;
       this.#drawPanels(moment); // this goes first because it can resize the diagrams
     }
-    this.timeline.draw(moment, this.interval.part, this.bookmarks.seen);
+    this.timeline.draw(moment, this.interval.part, this.bookmarks.visible);
     this.diagram.move(moment);
-    if (updatesText) this.overview.draw(moment, this.timeline.sight, this.bookmarks.seen);
+    if (updatesText) this.overview.draw(moment, this.timeline.sight, this.bookmarks.visible);
   }
 
   /** Update everything except the animations. @param {import("../run/player.js").Moment} moment */
@@ -352,7 +355,7 @@ export class RunView {
     this.#announceState(moment);
     if (run.live) setUrlValues({ at: player.playing ? "" : time.toFixed(6) });
     else if (!player.playing && run.ending) setUrlValues({ event: String(seq), server: moment.chosen ?? "" });
-    for (const panel of [this.logs, this.story]) panel.scroll();
+    for (const panel of [this.logs, this.events]) panel.scroll();
     this.drawn();
   }
 

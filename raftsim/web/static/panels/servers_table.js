@@ -12,15 +12,15 @@ export class ServersTable {
   /** The table's cells, by row and then column. @type {HTMLTableCellElement[][]} */
   #cells = [];
 
-  /** @param {Element} place */
-  constructor(place) {
-    this.place = place;
+  /** @param {Element} container */
+  constructor(container) {
+    this.container = container;
   }
 
   /** @param {Moment} moment */
   draw(moment) {
     const { state, run, time } = moment;
-    if (this.#cells.length !== state.servers.size) this.#make(state.servers.size);
+    if (this.#cells.length !== state.servers.size) this.#build(state.servers.size);
     const rows = [...state.servers].map(([name, server]) => [
       name,
       statusText(server, serverStatus(name, moment)),
@@ -41,12 +41,14 @@ export class ServersTable {
    * implicit table roles.
    * @param {number} servers
    */
-  #make(servers) {
+  #build(servers) {
     const cell = (/** @type {string} */ title, /** @type {number} */ column) =>
       column ? h("td", { role: "cell", "data-title": title }) : h("th", { scope: "row", role: "rowheader" });
     this.#cells = Array.from({ length: servers }, () => COLUMNS.map(cell));
     const head = COLUMNS.map((title) => h("th", { scope: "col", role: "columnheader" }, title));
     const rows = [head, ...this.#cells].map((cells) => h("tr", { role: "row" }, ...cells));
-    this.place.replaceChildren(h("table", { role: "table" }, h("caption", {}, "Server status at this point"), ...rows));
+    this.container.replaceChildren(
+      h("table", { role: "table" }, h("caption", {}, "Server status at this point"), ...rows),
+    );
   }
 }

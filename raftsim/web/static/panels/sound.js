@@ -13,7 +13,7 @@ let audio;
 export class Sound {
   /** The leader at the previous redraw. @type {string | undefined} */
   #leader;
-  #broken = false;
+  #wasViolated = false;
 
   /** @param {import("../run/player.js").Player} player @param {AbortSignal} signal removes the listeners */
   constructor(player, signal) {
@@ -44,11 +44,11 @@ export class Sound {
     const isViolated = seq >= (run.markers.violation?.seq ?? Infinity);
     const isPlaying = this.player.playing;
     if (byId("sound").checked) {
-      if (isViolated && !this.#broken && (isPlaying || run.served)) tone(VIOLATION_HZ);
+      if (isViolated && !this.#wasViolated && (isPlaying || run.served)) tone(VIOLATION_HZ);
       else if (isPlaying && this.#leader && leader !== this.#leader) tone(LEADER_LOST_HZ);
     }
     this.#leader = leader;
-    this.#broken = isViolated;
+    this.#wasViolated = isViolated;
   }
 }
 

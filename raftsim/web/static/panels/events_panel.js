@@ -13,22 +13,22 @@ const MAX_CAUSES = 40; // how many of the most recent causes to show
 const CONTEXT_EVENTS = 40; // how many events to list before and after the current one
 const EXPLAINED_EVENTS = 200; // Raft terms are explained only within this many initial events
 
-export class Story {
+export class EventsPanel {
   #drawn = "";
-  #drawnStory = "";
+  #drawnEvents = "";
   #origin = 0;
   /** Explanations of the terms that first appear in each event. @type {Map<number, string>} */
   #explained = new Map();
 
   /**
-   * @param {{what: Element, terms: Element, why: HTMLElement, story: HTMLElement}} elements
+   * @param {{what: Element, terms: Element, why: HTMLElement, events: HTMLElement}} elements
    * @param {(seq: number, origin?: number) => void} go
    */
   constructor(elements, go) {
     this.what = elements.what;
     this.terms = elements.terms;
-    this.why = new Events(elements.why, (seq) => go(seq, this.#origin));
-    this.story = new Events(elements.story, go);
+    this.why = new EventList(elements.why, (seq) => go(seq, this.#origin));
+    this.events = new EventList(elements.events, go);
   }
 
   /**
@@ -39,7 +39,7 @@ export class Story {
     const seq = seen_s ? run.markers.beside("interesting", moment.seq + 1, -1) : moment.seq;
     const origin = seen_s ? seq : moment.origin;
     const key = `${run.first} ${seq} ${origin}`;
-    this.#drawStory(run, seq);
+    this.#drawEvents(run, seq);
     if (key === this.#drawn) return;
     this.#drawn = key;
     this.#origin = origin;
@@ -61,7 +61,7 @@ export class Story {
   /** Scroll to the current event. This reads the layout, so call it after all other DOM updates. */
   scroll() {
     this.why.scroll();
-    this.story.scroll();
+    this.events.scroll();
   }
 
   /** @param {Run} run @param {number} seq @param {number} origin */
@@ -73,24 +73,24 @@ export class Story {
   }
 
   /** List the interesting events, or the search results. @param {Run} run @param {number} seq */
-  #drawStory(run, seq) {
+  #drawEvents(run, seq) {
     const { hit, interesting } = run.markers.by;
     const events = hit ?? interesting;
     const next = events.findIndex((event) => event > seq);
     const current = (next < 0 ? events.length : next) - 1;
     const shown = events.slice(Math.max(0, current - CONTEXT_EVENTS), current + CONTEXT_EVENTS);
     const key = `${current} ${shown}`;
-    if (key === this.#drawnStory) return;
-    this.#drawnStory = key;
-    this.story.draw(run, shown, events[current]);
+    if (key === this.#drawnEvents) return;
+    this.#drawnEvents = key;
+    this.events.draw(run, shown, events[current]);
   }
 }
 
 /** A list of events, each a button that jumps to that event. Elements are reused between redraws. */
-class Events {
+class EventList {
   /** @type {Map<number, HTMLLIElement>} */
   #items = new Map();
-  #known = 0; // the number of servers whose names are known
+  #knownServers = 0; // the number of servers whose names are known
   #moved = false;
   #focused = false;
 
@@ -102,8 +102,8 @@ class Events {
 
   /** @param {Run} run @param {number[]} events @param {number} current @param {HTMLLIElement | null} [end] */
   draw(run, events, current, end = null) {
-    const reusable = run.names.ids.size === this.#known ? this.#items : new Map();
-    this.#known = run.names.ids.size;
+    const reusable = run.names.ids.size === this.#knownServers ? this.#items : new Map();
+    this.#knownServers = run.names.ids.size;
     this.#items = new Map(events.map((seq) => [seq, reusable.get(seq) ?? eventItem(run, seq, this.go)]));
     for (const [seq, item] of this.#items) {
       setAttributes(item, { class: run.markers.violation?.seq === seq ? "violation" : run.kind(seq) });

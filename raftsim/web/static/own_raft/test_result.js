@@ -13,20 +13,20 @@ import { count } from "../page/number_format.js";
  * The output of `raftsim test -json`, plus the trace of one run and anything that the code printed during it. If the
  * test couldn't run, only `error` is set.
  * @typedef {{seeds: number, undecided: number[], failure: Failure | null, checked: string[],
- *   not_checked: {rules: string[], needs: string[]}[], trace: string, printed: string, error?: string}} Judgement
+ *   not_checked: {rules: string[], needs: string[]}[], trace: string, printed: string, error?: string}} TestResult
  */
 
-/** Return the 1-based line number that a result points to, or 0 if there isn't one. @param {Judgement} judgement */
-export function brokenLine({ error, failure }) {
+/** Return the 1-based line number that a result points to, or 0 if there isn't one. @param {TestResult} result */
+export function failingLine({ error, failure }) {
   const text = error ?? (failure?.place || failure?.traceback || "");
   const lines = [...text.matchAll(/my_raft\.py(?::|", line )(\d+)/g)];
   return Number(lines.at(-1)?.[1] ?? 0);
 }
 
-/** @param {Judgement} result @param {(line: number) => void} goToLine jumps to a line of code */
-export function judgementText(result, goToLine) {
+/** @param {TestResult} result @param {(line: number) => void} goToLine jumps to a line of code */
+export function renderResult(result, goToLine) {
   const { error, failure } = result;
-  const line = brokenLine(result);
+  const line = failingLine(result);
   const lineButton = line > 0 && h("button", { type: "button", click: () => goToLine(line) }, `Go to line ${line}`);
   if (error) return h("div", {}, h("h3", { class: "bad" }, "✖ Couldn't run the test"), h("pre", {}, error), lineButton);
   const details = failure
@@ -54,23 +54,23 @@ function failureDetails({ rule, says, text, time_s, faults, place, traceback, re
   ];
 }
 
-/** @param {Judgement} judgement */
+/** @param {TestResult} result */
 const passDetails = ({ seeds, checked }) => [
   h("h3", { class: "good" }, `✓ ${count(seeds, "run")} passed`),
   h("p", {}, `${count(checked.length, "invariant")} held: ${checked.join(", ")}. The first run is shown below.`),
 ];
 
-/** @param {Judgement} judgement */
+/** @param {TestResult} result */
 const inconclusiveDetails = ({ seeds, undecided }) => [
   h("h3", {}, `? ${undecided.length} of ${count(seeds, "run")} inconclusive`),
   h("p", {}, "No violations were found, but the linearizability check couldn't finish. The first run is shown below."),
 ];
 
-/** @param {Judgement} judgement */
+/** @param {TestResult} result */
 const outputDetails = ({ printed }) =>
   printed && h("details", {}, h("summary", {}, "Output from your code"), h("pre", {}, ...printed.split(/(?<=\n)/)));
 
-/** List the invariants that weren't checked, and what the code needs to enable them. @param {Judgement} judgement */
+/** List the invariants that weren't checked, and what the code needs to enable them. @param {TestResult} result */
 function uncheckedDetails({ not_checked }) {
   const items = not_checked
     .filter(({ needs }) => needs.length)
