@@ -44,7 +44,7 @@ def search(address: str, name: str, scenario: str = "", mutant: str = "", **head
 def test_a_failed_search_gives_the_reason(address: str) -> None:
     assert search(address, "shrink", Authorization="").status == 403
     for name, scenario, mutant, why in (
-        ("demo", "", "", "what can be played is inevitable, shrink, run"),
+        ("demo", "", "", "unknown search 'demo'; expected one of: inevitable, shrink, run"),
         ("inevitable", SHORT, "", "the scenario: nothing is violated with seed 1"),
         ("run", "", "", "the scenario:1:1: error: the file is empty"),
         ("run", SHORT, "none", "-mutant: there is no mutant 'none'; 'raftsim mutants' lists them"),

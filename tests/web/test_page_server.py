@@ -78,7 +78,7 @@ def test_a_browser_may_close_the_connection_at_any_time(address: str) -> None:
 
 def test_dns_rebinding_is_rejected(address: str) -> None:
     answer = ask(address, "/ui/trace", Host="evil.example")
-    assert (answer.status, answer.body) == (421, b"this page is for this machine only\n")
+    assert (answer.status, answer.body) == (421, b"the web UI is only available from this machine\n")
 
 
 def test_a_file_that_is_no_trace_is_rejected(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -161,7 +161,7 @@ def test_going_back_in_time() -> None:
             ('{"time": 1, "nth": 2}', "told", "event 2 at 1.0 s"),
             ('{"time": 1.5, "nth": 1, "otherwise": true}', "told", "event 1 at 1.5 s otherwise"),
             ('{"undo": "deed"}', "told", "undone"),
-            ('{"time": "x"}', "error", 'the past takes {"time": 1.5, "nth": 1} or {"undo": "deed"}'),
+            ('{"time": "x"}', "error", 'invalid rewind request: expected {"time": 1.5, "nth": 1} or {"undo": "deed"}'),
             (f'{{"time": 1{"0" * 400}, "nth": 1}}', "error", "int too large to convert to float"),
         ):
             answer = do(server.url, body, path="/ui/back")
@@ -178,7 +178,10 @@ def test_the_clock_needs_the_token() -> None:
             ('{"speed": 0}', {"speed": 0}),
             ('{"step_ms": 10}', {"speed": 0}),
             ('{"speed": 1001}', {"error": "the speed must be between 0 and 1000"}),
-            ('{"step_ms": "x"}', {"error": 'time takes {"speed": 0.1}, {"step_ms": 10} or {"step": "event"}'}),
+            (
+                '{"step_ms": "x"}',
+                {"error": 'invalid clock request: expected {"speed": 0.1}, {"step_ms": 10}, or {"step": "event"}'},
+            ),
             (f'{{"step_ms": 1{"0" * 400}}}', {"error": "integer division result too large for a float"}),
         ):
             answer = do(address, body, path="/ui/time")

@@ -84,10 +84,10 @@ def test_the_answer_follows_its_question(told: dict[str, Any]) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "right", "wrong"), [("vote", 5, "nothing"), ("append", 5, 4), ("commit", 4, 4)])
 def test_only_a_wrong_decision_loses_a_promised_value(told: dict[str, Any], name: str, right: int, wrong: str) -> None:
-    assert texts(told, name)[-1].endswith(f"answers: x = {right}.")
+    assert texts(told, name)[-1].endswith(f"responds: x = {right}.")
     _, broken, *_, lost = texts(told, f"wrong {name}")
-    assert broken.startswith("An invariant is broken")
-    assert f"answers: x = {wrong}. The value 5 is gone" in lost
+    assert broken.startswith("An invariant was violated")
+    assert f"responds: x = {wrong}. The value 5 is gone" in lost
 
 
 @pytest.mark.slow

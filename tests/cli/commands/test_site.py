@@ -57,7 +57,7 @@ def test_files_of_the_user_are_kept(tmp_path: Path, capsys: pytest.CaptureFixtur
     assert main(["site", str(tmp_path)]) == 0
     index = tmp_path / "index.html"
     index.write_text(index.read_text().replace("raftsim", "our course"))
-    for path, reason in ((index, "was changed since"), (tmp_path / "tour" / "notes.txt", "is not of a site")):
+    for path, reason in ((index, "was modified after"), (tmp_path / "tour" / "notes.txt", "wasn't written by")):
         path.touch()
         before = files(tmp_path)
         assert main(["site", str(tmp_path)]) == 2
@@ -71,4 +71,4 @@ def test_a_folder_that_cannot_be_written(tmp_path: Path, capsys: pytest.CaptureF
     (tmp_path / "file").touch()
     for path in (tmp_path / "file", tmp_path / "file" / "site"):
         assert main(["site", str(path)]) == 2
-        assert "cannot be written: " in capsys.readouterr().err
+        assert "can't write " in capsys.readouterr().err

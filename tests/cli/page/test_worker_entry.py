@@ -65,7 +65,7 @@ def test_a_search_answers_with_the_trace_the_result_or_the_reason() -> None:
     assert trace.startswith('{"schema":"raftsim.trace/')
     assert json.loads(search(search="judge", trace=trace))["verdict"] == "nobody"
     assert json.loads(search(search="run", scenario="steps: 1", seed="1"))["error"].startswith("the scenario:1:")
-    assert json.loads(search(search="demo"))["error"].startswith("what can be played is")
+    assert json.loads(search(search="demo"))["error"].startswith("unknown search 'demo'")
 
 
 def test_a_raft_of_the_user_is_tested(tmp_path: Path) -> None:

@@ -41,8 +41,8 @@ def rule(page: Page) -> None:
     """A run of Figure 8, and the same run without the rule."""
     open_run(page, "figure-8", "-seed=5")
     page.keyboard.press("d")
-    page.get_by_label("What if a rule were broken?").select_option("commit-prior-term")
-    page.get_by_role("button", name="Play it again").click()
+    page.get_by_label("What if Raft had a bug?").select_option("commit-prior-term")
+    page.get_by_role("button", name="Rerun").click()
     expect(page.locator("#what")).to_have_text("n1 commits up to entry 3 as leader in term 3")
     page.screenshot(path=FOLDER / "rule.png")
 
@@ -82,11 +82,11 @@ def lecture(page: Page) -> None:
 
 
 FIRST_MINUTE = (  # a text to wait for, and the server to touch then; else the button leads on
-    ("Touch the server", "n1"),
-    ("x is gone", ""),
-    ("Touch the one", "n3"),
-    ("had the shortest arc", ""),
-    ("destroy the leader", "n3"),
+    ("Click the server to see", "n1"),
+    ("The server is gone, and so is x", ""),
+    ("will ask first", "n3"),
+    ("had the shortest timer", ""),
+    ("kill the leader", "n3"),
     ("x is still 5", ""),
 )
 

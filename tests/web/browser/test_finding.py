@@ -98,12 +98,12 @@ async def test_the_url_keeps_the_visible_width(visit: Visit, alone: str) -> None
 async def test_time_without_a_leader_and_lost_messages(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=400")
     judges = page.locator("#verdict")
-    await expect(judges).to_contain_text("Nobody has led for 153 ms.")
+    await expect(judges).to_contain_text("No leader for 153 ms.")
     await expect(judges).to_contain_text("Lost: 18 messages (dropped manually), 14 messages (the receiver is down")
     await page.keyboard.press("Shift+ArrowLeft")
-    await expect(judges).to_contain_text("Nobody has led for 53 ms.")
+    await expect(judges).to_contain_text("No leader for 53 ms.")
     await page.keyboard.press("Shift+ArrowRight")
-    await expect(judges).to_contain_text("Nobody has led for 153 ms.")
+    await expect(judges).to_contain_text("No leader for 153 ms.")
 
 
 async def test_an_invariant_holds_once_there_is_something_to_judge(visit: Visit, alone: str) -> None:
@@ -141,7 +141,7 @@ async def test_statistics_of_an_interval(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=20")
     await expect(page.locator("#player")).to_have_attribute("data-event", "20")
     await page.keyboard.press("s")
-    await expect(page.get_by_role("heading", name="Figures")).to_be_focused()
+    await expect(page.get_by_role("heading", name="Statistics")).to_be_focused()
     await assert_accessible(page)
     figures = page.locator("#figures")
     for label, seconds in (("From", "0"), ("To", "8.05")):  # 8.05 * 1000 is above 8050
@@ -149,7 +149,7 @@ async def test_statistics_of_an_interval(visit: Visit, alone: str) -> None:
         await page.keyboard.type(seconds)
     await page.keyboard.press("Enter")
     await expect(page).to_have_url(re.compile(r"span=0-8\.05$"))
-    await expect(figures).to_contain_text("Elections4Without")
+    await expect(figures).to_contain_text("Elections4No leader")
     await page.locator("#diagram").scroll_into_view_if_needed()
     diagram = await page.locator("#diagram").bounding_box()
     assert diagram is not None
@@ -159,9 +159,9 @@ async def test_statistics_of_an_interval(visit: Visit, alone: str) -> None:
     await page.mouse.move(diagram["x"] + 110, diagram["y"] + 50)
     await page.mouse.up()
     await page.keyboard.up("Shift")
-    await expect(figures).to_contain_text("Elections0Without")
+    await expect(figures).to_contain_text("Elections0No leader")
     await page.reload()  # the URL keeps it
-    await expect(figures).to_contain_text("Elections0Without")
+    await expect(figures).to_contain_text("Elections0No leader")
     await page.keyboard.press("s")
     await expect(figures).to_be_hidden()
 
@@ -223,7 +223,7 @@ async def test_two_runs(visit: Visit, address: str) -> None:
     assert await clock.inner_text() == time
     await page.get_by_role("button", name="Show A").click()
     await expect(page.locator("#facts")).to_contain_text("seed 1")
-    await page.get_by_role("button", name="Compare no more").click()
+    await page.get_by_role("button", name="Stop comparing").click()
     await page.keyboard.press("d")
     await expect(said).to_contain_text("Which run shall this one be compared with?")
     await assert_accessible(page)

@@ -41,7 +41,7 @@ async def test_the_state_the_actions_and_the_story_need_no_scrolling(visit: Visi
 async def test_the_likely_actions_need_no_selection(visit: Visit, address: str) -> None:
     page = await visit(address)
     headline, done = page.locator("#headline"), page.locator("#done")
-    act = page.get_by_role("region", name="Act")
+    act = page.get_by_role("region", name="Actions")
     await expect(headline).to_have_text(re.compile("n[123] leads, 3 of 3 run"))
     await act.get_by_role("button", name="Write").click()
     await expect(done).to_have_text(re.compile("n[123] responded: value=1 was written and committed by a majority."))
@@ -53,12 +53,12 @@ async def test_the_likely_actions_need_no_selection(visit: Visit, address: str) 
         re.compile(r"n[123] stopped leading at [\d.]+ s: no leader for [\d.]+ m?s, no write possible for [\d.]+ m?s")
     )
     await act.get_by_role("button", name="Split the vote").click()
-    await expect(done).to_have_text("two servers beside the leader are needed.")
+    await expect(done).to_have_text("A split vote needs at least two running servers besides the leader.")
     await act.get_by_role("button", name="Repair everything").click()
     await expect(done).to_have_text(re.compile("restarted n[123]."))
     await expect(headline).to_have_text(re.compile("n[123] leads, 3 of 3 run"))
     await act.get_by_role("button", name="Split the vote").click()
-    await expect(done).to_have_text(re.compile("n[123] and n[123] ask for votes at the same moment"))
+    await expect(done).to_have_text(re.compile("n[123] and n[123] request votes at the same time"))
     # Each has its own vote only, so nobody leads in the next term.
     await expect(page.locator("#told")).to_contain_text(
         re.compile("starts an election in term (\\d+).*starts an election in term \\1")

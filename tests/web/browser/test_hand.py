@@ -42,7 +42,7 @@ async def leader(page: Page, name: re.Pattern[str]) -> str:
 
 
 async def press(page: Page, button: str, told: str | re.Pattern[str]) -> None:
-    await page.get_by_role("region", name="Act").get_by_role("button", name=button, exact=True).click()
+    await page.get_by_role("region", name="Actions").get_by_role("button", name=button, exact=True).click()
     await expect(page.locator("#done")).to_have_text(told)
 
 
@@ -57,7 +57,7 @@ async def test_actions_of_the_page_can_be_replayed(
     await page.get_by_role("button", name=f"{first}, leader").click(button="right")
     await expect(page.get_by_role("button", name="Kill")).to_be_focused()
     await page.keyboard.press("m")
-    await page.get_by_label("Kind").select_option("entries")
+    await page.get_by_label("Message type").select_option("entries")
     await page.locator("#to").select_option(third)
     await press(page, "Hold", f"hold append to {third} (as m1).")
     await page.get_by_label("Value").fill("alice")
@@ -78,20 +78,20 @@ async def test_actions_of_the_page_can_be_replayed(
 
     await page.keyboard.press(second[1])
     await page.keyboard.press(",")  # back in time
-    await expect(page.get_by_text("This is the past.")).to_be_visible()
-    remove = page.get_by_role("region", name="Act").get_by_role("button", name="Remove")
+    await expect(page.get_by_text("You're viewing the past.")).to_be_visible()
+    remove = page.get_by_role("region", name="Actions").get_by_role("button", name="Remove")
     assert await remove.evaluate(REGRET) == [f"3{second}: Remove Undo", ""]
     await press(page, "Remove", f"removed {second}.")  # after three seconds in which it can be cancelled
     await expect(page.locator("#clock")).to_have_text("now")
     await page.keyboard.press(third[1])
     await press(page, "Read", f"{third} responded: value=alice.")
     # The events of a server can reach the page later than its response.
-    await expect(page.get_by_text("Requests until now: 2 ok, 0 refused, 0 unknown, 0 open.")).to_be_visible()
+    await expect(page.get_by_text("Requests so far: 2 ok, 0 refused, 0 unknown, 0 pending.")).to_be_visible()
     await page.get_by_role("button", name="Check the client history").click()
     await expect(page.locator("#seen")).to_contain_text("the cluster behaved like a single server (2 operations).")
     await assert_accessible(page)
 
-    await page.get_by_text("What you did, as a scenario").click()
+    await page.get_by_text("Your actions as a scenario").click()
     async with page.expect_download() as saving:
         await page.get_by_role("link", name="Save").click()
     file = tmp_path / "by-hand.yaml"
@@ -120,12 +120,12 @@ async def test_servers_with_tls_and_acls(visit: Visit, tmp_path: Path) -> None:
         await page.keyboard.press(first[1])
         await page.get_by_label("Value").fill("alice")
         await press(page, "Write", f"{first} responded: value=alice was written and committed by a majority.")
-        await page.get_by_text("Its links", exact=True).click()
+        await page.get_by_text("Links", exact=True).click()
         await press(page, "Change", f"updated the link {first} -> {other}.")
         await page.keyboard.press(other[1])
         await press(page, "Make leader", f"transferred leadership to {other}.")
         await page.keyboard.press(first[1])
-        await page.get_by_text("Its disk and clock").click()
+        await page.get_by_text("Disk and clock").click()
         await press(page, "Fast clock", f"adjusted the clock on {first}.")
         fast = re.compile(f"{first}, .*its clock runs 2 times as fast")
         await expect(page.get_by_role("button", name=fast)).to_be_visible()
@@ -137,9 +137,9 @@ async def test_servers_with_tls_and_acls(visit: Visit, tmp_path: Path) -> None:
 async def test_without_the_token_there_are_no_buttons(visit: Visit, address: str) -> None:
     page = await visit(address.partition("#")[0], width=360)
     await expect(page.get_by_role("button", name=LEADER)).to_be_visible()
-    await expect(page.get_by_role("region", name="Act")).to_be_hidden()
+    await expect(page.get_by_role("region", name="Actions")).to_be_hidden()
     await visit.leave()
     page = await visit(address, width=360, dark=True)
-    await expect(page.get_by_role("region", name="Act")).to_be_visible()
+    await expect(page.get_by_role("region", name="Actions")).to_be_visible()
     await assert_accessible(page)
     await assert_fits(page)

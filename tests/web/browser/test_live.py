@@ -73,7 +73,9 @@ async def test_the_past_of_a_cluster_stays_after_its_end(visit: Visit) -> None:
     event = '{"time":0.5,"seq":1,"node":"n1","kind":"pause","cause":null,"fields":null}'
     with PageServer(0, feed=lambda: (lines for lines in [[header, event]])) as server:
         page = await visit(server.url)
-        await expect(page.locator("#headline")).to_contain_text("The cluster is gone, its past is still here")
+        await expect(page.locator("#headline")).to_contain_text(
+            "Disconnected from the cluster; its history is still available"
+        )
         await expect(page.locator("#what")).to_have_text("n1 is paused")
 
 
@@ -81,4 +83,4 @@ async def test_the_end_of_a_cluster(visit: Visit) -> None:
     feed = [['{"schema":"raftsim.trace/2","version":"","file":"","scenario":"","seed":0,"servers":{},"mutant":""}']]
     with PageServer(0, feed=lambda: (lines for lines in feed)) as server:
         page = await visit(server.url)
-        await expect(page.get_by_role("heading", name="The cluster is gone")).to_be_visible()
+        await expect(page.get_by_role("heading", name="Lost connection to the cluster")).to_be_visible()

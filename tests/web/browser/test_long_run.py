@@ -36,7 +36,7 @@ def trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 async def test_any_moment_of_a_long_run(visit: Visit, trace: Path) -> None:
     with PageServer(0, trace) as server:
         page = await visit(server.url)
-        player, slider = page.locator("#player"), page.get_by_label("Moment of the whole run")
+        player, slider = page.locator("#player"), page.get_by_label("Position in the full run")
         await expect(page.get_by_role("button", name="n1, leader")).to_be_visible()  # the first election
         await slider.fill("2000")
         await expect(player).to_have_attribute("data-event", "2000")
@@ -49,7 +49,7 @@ async def test_any_moment_of_a_long_run(visit: Visit, trace: Path) -> None:
         await expect(player).to_have_attribute("data-event", "2000")
         await page.set_viewport_size({"width": 360, "height": 800})
         await assert_fits(page)
-        await page.get_by_role("button", name="Read the whole run").click()
+        await page.get_by_role("button", name="Load the full run").click()
         await expect(slider).to_have_count(0)
         await expect(player).to_have_attribute("data-event", "2000")
         await page.wait_for_function(HOME)

@@ -33,7 +33,7 @@ async def result_of(page: Page, code: str, part: str = "elections") -> str:
     """What the page says after a test of this code."""
     await page.get_by_label("my_raft.py").fill(code)
     await page.get_by_role("combobox", name="Part").select_option(part)
-    await page.get_by_role("button", name="Test it").click()
+    await page.get_by_role("button", name="Test", exact=True).click()
     return await page.locator("#own-raft h3").inner_text()
 
 
@@ -44,7 +44,7 @@ async def test_a_bug_is_found_and_its_run_shown(visit: Visit, site: str) -> None
     assert "no server has set a timer at its start" in await result_of(page, TEMPLATE)
     result = await result_of(page, planted("votes without a look at the log"), "everything")
     assert "voted in term" in result
-    await expect(page.get_by_text("The rule (up-to-date votes)")).to_be_visible()
+    await expect(page.get_by_text("Violated invariant (up-to-date votes)")).to_be_visible()
     await expect(page.locator("#headline")).to_contain_text("up-to-date votes")
     await assert_accessible(page)
     await page.get_by_role("button", name="Go to line").click()
@@ -54,18 +54,18 @@ async def test_a_bug_is_found_and_its_run_shown(visit: Visit, site: str) -> None
 
 async def test_code_that_fails_or_never_returns_leaves_the_page_alive(visit: Visit, site: str) -> None:
     page = await visit(f"{site}/?write", width=360, dark=True)
-    assert "Not tested" in await result_of(page, "class Raft:\n    def")
+    assert "Couldn't run the test" in await result_of(page, "class Raft:\n    def")
     await expect(page.get_by_text("SyntaxError: ")).to_be_visible()
     assert "has no attribute 'vote'" in await result_of(page, f"{TIMEOUT}        self.vote()\n")
     await assert_accessible(page)
     await assert_fits(page)
     result = await result_of(page, f"{TIMEOUT}        while True:\n            pass\n")
     assert "timeout: the call did not return" in result
-    await page.get_by_text("What your code printed").click()
+    await page.get_by_text("Output from your code").click()
     await expect(page.get_by_text("it is time").last).to_be_visible()
     waits = "import threading\nlock = threading.Lock()\nlock.acquire()\nlock.acquire()\n"
     await page.get_by_label("my_raft.py").fill(waits)
-    await page.get_by_role("button", name="Test it").click()
+    await page.get_by_role("button", name="Test", exact=True).click()
     await page.get_by_role("button", name="Stop").click()
     await expect(page.get_by_text("You stopped the test.")).to_be_visible()
     await page.reload()

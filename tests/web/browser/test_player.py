@@ -23,7 +23,7 @@ from tests.web.browser.visit import Visit
 FIGURE_8 = Path(__file__).parents[3] / "scenarios" / "figure-8.yaml"
 TRAPS = Path(__file__).parents[3] / "raftsim" / "bughunt" / "mutants" / "traps"
 MUTANT = "commit-prior-term"
-PANELS = ("Messages", "Logs", "Why", "Story", "Judges")
+PANELS = ("Messages", "Logs", "Why", "Events", "Checks")
 
 
 def served(trace: Path) -> PageServer:
@@ -62,7 +62,7 @@ async def at_event(page: Page, number: int | str) -> None:
 async def test_figure_8_explains_itself(visit: Visit, address: str) -> None:
     page = await visit(address)
     await expect(page.get_by_role("alert")).to_contain_text(
-        "commit quorum is broken at 302 ms: n1, the leader in term 3, committed index 3, whose entry is from term 1"
+        "commit quorum was violated at 302 ms: n1, the leader in term 3, committed index 3, whose entry is from term 1"
     )
     what = page.locator("#what")
     await expect(what).to_have_text("n1 commits up to entry 3 as leader in term 3")
@@ -86,15 +86,15 @@ async def test_figure_8_explains_itself(visit: Visit, address: str) -> None:
 async def test_the_moment_when_a_failure_became_inevitable(visit: Visit, entrance: str) -> None:
     """After the crash of n5, n1 always wins the next election and commits the entry, due to the bug."""
     page = await visit(entrance)
-    await page.get_by_role("button", name="When it became inevitable").click()
+    await page.get_by_role("button", name="Find the point of no return").click()
     found = page.locator(".found")
     await expect(found.get_by_role("listitem")).to_have_text(
         [
             "88 msn5 has synced its disk up to write 4",
-            "The run could still pass from here: without further steps.",
+            "From here, the run can still pass if the remaining steps are skipped.",
             "90 msn5 is killed",
             "90 msn5 is down (disk intact up to write 4)",
-            "From here on every run failed.",
+            "From here on, every variation failed.",
         ]
     )
     await assert_accessible(page)
@@ -109,8 +109,8 @@ async def test_a_shrunk_scenario_is_played(visit: Visit, figure_8: Path) -> None
     with PageServer(0, figure_8, search=lambda wish: shrunk if wish["search"] == "shrink" else run(wish)) as server:
         page = await visit(server.url)
         await page.get_by_role("button", name="Shrink").click()
-        await page.goto(urljoin(server.url, await page.get_by_role("link", name="Play it").get_attribute("href")))
-        await expect(page.locator("#headline")).to_contain_text("An invariant is broken: commit quorum")
+        await page.goto(urljoin(server.url, await page.get_by_role("link", name="Run it").get_attribute("href")))
+        await expect(page.locator("#headline")).to_contain_text("Invariant violated: commit quorum")
         await visit.leave()
 
 
@@ -132,16 +132,16 @@ async def test_a_page_without_a_server_offers_the_scenario_and_a_command(
 async def test_replay_with_a_planted_bug(visit: Visit, entrance: str) -> None:
     """Removes the bug from the run, then plants others into the repaired run."""
     page = await visit(entrance, width=360, dark=True)
-    await page.get_by_role("navigation").get_by_role("button", name="Judges").click()
-    rule, compared = page.get_by_label("What if a rule were broken?"), page.locator("#pair-text")
-    again = page.get_by_role("button", name="Play it again")
-    await page.get_by_role("button", name="What if a rule were broken?").click()
+    await page.get_by_role("navigation").get_by_role("button", name="Checks").click()
+    rule, compared = page.get_by_label("What if Raft had a bug?"), page.locator("#pair-text")
+    again = page.get_by_role("button", name="Rerun")
+    await page.get_by_role("button", name="What if Raft had a bug?").click()
     await expect(rule).to_be_focused()
-    await expect(rule.locator(":checked")).to_have_text("none, all of them hold")
+    await expect(rule.locator(":checked")).to_have_text("no bug")
     await again.click()
     await expect(compared).to_contain_text(f"planted bug {MUTANT}; B is figure-8, seed 1. ")
     await expect(page.locator("#facts")).to_contain_text("pass")
-    await page.get_by_role("button", name="Compare no more").click()
+    await page.get_by_role("button", name="Stop comparing").click()
     await page.get_by_role("button", name="Menu").click()
     await page.get_by_role("button", name="Compare").click()
     await rule.select_option("chunks of two snapshots mixed")
@@ -153,8 +153,8 @@ async def test_replay_with_a_planted_bug(visit: Visit, entrance: str) -> None:
     await again.click()
     await expect(page.locator("#pair-events .B").first).to_contain_text("n1 commits up to entry 3")  # due to the bug
     await expect(page.locator("#what")).to_have_text("n1 commits up to entry 3 as leader in term 3")
-    await expect(page.get_by_role("alert")).to_contain_text("commit quorum is broken at 302 ms")
-    await expect(page).to_have_title(f"figure-8, planted bug {MUTANT} · raftsim")
+    await expect(page.get_by_role("alert")).to_contain_text("commit quorum was violated at 302 ms")
+    await expect(page).to_have_title(f"figure-8, mutant {MUTANT} · raftsim")
     await assert_accessible(page)
     await assert_fits(page)
 
@@ -166,7 +166,7 @@ async def test_every_way_through_time(visit: Visit, address: str) -> None:
     await expect(page.get_by_role("button", name="n2, follower")).to_have_attribute("aria-pressed", "true")
     await page.keyboard.press("ArrowRight")
     await at_event(page, 21)
-    await page.get_by_role("button", name="One event back").click()
+    await page.get_by_role("button", name="Previous event").click()
     await at_event(page, 20)
     await page.keyboard.press("e")
     await expect(page.locator("#what")).to_have_text("n1 is the leader in term 1")
@@ -183,7 +183,7 @@ async def test_every_way_through_time(visit: Visit, address: str) -> None:
     await expect(page.locator("#what")).to_have_text("Nothing has happened yet.")
     await page.keyboard.press("v")
     await expect(page.locator("#what")).to_have_text("n1 commits up to entry 3 as leader in term 3")
-    await page.get_by_role("slider", name="Moment of the run").fill("0")
+    await page.get_by_role("slider", name="Playback position").fill("0")
     await at_event(page, 10)  # all events at the start of the run
     await page.get_by_label("Speed").select_option("1000")
     await page.keyboard.press("Space")
@@ -217,7 +217,7 @@ async def test_no_animation_with_reduced_motion(visit: Visit, address: str) -> N
 
 
 async def assert_table_as_picture(page: Page) -> None:
-    await expect(page.get_by_role("table", name="Every server")).to_be_in_viewport()
+    await expect(page.get_by_role("table", name="Server status")).to_be_in_viewport()
     rows = [await row.locator("th, td").all_inner_texts() for row in await page.locator("#servers tr:has(td)").all()]
     pictures = [await found.get_attribute("aria-label") for found in await page.locator(".server").all()]
     assert [", ".join(row[:2]) for row in rows] == pictures
@@ -263,7 +263,7 @@ async def test_every_view_is_accessible(visit: Visit, address: str, width: int) 
         await assert_accessible_in_both_schemes(page)
         await assert_fits(page)
     await page.keyboard.press("Shift+T")
-    await expect(page.get_by_role("table", name="Every server")).to_be_in_viewport()
+    await expect(page.get_by_role("table", name="Server status")).to_be_in_viewport()
     await assert_accessible_in_both_schemes(page)
     await assert_fits(page)
     await page.keyboard.press("?")
@@ -310,7 +310,7 @@ async def test_an_incomplete_trace_gives_the_reason(visit: Visit, figure_8: Path
     short.write_text("\n".join(lines_of(figure_8)[:100]) + "\n")
     with served(short) as server:
         page = await visit(server.url)
-        await expect(page.get_by_role("heading", name="This file cannot be shown")).to_be_visible()
+        await expect(page.get_by_role("heading", name="Can't open this file")).to_be_visible()
         await expect(page.locator("#welcome-text")).to_have_text("The file was cut off: it ends after 99 events.")
         await assert_accessible(page)
         await page.locator("#file").set_input_files(figure_8)  # another file can be opened instead

@@ -46,13 +46,13 @@ async def test_the_tour_a_lecture_and_a_decision(visit: Visit, address: str) -> 
     page = await visit(address)  # the first visit begins the tour
     await visit.reduce_motion(page)
     told = page.locator("#tour-text")
-    await expect(told).to_contain_text("Touch the server to destroy it.")
+    await expect(told).to_contain_text("Click the server to see what happens.")
     await page.get_by_role("button", name="n1, leader").click(force=True)
-    await expect(told).to_contain_text("x is gone")
+    await expect(told).to_contain_text("The server is gone, and so is x")
     before = await told.inner_text()
     await page.reload()
     await expect(told).to_have_text(before)
-    await page.get_by_role("button", name="Leave the tour").click()
+    await page.get_by_role("button", name="Exit the tour").click()
     await page.reload()
     await expect(page.locator("#title")).to_have_text("one-server")
     await page.get_by_role("link", name="Lecture").click()
@@ -61,29 +61,29 @@ async def test_the_tour_a_lecture_and_a_decision(visit: Visit, address: str) -> 
     await expect(page.locator("#tour-title")).to_have_text("A read")
     await page.goto(f"{address}?decide")
     await page.get_by_role("button", name="Vote", exact=True).click()
-    await expect(told).to_contain_text("An invariant is broken")
+    await expect(told).to_contain_text("An invariant was violated")
     assert [path for path in Quiet.asked if not path.startswith(f"/{PATH}/")] == []
 
 
 @pytest.mark.slow
 async def test_a_site_offers_nothing_that_needs_a_server(visit: Visit, address: str) -> None:
     page = await visit(f"{address}#stop=8.99", width=360, dark=True)
-    await expect(page.locator("#tour-text")).to_contain_text("answers: x = 7")  # and no task follows
-    await page.get_by_role("button", name="End the tour").click()
-    await expect(page.get_by_role("heading", name="What next?")).to_be_visible()
+    await expect(page.locator("#tour-text")).to_contain_text("responds: x = 7")  # and no task follows
+    await page.get_by_role("button", name="Finish the tour").click()
+    await expect(page.get_by_role("heading", name="What's next?")).to_be_visible()
     await expect(page.get_by_text("raftsim run figure-8")).to_be_hidden()
     await expect(page.locator(".live-link").first).to_be_hidden()
     await expect(page.locator("#not-started")).to_have_count(0)
     await assert_accessible(page)
     await assert_fits(page)
     await page.goto(f"{address}?live")
-    await expect(page.get_by_role("heading", name="There is no live cluster here")).to_be_visible()
+    await expect(page.get_by_role("heading", name="This site has no live cluster")).to_be_visible()
 
 
 @pytest.mark.slow
 async def test_a_page_that_is_opened_from_the_disk_says_what_it_needs(visit: Visit, host: Path) -> None:
     page = await visit(host / PATH / "index.html")
-    await expect(page.get_by_text("only if a web server sends it")).to_be_visible()
+    await expect(page.get_by_text("must be served by a web server")).to_be_visible()
     assert all("page.js" in complaint or "ERR_FAILED" in complaint for complaint in visit.complaints)
     visit.complaints.clear()
 
@@ -117,7 +117,7 @@ def live(host: Path) -> Iterator[str]:
 async def test_the_first_touch_does_not_wait_for_the_simulator(visit: Visit, live: str) -> None:
     page = await visit(live)  # its worker never starts Python
     await page.get_by_role("button", name="n1, leader").click(force=True)
-    await expect(page.locator("#tour-text")).to_contain_text("x is gone")
+    await expect(page.locator("#tour-text")).to_contain_text("The server is gone, and so is x")
     worker = page.workers[0] if page.workers else await page.wait_for_event("worker")
     assert worker.url.endswith("/worker.mjs?search")
 
@@ -126,7 +126,7 @@ async def test_the_first_touch_does_not_wait_for_the_simulator(visit: Visit, liv
 @CALLS_WORKER
 async def test_a_recorded_run_plays_while_the_cluster_is_loaded(visit: Visit, live: str) -> None:
     page = await visit(f"{live}?live&seed=7&other=1", width=360, dark=True)
-    await expect(page.get_by_role("status").filter(has_text="this is a recorded run")).to_be_visible()
+    await expect(page.get_by_role("status").filter(has_text="here's a recorded run")).to_be_visible()
     await expect(page.get_by_role("progressbar", name="Loading the cluster")).to_have_attribute("value", "0.25")
     await expect(page.locator("#title")).to_have_text("leader-crash")
     await expect(page.locator("#play")).to_have_attribute("aria-pressed", "true")
@@ -144,9 +144,9 @@ async def test_a_recorded_run_plays_while_the_cluster_is_loaded(visit: Visit, li
         await page.get_by_role("button", name="Save the run").click()
     with TraceReader(str(await (await saving.value).path())) as trace:
         assert trace.header.file == "leader-crash.yaml"
-    await page.get_by_text("What you did, as a scenario").click()
+    await page.get_by_text("Your actions as a scenario").click()
     async with page.expect_popup() as opening:
-        await page.get_by_role("link", name="Play it from the start").click()
+        await page.get_by_role("link", name="Replay from the start").click()
     played = await opening.value
     await expect(played.get_by_role("heading", name="leader-crash")).to_be_visible()
     (worker,) = played.workers

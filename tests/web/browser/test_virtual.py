@@ -102,12 +102,12 @@ async def test_the_clock_stops_and_goes_on(visit: Visit, address: str) -> None:
     await expect(play).to_have_attribute("aria-pressed", "true")
     await expect(leader).to_be_visible()  # perhaps the third server: it may refuse a vote so soon after the crash
     await expect(live).to_have_attribute("aria-pressed", "true")
-    await page.get_by_text("What you did, as a scenario").click()
+    await page.get_by_text("Your actions as a scenario").click()
     async with page.expect_popup() as opening:
-        await page.get_by_role("link", name="Play it from the start").click()
+        await page.get_by_role("link", name="Replay from the start").click()
     played = await opening.value
     await expect(played.get_by_role("heading", name="by-hand")).to_be_visible()
-    await expect(played.get_by_role("button", name="What if a rule were broken?")).to_be_visible()
+    await expect(played.get_by_role("button", name="What if Raft had a bug?")).to_be_visible()
 
 
 @pytest.mark.slow
@@ -132,7 +132,7 @@ async def test_the_clock_stops_in_front_of_a_class(visit: Visit, address: str) -
     await page.keyboard.press("ArrowRight")
     await expect(clock).not_to_have_text(held)
     await page.keyboard.press("PageUp")
-    await expect(page.locator("#headline")).to_contain_text(re.compile("the past, .* ago"))
+    await expect(page.locator("#headline")).to_contain_text(re.compile("s in the past"))
     await page.keyboard.press("l")
     await expect(page.locator("#headline")).not_to_contain_text("the past")
     await page.keyboard.press(" ")
@@ -150,8 +150,8 @@ async def test_going_back_and_on_with_other_chances(visit: Visit, address: str) 
     await page.keyboard.press("x")
     await expect(down).to_have_count(before + 1)
     await page.keyboard.press("ArrowLeft")
-    await expect(page.get_by_role("button", name="Go on from here")).to_have_accessible_description(
-        re.compile("undoes")
+    await expect(page.get_by_role("button", name="Continue from here")).to_have_accessible_description(
+        re.compile("discards the last")
     )
     await assert_accessible(page)
     await assert_fits(page)
@@ -184,13 +184,13 @@ async def play(page: Page) -> None:
 
 async def to_a_message(page: Page) -> Locator:
     """Advance time until a message can be caught. Returns the possible actions."""
-    act, player = page.get_by_role("region", name="Act"), page.locator("#player")
-    letters = act.get_by_role("group", name="A message on its way")
+    act, player = page.get_by_role("region", name="Actions"), page.locator("#player")
+    letters = act.get_by_role("group", name="Intercept a message")
     for _ in range(STEPS):
         if await letters.is_visible():
             break
         seen = await player.get_attribute("data-event") or ""
-        await act.get_by_role("heading", name="Act", exact=True).click()
+        await act.get_by_role("heading", name="Actions", exact=True).click()
         await page.keyboard.press("ArrowRight")
         await expect(player).not_to_have_attribute("data-event", seen)
     return letters
@@ -199,7 +199,7 @@ async def to_a_message(page: Page) -> Locator:
 @pytest.mark.slow
 async def test_catching_messages_and_partitioning_servers(visit: Visit, address: str) -> None:
     page = await opened(visit, address)
-    act, done = page.get_by_role("region", name="Act"), page.locator("#done")
+    act, done = page.get_by_role("region", name="Actions"), page.locator("#done")
     await expect(page.get_by_role("button", name=re.compile("n[123], leader"))).to_be_visible()
     assert await page.evaluate(WHOM) == ["n1", "n2", "n3"] * 2
     await page.keyboard.press(" ")
@@ -209,27 +209,27 @@ async def test_catching_messages_and_partitioning_servers(visit: Visit, address:
     x, y, opaque = await page.evaluate(DOT)
     assert opaque == 255
     await page.mouse.click(x, y)
-    await expect(letters.get_by_label("On its way")).to_be_focused()
+    await expect(letters.get_by_label("Message in flight")).to_be_focused()
     await letters.get_by_role("button", name="Hold").click()
     await expect(done).to_have_text(re.compile(r"the [\w-]+ from n[123] to n[123] is held as m1\."))
     await act.get_by_role("button", name="Drop m1").click()
     await expect(done).to_have_text("drop m1 1 message.")
     letters = await to_a_message(page)
-    await letters.get_by_label("By how much").select_option("50 ms")
+    await letters.get_by_label("Delay length").select_option("50 ms")
     await letters.get_by_role("button", name="Delay").click()
     await expect(done).to_have_text(re.compile(r"is delayed \(held as m2\)\."))
     late = act.get_by_role("button", name="Drop m2")
     await expect(late).to_be_visible()
-    await act.get_by_role("heading", name="Act", exact=True).click()
+    await act.get_by_role("heading", name="Actions", exact=True).click()
     await page.keyboard.press(" ")
     await expect(late).to_have_count(0)  # delivered by the clock of the cluster
 
     await page.keyboard.press("1")
-    await act.get_by_text("Its links", exact=True).click()
-    await act.get_by_label("The way to").select_option("n3")
-    await act.get_by_label("and back").check()
+    await act.get_by_text("Links", exact=True).click()
+    await act.get_by_label("Link to").select_option("n3")
+    await act.get_by_label("both ways").check()
     for flaw in ("delay 50ms", "loss 50%", "bandwidth 100kbit"):
-        await act.get_by_label("What it is like").select_option(flaw)
+        await act.get_by_label("Link fault").select_option(flaw)
         await act.get_by_role("button", name="Change").click()
         name, value = flaw.split()
         await expect(page.locator("#script")).to_contain_text(
@@ -255,17 +255,17 @@ async def test_catching_messages_and_partitioning_servers(visit: Visit, address:
 @pytest.mark.slow
 async def test_a_violation_stops_the_clock(visit: Visit, server: str, history: RewindableCluster) -> None:
     page = await visit(server)
-    player, act = page.locator("#player"), page.get_by_role("region", name="Act")
+    player, act = page.locator("#player"), page.get_by_role("region", name="Actions")
     await expect(page.locator("#now")).to_have_attribute("aria-pressed", "true")
     world = history.present.target.world
     world.violations.append(Violation("commit quorum", world.now, "n1", "n1 committed what n2 has not"))
-    await expect(page.get_by_role("alert")).to_contain_text("commit quorum is broken")
+    await expect(page.get_by_role("alert")).to_contain_text("commit quorum was violated")
     await expect(page.locator("#now")).to_be_hidden()
     assert history.pace.speed == 0
     broken = await player.get_attribute("data-event") or ""
     await assert_accessible(page)
     await page.keyboard.press("ArrowLeft")
     await expect(player).not_to_have_attribute("data-event", broken)
-    await act.get_by_role("button", name="Go on from here").click()
+    await act.get_by_role("button", name="Continue from here").click()
     await expect(page.get_by_role("alert")).to_be_hidden()
     await expect(page.locator("#now")).to_have_attribute("aria-pressed", "true")
