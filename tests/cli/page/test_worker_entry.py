@@ -50,7 +50,7 @@ def test_a_user_acts_and_goes_back() -> None:
 
 
 def test_an_impossible_number_of_servers_is_refused() -> None:
-    with pytest.raises(ValueError, match="has 1 to 9 nodes, not 10"):
+    with pytest.raises(ValueError, match="must have 1 to 9 servers, got 10"):
         LiveCluster(10, 1, print)
 
 
