@@ -1,4 +1,4 @@
-"""Bundling the scripts of the page. browser/ runs the result."""
+"""Test bundling the web UI's scripts. The tests in browser/ run the result."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def _have(monkeypatch: pytest.MonkeyPatch, modules: dict[str, str]) -> None:
 
 
 def test_all_requests_are_in_one_module() -> None:
-    """`server_requests.js` lists them, and only the three modules below it send any."""
+    """`server_requests.js` lists all requests, and only its three backend modules send them."""
     sends = re.compile(r"\b(?:fetch|EventSource|Worker|XMLHttpRequest|WebSocket|sendBeacon)\(")
     scripts = {name: file.body.decode() for name, file in assets().items() if name.endswith(".js")}
     senders = {name for name, text in scripts.items() if sends.search(text)}

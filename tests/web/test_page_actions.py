@@ -1,4 +1,4 @@
-"""Searches, which the page starts as commands beside the server, and the parts of a long trace."""
+"""Test the searches that the web UI runs as subprocesses, and reading long traces in parts."""
 
 from __future__ import annotations
 
@@ -53,13 +53,13 @@ def test_a_failed_search_gives_the_reason(address: str) -> None:
         assert (answer.status, json.loads(answer.body)) == (200, {"error": why})
 
 
-def test_an_invalid_trace_is_not_judged(address: str) -> None:
+def test_an_invalid_trace_is_not_checked(address: str) -> None:
     answer = do(address, json.dumps({"search": "judge", "trace": '{"schema": 1}'}), path="/ui/search")
     assert json.loads(answer.body) == {"error": "the trace:1: error: not a valid trace header"}
 
 
 @pytest.mark.slow
-def test_a_run_is_answered_with_its_trace(address: str, tmp_path: Path) -> None:
+def test_a_run_responds_with_its_trace(address: str, tmp_path: Path) -> None:
     answer = search(address, "run", SHORT, "commit-prior-term")
     (tmp_path / "run.jsonl").write_bytes(answer.body)
     with TraceReader(str(tmp_path / "run.jsonl")) as trace:
@@ -116,7 +116,7 @@ def test_a_part_shows_the_same_as_the_whole_run(tmp_path: Path, monkeypatch: pyt
             assert_same_end(shown["log"], expected["log"])
 
 
-def test_an_earlier_part_tells_how_the_run_ends(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_earlier_part_reports_how_the_run_ends(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     trace = play(tmp_path / "run.jsonl.gz", monkeypatch)
     file = trace_parts.parts_file(trace)
     head, *lines = gzip.decompress(file.read_bytes()).splitlines()
@@ -128,8 +128,8 @@ def test_an_earlier_part_tells_how_the_run_ends(tmp_path: Path, monkeypatch: pyt
     assert (end["events"], end["verdict"], end["reason"]) == (2 * PART, "violated", "later in this run: invariant x")
 
 
-def test_the_file_with_the_parts_must_fit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Those of another trace, or damaged ones, are not used. A short trace removes them."""
+def test_the_parts_index_must_match_the_trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """An index that's corrupt or belongs to another trace is ignored. Writing a short trace removes the index."""
     trace = play(tmp_path / "run.jsonl.gz", monkeypatch)
     file = trace_parts.parts_file(trace)
     kept, other = file.read_bytes(), tmp_path / "other.jsonl"
@@ -151,7 +151,7 @@ def test_the_file_with_the_parts_must_fit(tmp_path: Path, monkeypatch: pytest.Mo
 @pytest.mark.parametrize(
     "own", [b"my notes", gzip.compress(b"my notes"), gzip.compress(b"{}")], ids=["text", "gzip", "json"]
 )
-def test_another_file_of_that_name_stays(
+def test_an_unrelated_file_with_the_index_name_is_kept(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, own: bytes, long: int
 ) -> None:
     file = trace_parts.parts_file(tmp_path / "run.jsonl")
@@ -174,7 +174,7 @@ def test_many_parts_are_thinned_out(tmp_path: Path, monkeypatch: pytest.MonkeyPa
     assert len({after - before for before, after in pairwise(places)}) == 1
 
 
-def test_the_server_of_the_page_sends_parts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_ui_server_sends_parts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     trace = play(tmp_path / "run.jsonl", monkeypatch)
     with PageServer(0, trace) as server:
         assert json.loads(ask(server.url, "/ui/parts").body)["events"] > PART

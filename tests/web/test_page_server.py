@@ -1,4 +1,4 @@
-"""`raftsim ui` serves the page and one trace, for this machine only."""
+"""Test that `raftsim ui` serves the web UI and one trace, and only to this machine."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def test_the_browser_decompresses_a_trace(tmp_path: Path) -> None:
 
 
 def test_a_browser_may_close_the_connection_at_any_time(address: str) -> None:
-    """The server prints no error: see the end of `address`."""
+    """The `address` fixture verifies on teardown that the server printed no errors."""
     place = urlsplit(address)
     many = f"GET /ui/page.js HTTP/1.1\r\nHost: {place.netloc}\r\n\r\n" * 100
     with socket.create_connection((place.hostname, place.port), TIMEOUT_S) as browser:
@@ -81,7 +81,7 @@ def test_dns_rebinding_is_rejected(address: str) -> None:
     assert (answer.status, answer.body) == (421, b"the web UI is only available from this machine\n")
 
 
-def test_a_file_that_is_no_trace_is_rejected(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_file_that_is_not_a_trace_is_rejected(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tmp_path / "other.json").write_text("{}\n")
     for name, why in (
         ("none", ": can't read the file: No such file"),

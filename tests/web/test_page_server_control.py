@@ -1,4 +1,4 @@
-"""The page of a running cluster: only the page itself can run actions, with the token in its URL."""
+"""Test controlling a running cluster. Only the web UI can run actions, using the token in its URL."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ CRASH = '{"crash": "leader"}'
 
 
 def told(answer: Callable[[], str]) -> Future[str]:
-    """A future that is done."""
+    """Return a completed future with the result of `answer`."""
     future: Future[str] = Future()
     try:
         future.set_result(answer())
@@ -65,12 +65,12 @@ def address(desk: Notes) -> Iterator[str]:
 
 
 def shown(address: str) -> dict[str, str]:
-    """The token in the URL."""
+    """Return the Authorization header for the token in the URL."""
     return {"Authorization": f"Bearer {urlsplit(address).fragment.removeprefix('token=')}"}
 
 
 def do(address: str, body: str = CRASH, path: str = "/ui/do", **headers: str) -> Answer:
-    """Send a step as the page does. Headers can be changed, or removed by an empty text."""
+    """Send a step as the web UI does. Keyword arguments override headers, and an empty string removes one."""
     usual = {**shown(address), "Origin": address.partition("/ui/")[0], "Content-Type": "application/json"}
     return ask(address, path, "POST", body, **{name: text for name, text in (usual | headers).items() if text})
 
@@ -216,7 +216,7 @@ def follow(server: PageServer) -> HTTPResponse:
     return connection.getresponse()
 
 
-def test_a_closed_page_makes_room_for_another() -> None:
+def test_closing_a_tab_frees_a_viewer_slot() -> None:
     feed = Feed()
     with PageServer(0, feed=feed) as server:
         pages = [follow(server) for _ in range(MAX_VIEWERS)]
@@ -231,8 +231,8 @@ def test_a_closed_page_makes_room_for_another() -> None:
         assert feed.closed.acquire(timeout=TIMEOUT_S)
 
 
-def test_the_past_is_sent_as_such() -> None:
-    """So the page shows none of its states on the way to the present."""
+def test_history_is_marked_as_past() -> None:
+    """The marker lets the UI skip drawing intermediate states while it catches up."""
     feed = [["old"] * AT_ONCE, [], ["new"]]
     with PageServer(0, feed=lambda: (lines for lines in feed)) as server:
         sent = follow(server).read().split(b"\n\n")

@@ -1,4 +1,4 @@
-"""The texts of the guided tour and of the decisions are true for their runs, and each task can be solved."""
+"""Test that the tour and decision captions match their runs, and that every challenge can be solved."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ SOLUTIONS = {  # the servers to touch
 
 @pytest.fixture(scope="module")
 def told(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Any]:
-    """The output of lessons.mjs, for which this process plays the runs."""
+    """Return the output of lessons.mjs, simulating the runs that it requests."""
     node("--version")  # skips the test without it
     file = tmp_path_factory.mktemp("task") / "run.jsonl"
     command = ["node", str(Path(__file__).with_name("lessons.mjs")), json.dumps(SOLUTIONS)]
@@ -52,7 +52,7 @@ def events(name: str) -> list[dict[str, Any]]:
     return [json.loads(line) for line in (play(name) or b"").splitlines()[1:-1]]
 
 
-def test_the_first_arcs_differ_visibly_and_the_shortest_one_leads() -> None:
+def test_the_first_timers_differ_visibly_and_the_shortest_wins() -> None:
     run = events("three-servers")
     timers = next(event["fields"][2:] for event in run if event["kind"] == "fault" and event["fields"][0] == "note")
     arcs = sorted((360 * float(left) / 4, name) for name, left, _ in map(str.split, timers))  # of at most 4 seconds
@@ -62,7 +62,7 @@ def test_the_first_arcs_differ_visibly_and_the_shortest_one_leads() -> None:
 
 
 @pytest.mark.slow
-def test_the_arcs_between_captions_are_true(told: dict[str, Any]) -> None:
+def test_the_timer_arcs_between_captions_are_accurate(told: dict[str, Any]) -> None:
     assert told["arcs"]["wrong"] == []
     assert told["arcs"]["ended"] >= 5
 
@@ -108,7 +108,7 @@ def test_a_task_is_solved_by_the_last_move_of_its_solution(told: dict[str, Any],
     assert name == "election" or len(moves) == len(SOLUTIONS[name].split()), moves
 
 
-def test_only_runs_of_the_tour_are_played() -> None:
+def test_only_tour_runs_can_be_requested() -> None:
     assert play("storm") is None
     assert play("../scenarios/split-vote") is None
 

@@ -1,4 +1,4 @@
-"""Takes the screenshots of the documentation: `python -m tests.web.browser.pictures`, or only those that are named."""
+"""Take the documentation's screenshots: `python -m tests.web.browser.pictures [NAME...]`."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def figure_8(page: Page) -> None:
 
 
 def rule(page: Page) -> None:
-    """A run of Figure 8, and the same run without the rule."""
+    """Capture Figure 8 next to the same run with a mutant injected."""
     open_run(page, "figure-8", "-seed=5")
     page.keyboard.press("d")
     page.get_by_label("What if Raft had a bug?").select_option("commit-prior-term")
@@ -66,7 +66,7 @@ SCENES = {  # a stop of each lecture, by its text
 
 
 def lecture(page: Page) -> None:
-    """One picture of each scene, on a projector."""
+    """Capture one stop from each lecture at projector size."""
     page.emulate_media(reduced_motion="reduce")
     page.set_viewport_size({"width": 1280, "height": 720})
     address = re.split("[?#]", page.url)[0]
@@ -92,7 +92,7 @@ FIRST_MINUTE = (  # a text to wait for, and the server to touch then; else the b
 
 
 def tour(page: Page) -> None:
-    """The six pictures of the first minute on a phone, side by side."""
+    """Capture the tour's first six stops at phone size, side by side."""
     page.emulate_media(reduced_motion="reduce")
     page.set_viewport_size({"width": 390, "height": 640})
     pictures = []
@@ -110,7 +110,7 @@ def tour(page: Page) -> None:
 
 
 def live(page: Page) -> None:
-    """A demo after the page has killed its leader."""
+    """Capture a demo cluster after killing its leader from the web UI."""
     leader = page.get_by_role("button", name=re.compile(r"^n\d, leader"))
     with subprocess.Popen([*RAFTSIM, "demo", "-http-port=0", "-rpc-port=0"], stdout=subprocess.PIPE, text=True) as demo:
         try:

@@ -1,4 +1,4 @@
-"""Search, statistics of an interval, and comparison with a second run, by keyboard."""
+"""Test search, interval statistics, and run comparison, using the keyboard."""
 
 from __future__ import annotations
 
@@ -48,12 +48,12 @@ def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 
 @pytest.fixture
 def alone(address: str) -> str:
-    """The same page with one run."""
+    """Return the same URL without the second run."""
     return address.removesuffix("&other")
 
 
 @pytest.mark.slow
-async def test_the_story_lists_the_search_results(visit: Visit, alone: str) -> None:
+async def test_the_events_panel_lists_search_results(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=1", width=360, dark=True)
     await expect(page.locator("#player")).to_have_attribute("data-event", "1")
     await page.keyboard.press("/")
@@ -106,7 +106,7 @@ async def test_time_without_a_leader_and_lost_messages(visit: Visit, alone: str)
     await expect(judges).to_contain_text("No leader for 153 ms.")
 
 
-async def test_an_invariant_holds_once_there_is_something_to_judge(visit: Visit, alone: str) -> None:
+async def test_an_invariant_holds_once_there_is_something_to_check(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=1")
     judges = page.locator("#invariants li")
     elections, snapshots = judges.filter(has_text="election safety"), judges.filter(has_text="equal snapshots")
@@ -121,7 +121,7 @@ async def test_an_invariant_holds_once_there_is_something_to_judge(visit: Visit,
 
 
 @pytest.mark.slow
-async def test_pressing_an_entry_finds_its_events(visit: Visit, alone: str) -> None:
+async def test_clicking_an_entry_finds_its_events(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=400")
     index, told = page.get_by_role("button", name="2", exact=True), page.locator("#told button")
     await index.press("Enter")
@@ -193,7 +193,7 @@ async def test_bookmarks(visit: Visit, alone: str) -> None:
     await expect(notes).to_have_text("⚑ why, n1?")
 
 
-async def test_a_bookmark_while_the_trace_is_read(visit: Visit, alone: str) -> None:
+async def test_bookmarking_while_the_trace_loads(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=20")
     await page.add_init_script(TRICKLE)
     await page.reload()

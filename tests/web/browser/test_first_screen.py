@@ -1,4 +1,4 @@
-"""The first screen of a running cluster: its state, the likely actions, and presentation mode."""
+"""Test a running cluster's first screen: its status, the common actions, and presentation mode."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def address() -> Iterator[str]:
         yield server.url
 
 
-async def test_the_state_the_actions_and_the_story_need_no_scrolling(visit: Visit, address: str) -> None:
+async def test_status_actions_and_events_fit_without_scrolling(visit: Visit, address: str) -> None:
     page = await visit(address)
     await expect(page.locator("#headline")).to_have_text(re.compile("n[123] leads, 3 of 3 run"))
     for (width, height), parts in SCREENS.items():
@@ -38,7 +38,7 @@ async def test_the_state_the_actions_and_the_story_need_no_scrolling(visit: Visi
         await assert_accessible(page)
 
 
-async def test_the_likely_actions_need_no_selection(visit: Visit, address: str) -> None:
+async def test_common_actions_work_without_a_selection(visit: Visit, address: str) -> None:
     page = await visit(address)
     headline, done = page.locator("#headline"), page.locator("#done")
     act = page.get_by_role("region", name="Actions")

@@ -1,4 +1,4 @@
-"""Actions of the page on real servers, and a replay of the recorded scenario in virtual time."""
+"""Test web UI actions on live servers, and replay the recorded scenario in virtual time."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def address(cluster: LocalCluster) -> Iterator[str]:
 
 
 async def leader(page: Page, name: re.Pattern[str]) -> str:
-    """The name of the leader, as soon as there is one among these servers."""
+    """Wait until one of the matching servers is the leader, and return its name."""
     return (await page.get_by_role("button", name=name).get_attribute("aria-label") or "")[:2]
 
 
@@ -47,9 +47,7 @@ async def press(page: Page, button: str, told: str | re.Pattern[str]) -> None:
 
 
 @pytest.mark.slow
-async def test_actions_of_the_page_can_be_replayed(
-    visit: Visit, cluster: LocalCluster, address: str, tmp_path: Path
-) -> None:
+async def test_ui_actions_can_be_replayed(visit: Visit, cluster: LocalCluster, address: str, tmp_path: Path) -> None:
     page = await visit(address)
     first = await leader(page, LEADER)
     second, third = (name for name in ("n1", "n2", "n3") if name != first)

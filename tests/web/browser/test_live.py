@@ -1,4 +1,4 @@
-"""A real cluster on the page: events appear at once, and the past can be viewed while the cluster runs."""
+"""Test the web UI with a live cluster: events appear immediately, and you can view history while it runs."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ async def test_a_leader_is_killed_and_comes_back(visit: Visit, cluster: LocalClu
 
 
 @pytest.mark.slow
-async def test_a_frozen_server(visit: Visit, cluster: LocalCluster, address: str) -> None:
+async def test_a_paused_server(visit: Visit, cluster: LocalCluster, address: str) -> None:
     page = await visit(address)
     await expect(page.get_by_role("button", name=re.compile("n[123], leader"))).to_be_visible()
     frozen = cluster.pause("n2")
@@ -68,7 +68,7 @@ async def test_a_frozen_server(visit: Visit, cluster: LocalCluster, address: str
     await expect(page.get_by_role("button", name=re.compile(f"{frozen}, .*frozen"))).not_to_be_visible()
 
 
-async def test_the_past_of_a_cluster_stays_after_its_end(visit: Visit) -> None:
+async def test_history_stays_visible_after_the_cluster_exits(visit: Visit) -> None:
     header = Header("", "", 0, {"n1": "a"}, "").line()
     event = '{"time":0.5,"seq":1,"node":"n1","kind":"pause","cause":null,"fields":null}'
     with PageServer(0, feed=lambda: (lines for lines in [[header, event]])) as server:
@@ -79,7 +79,7 @@ async def test_the_past_of_a_cluster_stays_after_its_end(visit: Visit) -> None:
         await expect(page.locator("#what")).to_have_text("n1 is paused")
 
 
-async def test_the_end_of_a_cluster(visit: Visit) -> None:
+async def test_a_lost_connection_is_reported(visit: Visit) -> None:
     feed = [['{"schema":"raftsim.trace/2","version":"","file":"","scenario":"","seed":0,"servers":{},"mutant":""}']]
     with PageServer(0, feed=lambda: (lines for lines in feed)) as server:
         page = await visit(server.url)

@@ -1,4 +1,4 @@
-"""A long run on the page: one part at a time, any moment by the slider, and the whole run on request."""
+"""Test long runs: loading one part at a time, seeking with the slider, and loading the full run on request."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return path
 
 
-async def test_any_moment_of_a_long_run(visit: Visit, trace: Path) -> None:
+async def test_seeking_in_a_long_run(visit: Visit, trace: Path) -> None:
     with PageServer(0, trace) as server:
         page = await visit(server.url)
         player, slider = page.locator("#player"), page.get_by_label("Position in the full run")
@@ -56,7 +56,7 @@ async def test_any_moment_of_a_long_run(visit: Visit, trace: Path) -> None:
         await visit.leave()
 
 
-async def test_playing_goes_on_with_the_next_part(visit: Visit, trace: Path) -> None:
+async def test_playback_continues_with_the_next_part(visit: Visit, trace: Path) -> None:
     with PageServer(0, trace) as server:
         page = await visit(f"{server.url}#event=1")
         await expect(page.locator("#player")).to_have_attribute("data-event", "1")

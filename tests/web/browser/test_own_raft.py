@@ -1,4 +1,4 @@
-"""The editor for a Raft of the user. raftsim tests the code in Python inside the browser."""
+"""Test the editor where users write their own Raft, which raftsim then tests in the browser."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class Raft:
 
 
 async def result_of(page: Page, code: str, part: str = "elections") -> str:
-    """What the page says after a test of this code."""
+    """Test `code` in the editor and return the result's heading."""
     await page.get_by_label("my_raft.py").fill(code)
     await page.get_by_role("combobox", name="Part").select_option(part)
     await page.get_by_role("button", name="Test", exact=True).click()
@@ -52,7 +52,7 @@ async def test_a_bug_is_found_and_its_run_shown(visit: Visit, site: str) -> None
     assert await editor.evaluate(selected) == "self.node.save("
 
 
-async def test_code_that_fails_or_never_returns_leaves_the_page_alive(visit: Visit, site: str) -> None:
+async def test_the_ui_survives_code_that_fails_or_hangs(visit: Visit, site: str) -> None:
     page = await visit(f"{site}/?write", width=360, dark=True)
     assert "Couldn't run the test" in await result_of(page, "class Raft:\n    def")
     await expect(page.get_by_text("SyntaxError: ")).to_be_visible()

@@ -1,4 +1,4 @@
-"""`raftsim ui` in a browser: Figure 8 of the paper with its bug planted, and malicious files."""
+"""Test `raftsim ui` in a browser, using the paper's Figure 8 with its bug injected, and malicious files."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ PANELS = ("Messages", "Logs", "Why", "Events", "Checks")
 
 
 def served(trace: Path) -> PageServer:
-    """The server of `raftsim ui` for this trace."""
+    """Return the server that `raftsim ui` would start for this trace."""
     return PageServer(0, trace, search=BackgroundCommands())
 
 
@@ -83,8 +83,8 @@ async def test_figure_8_explains_itself(visit: Visit, address: str) -> None:
 
 
 @pytest.mark.slow
-async def test_the_moment_when_a_failure_became_inevitable(visit: Visit, entrance: str) -> None:
-    """After the crash of n5, n1 always wins the next election and commits the entry, due to the bug."""
+async def test_finding_the_point_of_no_return(visit: Visit, entrance: str) -> None:
+    """Once n5 crashes, n1 always wins the next election, and the bug makes it commit the entry."""
     page = await visit(entrance)
     await page.get_by_role("button", name="Find the point of no return").click()
     found = page.locator(".found")
@@ -103,7 +103,7 @@ async def test_the_moment_when_a_failure_became_inevitable(visit: Visit, entranc
 
 
 @pytest.mark.slow
-async def test_a_shrunk_scenario_is_played(visit: Visit, figure_8: Path) -> None:
+async def test_a_shrunk_scenario_can_be_run(visit: Visit, figure_8: Path) -> None:
     run = BackgroundCommands()
     shrunk = {"scenario": FIGURE_8.read_text(), "steps": 3, "runs": 9}  # a real search takes many runs
     with PageServer(0, figure_8, search=lambda wish: shrunk if wish["search"] == "shrink" else run(wish)) as server:
@@ -129,8 +129,8 @@ async def test_a_page_without_a_server_offers_the_scenario_and_a_command(
 
 
 @pytest.mark.slow
-async def test_replay_with_a_planted_bug(visit: Visit, entrance: str) -> None:
-    """Removes the bug from the run, then plants others into the repaired run."""
+async def test_rerun_with_a_mutant(visit: Visit, entrance: str) -> None:
+    """Remove the bug from the run, then inject other bugs into the fixed run."""
     page = await visit(entrance, width=360, dark=True)
     await page.get_by_role("navigation").get_by_role("button", name="Checks").click()
     rule, compared = page.get_by_label("What if Raft had a bug?"), page.locator("#pair-text")
@@ -160,7 +160,7 @@ async def test_replay_with_a_planted_bug(visit: Visit, entrance: str) -> None:
 
 
 @pytest.mark.slow
-async def test_every_way_through_time(visit: Visit, address: str) -> None:
+async def test_all_playback_controls(visit: Visit, address: str) -> None:
     page = await visit(f"{address}#event=20&server=n2")
     await at_event(page, 20)
     await expect(page.get_by_role("button", name="n2, follower")).to_have_attribute("aria-pressed", "true")
@@ -225,7 +225,7 @@ async def assert_table_as_picture(page: Page) -> None:
 
 
 @pytest.mark.slow
-async def test_the_table_says_what_the_picture_shows(visit: Visit, address: str, tmp_path: Path) -> None:
+async def test_the_table_matches_the_diagram(visit: Visit, address: str, tmp_path: Path) -> None:
     page = await visit(f"{address}#event=150")
     await at_event(page, 150)
     await page.keyboard.press("Shift+T")
@@ -253,7 +253,7 @@ async def assert_accessible_in_both_schemes(page: Page) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("width", [360, 1440])
 async def test_every_view_is_accessible(visit: Visit, address: str, width: int) -> None:
-    """In light and in dark colours."""
+    """Check both the light and dark color schemes."""
     page = await visit(address, width=width)
     await expect(page.get_by_role("alert")).to_be_visible()
     for panel in PANELS if width < 1000 else ("",):
@@ -272,8 +272,8 @@ async def test_every_view_is_accessible(visit: Visit, address: str, width: int) 
 
 
 @pytest.mark.slow
-async def test_the_client_history_is_judged(visit: Visit, tmp_path: Path) -> None:
-    """A client does not read its own write. Each operation leads to its request, the illegal one to its answer."""
+async def test_the_client_history_is_checked(visit: Visit, tmp_path: Path) -> None:
+    """A client misses its own write. Each operation links to its request, and the illegal one to its response."""
     path, bug = tmp_path / "stale.jsonl", "read-before-own-commit"
     play_traced(load(str(TRAPS / f"{bug}.yaml")), 1, lambda _: None, str(path), player(bug), bug)
     with served(path) as server:

@@ -1,4 +1,4 @@
-"""The report of a run in a browser, as the receiver of the file sees it."""
+"""Test a run's report in a browser, as its recipient would see it."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ VACUOUS = "  - until: {leader: one}\n  - isolate: n1\n  - heal: all\n"
 
 
 def runs(which: str) -> list[Run]:
-    """The runs of a report."""
+    """Return the runs for one kind of report."""
     found = {
         "passed": lambda: [played("leader-isolated", 7)],
         "violated": lambda: [broken()],
@@ -43,7 +43,7 @@ def runs(which: str) -> list[Run]:
     ],
 )
 async def test_it_can_be_read(visit: Visit, tmp_path: Path, which: str, width: int, dark: bool) -> None:
-    """In a narrow and a wide window, light and dark, with all details open."""
+    """Check narrow and wide windows in both color schemes, with all details expanded."""
     file = tmp_path / "report.html"
     file.write_text(page(runs(which)))
     found = await visit(file, width=width, dark=dark)
@@ -55,7 +55,7 @@ async def test_it_can_be_read(visit: Visit, tmp_path: Path, which: str, width: i
 
 
 async def test_a_hostile_run_stays_text(visit: Visit, tmp_path: Path) -> None:
-    """No dialog, no request, and no violation of the policy: no script gets that far."""
+    """No injected script gets far enough to open a dialog, send a request, or violate the security policy."""
     hostile = "\"></style></title><script>alert(1)</script><img src=http://raftsim.invalid/x onerror='alert(2)'>"
     file = tmp_path / "report.html"
     run = played("figure-8", 17, "commit-prior-term")
@@ -73,7 +73,7 @@ async def test_a_hostile_run_stays_text(visit: Visit, tmp_path: Path) -> None:
 
 
 async def test_its_runs_can_be_played(visit: Visit, tmp_path: Path) -> None:
-    """From a file, without a server. The URL keeps the moment, and a link leads back to the report."""
+    """Playback works from a file, without a server. The URL keeps the position, and a link returns to the report."""
     file = tmp_path / "report.html"
     file.write_text(page([from_text(VACUOUS), played("figure-8", 17, "commit-prior-term")]))
     found = await visit(file)

@@ -1,4 +1,4 @@
-"""The page as static files, below a path of a plain web server."""
+"""Test the static site, served under a subpath by a plain web server."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ CALLS_WORKER = chromium_only("Playwright runs no script in a worker of Firefox")
 
 @pytest.fixture(scope="module")
 def host(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The folder of a web host. A site is at PATH."""
+    """Return a web host's root directory, with a site at PATH."""
     folder = tmp_path_factory.mktemp("host")
     subprocess.run([sys.executable, "-m", "raftsim", "site", str(folder / PATH)], check=True, capture_output=True)
     return folder
@@ -103,7 +103,7 @@ async def test_a_site_is_small(host: Path) -> None:
 
 @pytest.fixture(scope="module")
 def live(host: Path) -> Iterator[str]:
-    """The URL of the same site with a live cluster, for which a script stands in."""
+    """Serve the same site with a live cluster that's faked by a script, and yield its URL."""
     site = host / "live"
     site.mkdir()
     for name, body in {**site_page(live=True), "worker.mjs": STAND_IN.read_bytes()}.items():
@@ -114,7 +114,7 @@ def live(host: Path) -> Iterator[str]:
 
 
 @pytest.mark.slow
-async def test_the_first_touch_does_not_wait_for_the_simulator(visit: Visit, live: str) -> None:
+async def test_the_first_click_does_not_wait_for_the_simulator(visit: Visit, live: str) -> None:
     page = await visit(live)  # its worker never starts Python
     await page.get_by_role("button", name="n1, leader").click(force=True)
     await expect(page.locator("#tour-text")).to_contain_text("The server is gone, and so is x")

@@ -1,4 +1,4 @@
-"""The guided tour, from the first visit to its end."""
+"""Test the guided tour from start to finish."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ async def touch(page: Page, name: str) -> None:
 
 
 @pytest.mark.slow
-async def test_the_first_minute_is_touched_guessed_and_broken(visit: Visit, address: str) -> None:
+async def test_clicking_through_the_opening_lessons(visit: Visit, address: str) -> None:
     page = await visit(address, width=390)
     told = page.locator("#tour-text")
     await expect(page.locator("#ring")).to_contain_text("x = 5")
@@ -120,7 +120,7 @@ async def test_a_lesson_fits_on_small_screens(visit: Visit, address: str) -> Non
 
 
 @pytest.mark.slow
-async def test_the_tour_is_left_or_ended(visit: Visit, address: str) -> None:
+async def test_exiting_and_finishing_the_tour(visit: Visit, address: str) -> None:
     page = await visit(f"{address}&stop=5.1")
     await expect(page.locator("#what")).not_to_have_text("")
     await page.get_by_role("button", name="Exit the tour").click()
@@ -139,8 +139,8 @@ async def test_the_tour_is_left_or_ended(visit: Visit, address: str) -> None:
 
 
 @pytest.mark.slow
-async def test_a_lecture_is_held_with_the_keys_of_a_presenter(visit: Visit, address: str) -> None:
-    """At 1280x720, also with a zoom of 125 %, nothing is cut, and no text is smaller than 16 pixels."""
+async def test_a_lecture_works_with_presenter_keys(visit: Visit, address: str) -> None:
+    """At 1280x720, even at 125% zoom, nothing is clipped and no text is smaller than 16 pixels."""
     page = await visit(address.replace("#", "?lecture=conflict#"))
     await visit.reduce_motion(page)
     told = page.locator("#tour-text")
@@ -162,7 +162,7 @@ async def test_a_lecture_is_held_with_the_keys_of_a_presenter(visit: Visit, addr
 
 
 @pytest.mark.slow
-async def test_a_presentation_shows_a_range_of_entries_whole(visit: Visit, tmp_path: Path) -> None:
+async def test_presentation_mode_does_not_clip_index_ranges(visit: Visit, tmp_path: Path) -> None:
     path = tmp_path / "run.jsonl"
     scenario = parse("name: long\ncluster: {nodes: 5}\nsteps:\n  - until: {leader: one}\n  - put: 44\n", "long.yaml")
     play_traced(scenario, 1, lambda _: None, str(path))
@@ -178,7 +178,7 @@ async def test_a_presentation_shows_a_range_of_entries_whole(visit: Visit, tmp_p
 
 
 @pytest.mark.slow
-async def test_a_wrong_decision_is_played_on_until_a_value_is_gone(visit: Visit, address: str) -> None:
+async def test_a_wrong_decision_plays_out_until_a_value_is_lost(visit: Visit, address: str) -> None:
     page = await visit(address.replace("#", "?decide#"))
     await visit.reduce_motion(page)
     told = page.locator("#tour-text")

@@ -1,4 +1,4 @@
-"""A simulated cluster on the page: stopping its clock, single steps, slow motion, and actions."""
+"""Test the web UI with a simulated cluster: pausing, single-stepping, slow motion, and actions."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def history() -> Iterator[RewindableCluster]:
 
 @pytest.fixture(scope="module")
 def server(history: RewindableCluster) -> Iterator[str]:
-    """The page of `raftsim demo`."""
+    """Serve the web UI as `raftsim demo` does, and yield its URL."""
     with PageServer(
         0, None, history.follow, history, clock=history.pace, past=history, search=BackgroundCommands()
     ) as server:
@@ -62,7 +62,7 @@ def server(history: RewindableCluster) -> Iterator[str]:
 
 @pytest.fixture(scope="module")
 def folder(site: str) -> str:
-    """The page as static files: its cluster is simulated in the browser."""
+    """Return the URL of the static site, which simulates its cluster in the browser."""
     return f"{site}/?live&nodes=3"
 
 
@@ -72,14 +72,14 @@ def address(request: pytest.FixtureRequest) -> str:
 
 
 async def opened(visit: Visit, address: str, **window: Any) -> Page:
-    """The page with the cluster. Files show a recorded run before."""
+    """Open the web UI and wait for the cluster. The static site shows a recorded run first."""
     page = await visit(address, **window)
     await expect(page.get_by_role("heading", name="Simulation")).to_be_visible()
     return page
 
 
 @pytest.mark.slow
-async def test_the_clock_stops_and_goes_on(visit: Visit, address: str) -> None:
+async def test_the_clock_pauses_and_resumes(visit: Visit, address: str) -> None:
     page = await opened(visit, address)
     clock, play, live = page.locator("#clock"), page.locator("#play"), page.locator("#now")
     leader = page.get_by_role("button", name=re.compile("n[123], leader"))
@@ -113,14 +113,14 @@ async def test_the_clock_stops_and_goes_on(visit: Visit, address: str) -> None:
 @pytest.mark.slow
 @pytest.mark.xdist_group("pyodide")
 @pytest.mark.timeout(900)
-async def test_a_browser_plays_the_steps_of_operators(visit: Visit, site: str) -> None:
+async def test_operator_steps_run_in_the_browser(visit: Visit, site: str) -> None:
     script = quote("name: handed-over\ncluster: {nodes: 3}\nsteps: [{until: {leader: one}}, {transfer: follower}]\n")
     page = await visit(f"{site}/?by-hand=1#script={script}")
     await expect(page.locator("#facts .verdict")).to_have_text("pass")
 
 
 @pytest.mark.slow
-async def test_the_clock_stops_in_front_of_a_class(visit: Visit, address: str) -> None:
+async def test_the_clock_pauses_in_presentation_mode(visit: Visit, address: str) -> None:
     page = await opened(visit, address)
     clock, play = page.locator("#clock"), page.locator("#play")
     await expect(page.get_by_role("button", name=re.compile("n[123], leader"))).to_be_visible()
@@ -140,7 +140,7 @@ async def test_the_clock_stops_in_front_of_a_class(visit: Visit, address: str) -
 
 
 @pytest.mark.slow
-async def test_going_back_and_on_with_other_chances(visit: Visit, address: str) -> None:
+async def test_undo_and_rewind(visit: Visit, address: str) -> None:
     page = await opened(visit, address, width=360, dark=True)
     done, down = page.locator("#done"), page.get_by_role("button", name=re.compile("n[123], down"))
     leader = page.get_by_role("button", name=re.compile("n[123], leader"))
@@ -172,7 +172,7 @@ async def test_going_back_and_on_with_other_chances(visit: Visit, address: str) 
 
 
 async def play(page: Page) -> None:
-    """Let time run. On a busy machine the first key can arrive before the page follows the cluster again."""
+    """Resume the clock. On a busy machine, the first key press can arrive before the UI has caught up."""
     pressed = page.locator('#play[aria-pressed="true"]')
     for _ in range(3):
         await page.keyboard.press(" ")
@@ -183,7 +183,7 @@ async def play(page: Page) -> None:
 
 
 async def to_a_message(page: Page) -> Locator:
-    """Advance time until a message can be caught. Returns the possible actions."""
+    """Advance time until a message can be intercepted, and return the controls for it."""
     act, player = page.get_by_role("region", name="Actions"), page.locator("#player")
     letters = act.get_by_role("group", name="Intercept a message")
     for _ in range(STEPS):

@@ -1,4 +1,4 @@
-"""Adding Pyodide to a site. The tests of the browser play with the result."""
+"""Test adding Pyodide to a site. The browser tests exercise the result."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from raftsim.web.static_site.pyodide import add_live_cluster
         ('{"name": "pyodide", "version": "314.0.8"}', "is missing pyodide.mjs"),
     ],
 )
-def test_a_folder_that_cannot_be_used_is_refused(about: str, why: str, tmp_path: Path) -> None:
+def test_an_unusable_package_is_rejected(about: str, why: str, tmp_path: Path) -> None:
     (tmp_path / "package.json").write_text(about)
     with pytest.raises(Failure, match=why):
         add_live_cluster(tmp_path / "site", tmp_path, print)
