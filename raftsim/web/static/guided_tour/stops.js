@@ -22,8 +22,8 @@ import { sceneCalls } from "../drawing/clients.js";
  * the servers and their values. `unnamed` lists the parts of the diagram that stay hidden until a caption mentions
  * them.
  * @typedef {{name: string, title: string, run: string, stops?: (run: Run, clicked: string) => Stop[],
- *   isPlain?: boolean, unnamed?: ("term" | "log")[], task?: import("./task.js").Goal, decision?: import("./decisions.js").Decision}}
- *   Lesson
+ *   isPlain?: boolean, unnamed?: ("term" | "log")[], task?: import("./task.js").Goal,
+ *   decision?: import("./decisions.js").Decision}} Lesson
  */
 
 /** Default values for a stop. */
