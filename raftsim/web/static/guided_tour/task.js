@@ -66,7 +66,7 @@ export class Task {
   async move(name) {
     if (this.#moves >= MAX_MOVES) throw new BadTrace(`you've used all ${MAX_MOVES} moves. Start over to try again.`);
     const before = lastStep(this.run);
-    const { did: description, steps } = this.#steps(name);
+    const { description, steps } = this.#steps(name);
     const scenario = this.scenario + steps.map((step) => `  - ${JSON.stringify(step)}\n`).join("");
     const run = await this.play(scenario, String(this.run.header.seed));
     if (lastStep(run) <= before) throw new BadTrace(run.ending?.reason ?? "");
@@ -102,7 +102,7 @@ export class Task {
     const request = via ? [{ ...operation, via, acked: ">= 0" }] : [];
     const [first, later] = leader ? [request, []] : [[], request];
     return {
-      did: description,
+      description,
       steps: [fault, ...first, { run: SETTLE_TIME }, ...later, { run: "1x" }, { note: "The move is complete." }],
     };
   }
