@@ -221,8 +221,8 @@ export class ActionsPanel {
 
   /**
    * Run an action's steps in order, stopping at the first one that's rejected.
-   * @param {string} label @param {(run: import("../run/run.js").Run) => import("./cluster_actions.js").ClusterAction}
-   *   plan
+   * @param {string} label
+   * @param {(run: import("../run/run.js").Run) => import("./cluster_actions.js").ClusterAction} plan
    */
   async #onCluster(label, plan) {
     const moment = this.moment();
