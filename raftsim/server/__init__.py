@@ -1,9 +1,9 @@
-"""One complete server around the Raft core. Outside `storage`, this package does no I/O.
+"""A complete server built around the Raft core. This package does no I/O, except in `storage`.
 
-Start with `node.py`, which connects the core, the state machine, and the `ports.py` to the outside. Its limits are in
-`node_settings.py`. The other modules are grouped by subject:
+Start with `node.py`, which connects the core, the state machine, and the interfaces to the outside world (`ports.py`).
+Its limits are in `node_settings.py`. The other modules are grouped by subject:
 
-- requests: `requests.py` defines them and `request_router.py` routes them, with `pending_requests.py`,
+- requests: `requests.py` defines them and `request_router.py` routes them, using `pending_requests.py`,
   `leader_forwarding.py`, `read_requests.py`, and `membership_requests.py`
 - forming a cluster: `discovery.py`, `planned_assembly.py`, `cluster_id.py`, `regions.py`
 - peers: `peer_messages.py`, `peer_links.py`, `roster.py`, `failure_detector.py`, `rolling_upgrades.py`,
@@ -11,8 +11,8 @@ Start with `node.py`, which connects the core, the state machine, and the `ports
 - the leader's background work: `autopilot.py`, `server_health.py`, `membership_cleanup.py`, `lock_expiry.py`,
   `token_expiry.py`
 - snapshots: `compaction.py`, `snapshot_restore.py`, `operator_restore.py`
-- what others can see: `node_view.py`, `status_types.py`, `raft_status.py`, `latency_samples.py`, `change_events.py`,
+- observability: `node_view.py`, `status_types.py`, `raft_status.py`, `latency_samples.py`, `change_events.py`,
   `secret_filter.py`
-- `storage`: the data on disk
+- `storage`: on-disk data
 - `faults`: fault models for links, disks, and clocks
 """

@@ -1,11 +1,17 @@
-"""Nomad's autopilot: the leader promotes stable servers to voters and removes dead ones.
+"""Nomad's autopilot, in which the leader promotes stable servers to voters and removes dead servers.
 
-Each step is one ordinary membership change, as an operator could request it, and the next step waits for its end.
-Invariants: the autopilot removes no server if the healthy voters would then be no majority, and none while more voters
-are dead than a cluster of that size tolerates (B65). A new voter must have caught up by the protocol's rule. A new
-leader starts its observations from zero.
+Each step is an ordinary membership change that an operator could also request. A step starts only after the previous
+one has finished.
 
-The autopilot runs within turns that heartbeats cause, so it adds no events to the runs of clusters that do not use it.
+Invariants:
+
+- Autopilot never removes a voter if the healthy voters wouldn't form a majority afterward, or while more voters are
+  dead than a cluster of that size tolerates (B65).
+- A server is promoted only if it passes the protocol's own catch-up check.
+- A new leader starts with no health history.
+
+Autopilot runs inside the turns that heartbeats already trigger, so it adds no events to the runs of clusters that don't
+use it.
 """
 
 from __future__ import annotations
@@ -28,13 +34,14 @@ from raftsim.server.server_health import Health, health, tolerance
 from raftsim.server.status_types import AutopilotStatus, ServerHealthStatus
 from raftsim.trace.events import AUTOPILOT_CHANGE
 
-EVERY_S: Final = 2.0  # between two checks, as in Nomad
+EVERY_S: Final = 2.0  # interval between checks, as in Nomad
 
 
 class Autopilot:
-    """`ask` sends a request to this server's own node; `seen`: all servers it ever met, by address.
+    """Tracks server health on the leader and requests promotions and removals.
 
-    `observe` gets an AUTOPILOT_CHANGE event for each change that was made.
+    `submit` sends a request to the local node. `seen` maps addresses to all the servers that this server has ever seen.
+    `observe` receives an AUTOPILOT_CHANGE event for each completed change.
     """
 
     def __init__(
@@ -54,15 +61,18 @@ class Autopilot:
         self._settings = settings
         self._ask = ask
         self._observe = observe
-        self._term = -1  # of the observations below
-        self._judges_from = 0.0  # when the logs of the servers count: see `new_leader` of `health`
+        self._term = -1  # the term in which the state below was collected
+        self._judges_from = 0.0  # server logs aren't checked before this time (see `new_leader` in `health`)
         self._next = 0.0
-        self._servers: dict[str, Health] = {}  # by id, in the order of the configuration
+        self._servers: dict[str, Health] = {}  # by ID, in configuration order
         self._wishes: list[Wish] = []
         self._doing: Wish | None = None
 
     def tick(self, now: float) -> None:
-        """Call in every turn of a leader that is ready: its heartbeats bring turns often enough."""
+        """Run a check if one is due.
+
+        Call this in every turn while the server is a ready leader. Heartbeats trigger turns often enough.
+        """
         if self._term != self._raft.term:
             self._forget()
             self._judges_from = now + self._machine.config.last_contact_threshold_ns / 1e9
@@ -72,7 +82,7 @@ class Autopilot:
         slept = self._next > 0 and now > self._next + self._settings.dead_after_s / 2
         self._next = now + EVERY_S
         if slept:
-            return  # this process was suspended and received nothing: the other servers may well be alive
+            return  # This process was suspended and received nothing, so the other servers may still be alive.
         config = self._machine.config
         self._servers = self._healths(config, now)
         self._wishes = wishes(self._raft.config, config, self._servers, now)
@@ -87,13 +97,13 @@ class Autopilot:
         self._next = 0.0
 
     def _tell_first(self) -> None:
-        """While the autopilot has its default configuration, write the cluster's initial one."""
+        """Write the cluster's initial autopilot configuration if the default is still in effect."""
         first = self._settings.first_autopilot
         if self._machine.config == AUTOPILOT.default and first != AUTOPILOT.default:
             self._ask(Command(set_command(first, AUTOPILOT.default.modify_index)), lambda _: None)
 
     def _healths(self, config: AutopilotConfig, now: float) -> dict[str, Health]:
-        """The health of all members now. Their times follow from the last check in this term."""
+        """Return the current health of every member, carrying over timestamps from the last check in this term."""
         healths = {}
         checked = self._term == self._raft.term
         dead_after_s = self._settings.dead_after_s
@@ -111,7 +121,7 @@ class Autopilot:
         return healths
 
     def _act(self) -> None:
-        """Request the first change that may begin and that the protocol does not refuse at once."""
+        """Request the first change that isn't held back and that the protocol doesn't reject immediately."""
         for wish in self._wishes:
             if not wish.held_back:
                 self._doing = wish
@@ -130,7 +140,10 @@ class Autopilot:
             self._doing = None
 
     def view(self) -> AutopilotStatus | None:
-        """Return the autopilot's status, or None except on the leader. The wishes are from the last check."""
+        """Return the autopilot status, or None if this server isn't the leader.
+
+        The planned changes come from the most recent check.
+        """
         if self._raft.role != LEADER:
             return None
         servers = list(self._healths(self._machine.config, self._clock.now()).values()) if self._raft.ready else []
@@ -172,9 +185,10 @@ class Autopilot:
 
 @dataclass(slots=True)
 class Wish:
-    """An intended change: make the server a VOTER, or REMOVE it.
+    """A planned membership change, which either promotes a server (VOTER) or removes it (REMOVE).
 
-    `reason`: why it is intended, a sentence about "it". `held_back`: why it must wait; "": it may begin.
+    `reason` explains why the change is planned, in a clause that refers to the server as "it". `held_back` explains why
+    the change has to wait, and is "" if the change can start.
     """
 
     id: str
@@ -184,11 +198,11 @@ class Wish:
 
 
 def wishes(members: Config, config: AutopilotConfig, servers: Mapping[str, Health], now: float) -> list[Wish]:
-    """Intended changes in order: promotions of live servers, removals of dead non-voters, removals of dead voters."""
+    """Return the planned changes in order: promote live servers, remove dead non-voters, then remove dead voters."""
     learners = [server for server in servers.values() if server.id in members.learners]
     dead = [server for server in learners if not server.alive]
     dead += [server for server in servers.values() if server.voter and not server.alive]
-    # The protocol itself promotes a server that lost its disk and has caught up again.
+    # Skip servers that lost their disk. The protocol promotes them itself once they have caught up.
     waiting = [server for server in learners if server.alive and server.id not in members.returning]
     promotions = [
         Wish(server.id, VOTER, f"it has been healthy for {now - server.since:.1f} s", _not_stable(server, config, now))
@@ -209,7 +223,7 @@ def _not_stable(server: Health, config: AutopilotConfig, now: float) -> str:
 
 
 def _still_needed(server: Health, config: AutopilotConfig, servers: Mapping[str, Health]) -> str:
-    """Why a dead server must stay a member, "" if it may be removed."""
+    """Return why a dead server must remain a member, or "" if it can be removed."""
     voters = [other for other in servers.values() if other.voter]
     rest = len(voters if server.voter else servers) - 1
     if not config.cleanup_dead_servers:
@@ -220,7 +234,7 @@ def _still_needed(server: Health, config: AutopilotConfig, servers: Mapping[str,
 
 
 def _quorum_at_risk(voters: list[Health]) -> str:
-    """Why no dead voter may be removed, "" if one may."""
+    """Return why removing a dead voter would endanger the quorum, or "" if it's safe."""
     bearable = (len(voters) - 1) // 2
     rest = len(voters) - 1
     dead = sum(1 for voter in voters if not voter.alive)

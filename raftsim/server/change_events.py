@@ -1,9 +1,10 @@
-"""Recent changes of this server's state machine: the source of Nomad's event stream.
+"""Recent changes to this server's state machine, which feed Nomad's event stream.
 
-All followers read from one ring buffer, and each is only a position in it. A follower gets the exception `Gap` if the
-buffer has overwritten its position, or if the whole state was replaced, so it never misses a change unnoticed. The
-buffer is in memory; after a restart it holds the entries that the server applies again. A server that is far
-behind (server/node.py) reports only the last of them.
+All subscribers share one ring buffer, and each subscriber is just a position in it. A subscriber gets a `Gap` exception
+if its position has been overwritten or the whole state has been replaced, so it never silently misses a change.
+
+The buffer is kept in memory. After a restart, it holds the entries that the server reapplies. A server that is far
+behind (see server/node.py) reports only the most recent of those entries.
 """
 
 from __future__ import annotations
@@ -16,18 +17,20 @@ from typing import Final
 from raftsim.machine.base import Change
 
 ANY: Final = "*"
-MAX_BATCHES: Final = 4096  # more than a turn applies, or no follower could keep up while the server catches up
-AT_ONCE: Final = 128  # batches a follower takes before other tasks get their turn
+# Must exceed the number of entries applied per turn. Otherwise, no subscriber could keep up while the server is
+# catching up.
+MAX_BATCHES: Final = 4096
+AT_ONCE: Final = 128  # batches that a subscriber reads before yielding to other tasks
 _NOTHING: Final[frozenset[str]] = frozenset()
 
 
 class Gap(Exception):
-    """The follower has missed changes and must start again."""
+    """The subscriber has missed changes and must subscribe again."""
 
 
 @dataclass(slots=True, eq=False)
 class Batch:
-    """The changes of one log entry, all or only the wanted ones. Compared by identity."""
+    """The changes made by one log entry, possibly filtered. Batches are compared by identity."""
 
     index: int
     changes: list[Change] = field(default_factory=list)
@@ -35,7 +38,10 @@ class Batch:
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """The filter of a follower: keys by topic, with ANY for all topics or keys, and one namespace or ANY."""
+    """A subscriber's filter, made up of a namespace and a set of keys for each topic.
+
+    ANY matches every namespace, topic, or key.
+    """
 
     topics: Mapping[str, frozenset[str]]
     namespace: str
@@ -48,11 +54,11 @@ class Wanted:
 
 
 class Events:
-    """The ring buffer. It is the `Listener` of a machine."""
+    """The ring buffer of changes, which acts as a state machine's `Listener`."""
 
     def __init__(self) -> None:
         self._ring: deque[Batch] = deque(maxlen=MAX_BATCHES)
-        self._end = 0  # the number of the next batch; the oldest in the ring has `_end - len(_ring)`
+        self._end = 0  # Sequence number of the next batch. The oldest batch in the ring is number `_end - len(_ring)`.
         self._wakes: set[Callable[[], None]] = set()
 
     def changed(self, change: Change) -> None:
@@ -64,13 +70,14 @@ class Events:
 
     def replaced(self) -> None:
         self._ring.clear()
-        self._end += 1  # so that followers that were up to date get a Gap, too
+        self._end += 1  # so that even up-to-date subscribers get a Gap
         self._wake()
 
     def follow(self, wanted: Wanted, index: int, wake: Callable[[], None]) -> Follower:
-        """Begin at the first batch that is not older than `index`, or else at the newest one; 0: at the oldest.
+        """Subscribe, starting at the first batch at or after `index`, or at the newest batch if there is none.
 
-        `wake` is called when there may be new batches, possibly in the middle of a turn, until `Follower.leave`.
+        An `index` of 0 starts at the oldest batch. Until `Follower.leave` is called, `wake` is called whenever new
+        batches may be available, possibly in the middle of a turn.
         """
         begin = self._end - len(self._ring)
         older = sum(batch.index < index for batch in self._ring)
@@ -78,7 +85,7 @@ class Events:
         return Follower(self, wanted, begin + min(older, max(len(self._ring) - 1, 0)), wake)
 
     def batch(self, number: int) -> Batch | None:
-        """None if it does not exist yet. Raises Gap."""
+        """Return the batch with this number, or None if it doesn't exist yet. Raises Gap if it has been dropped."""
         place = number - (self._end - len(self._ring))
         if place < 0:
             raise Gap
@@ -93,7 +100,7 @@ class Events:
 
 
 class Follower:
-    """A position in the ring buffer, with a filter."""
+    """A subscriber's position in the ring buffer, along with its filter."""
 
     def __init__(self, events: Events, wanted: Wanted, number: int, wake: Callable[[], None]) -> None:
         self._events = events
@@ -102,9 +109,10 @@ class Follower:
         self._wake = wake
 
     def take(self) -> list[Batch]:
-        """The next batches that pass the filter, at most AT_ONCE, reduced to the wanted changes. Raises Gap.
+        """Return the next matching batches (at most AT_ONCE), keeping only the changes that match the filter.
 
-        A batch that is wanted as a whole is the same object for all followers.
+        A batch that matches in full isn't copied, so all subscribers share the same object. Raises Gap if changes were
+        missed.
         """
         taken: list[Batch] = []
         while len(taken) < AT_ONCE and (batch := self._events.batch(self._number)) is not None:
@@ -117,5 +125,5 @@ class Follower:
         return taken
 
     def leave(self) -> None:
-        """Stop following."""
+        """Unsubscribe."""
         self._events.leave(self._wake)

@@ -1,8 +1,8 @@
-"""Cluster IDs: how a bootstrap gets one, and why servers and data with different IDs must stay apart.
+"""Generation of cluster IDs, which keep the servers and data of different clusters apart.
 
-Raft assumes that two log entries with the same index and term are identical. That holds only within one cluster. A
+Raft assumes that two log entries with the same index and term are identical, but that holds only within one cluster. A
 cluster that is rebuilt on the same addresses reuses the same indexes and terms, so Raft alone can't detect a server
-that still has the earlier cluster's data. That server would vote, and would serve old values as current ones.
+that still has the earlier cluster's data. That server would vote, and would serve old values as if they were current.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ def legacy_cluster_id(initial_servers: Iterable[Server]) -> str:
 def cluster_conflict(peer_name: str, peer_cluster_id: str, own_cluster_id: str) -> str:
     """Return why this server must not connect to a peer, or "" if both belong to the same cluster.
 
-    Neither server can tell which of them is the stale one, so the message suits both.
+    Neither server can tell which of the two is stale, so the message is worded to apply to both.
     """
     if peer_cluster_id == own_cluster_id:
         return ""

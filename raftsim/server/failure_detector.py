@@ -1,8 +1,8 @@
-"""Failure detector: which servers are alive, by pings over the links between them, in place of gossip.
+"""A failure detector that tracks which servers are alive by pinging over peer links instead of gossiping.
 
-Every server pings all linked peers every PING_INTERVAL_S, because followers send each other nothing else. With the
-pings go changes of the roster. The list of members for operators combines the configuration, the roster and the last
-contacts.
+Every server pings all linked peers every PING_INTERVAL_S, because followers otherwise send each other nothing. Roster
+changes are sent along with the pings. The member list that operators see combines the configuration, the roster, and
+the last contact times.
 """
 
 from __future__ import annotations
@@ -19,27 +19,27 @@ from raftsim.server.requests import OK, ForceLeave, Outcome
 from raftsim.server.roster import LEAVING, PRUNED, Roster
 
 PING_INTERVAL_S: Final = 1.0
-SILENCE_S: Final = 3.0  # without any message, after which a server counts as failed
+SILENCE_S: Final = 3.0  # a server is considered failed after this long without a message
 REJECTION_S: Final = 60.0  # how long the reason for a rejected connection is shown
 
 ALIVE: Final = "alive"
-FAILED: Final = "failed"  # a silent member
-LEFT: Final = "left"  # a silent server that is no member, or is marked as leaving
+FAILED: Final = "failed"  # an unresponsive member
+LEFT: Final = "left"  # an unresponsive server that isn't a member or is marked as leaving
 
 
 class FailureDetector:
-    """`mine`: the info of this server."""
+    """Tracks the last contact with each server. `own_info` describes this server."""
 
     def __init__(self, mine: PeerInfo, raft: Raft, roster: Roster) -> None:
         self.roster = roster
         self._mine = mine
         self._raft = raft
-        self.heard: dict[str, float] = {}  # when the last message of any kind arrived, by server id
-        self._ejected: dict[str, str] = {}  # marks that only this server knows, by server id
-        self._rejected: dict[str, tuple[str, float]] = {}  # why a member was rejected last, and when, by server id
+        self.heard: dict[str, float] = {}  # arrival time of the last message of any kind, by server ID
+        self._ejected: dict[str, str] = {}  # marks that aren't shared with other servers, by server ID
+        self._rejected: dict[str, tuple[str, float]] = {}  # reason and time of the last rejection, by member ID
 
     def link_opened(self, info: PeerInfo, now: float) -> None:
-        """A link with this server opened."""
+        """Record that a link to the given server has opened."""
         if not self.is_alive(info.id, now):
             self._ejected.pop(info.id, None)
         self._rejected.pop(info.id, None)
@@ -47,29 +47,30 @@ class FailureDetector:
         self.heard[info.id] = now
 
     def process_died(self, id: str) -> None:
-        """The process of this server has ended. Its next message makes it alive again."""
+        """Record that a server's process has exited. Its next message marks it as alive again."""
         self.heard.pop(id, None)
 
     def link_rejected(self, id: str, reason: str, now: float) -> None:
-        """This server or the server `id` does not accept the other one, for this reason."""
+        """Record that a connection between this server and server `id` was rejected by either side."""
         if id in self._raft.config.members():
             self._rejected[id] = reason, now
 
     def rejected(self, now: float) -> dict[str, str]:
-        """The members whose connections were rejected in the last REJECTION_S, with the reasons."""
+        """Return the members whose connections were rejected within the last REJECTION_S, with the reasons."""
         return {id: reason for id, (reason, last) in self._rejected.items() if now - last <= REJECTION_S}
 
     def ping(self, network: Network, peers: Mapping[str, str], now: float) -> None:
-        """Send a ping to `peers` (addresses by id), and forget contacts older than SILENCE_S."""
+        """Ping `peers`, which maps IDs to addresses, and forget contacts older than SILENCE_S."""
         self.heard = {id: last for id, last in self.heard.items() if now - last <= SILENCE_S}
         for id in peers:
             network.send(Ping(self._mine.id, id))
         self.roster.tell(network, peers)
 
     def force_leave(self, request: ForceLeave, now: float) -> Outcome:
-        """An operator says that these servers are gone. A live one will contradict, and this server does so at once.
+        """Mark the named servers as gone at an operator's request.
 
-        As in Nomad, the only other live server is not told. So it does not contradict before it returns.
+        A live server refutes the mark, and this server ignores a mark for itself. As in Nomad, a target that is the
+        only other live server isn't notified, so it doesn't refute the mark until it comes back.
         """
         others = {id for id in self.roster.known if id != self._mine.id and self.is_alive(id, now)}
         for id in self.roster.named(request.name):
@@ -81,38 +82,43 @@ class FailureDetector:
         return Outcome(OK)
 
     def depart(self, _: requests.AnnounceLeave) -> Outcome:
-        """This server is about to leave."""
+        """Mark this server as leaving."""
         self.roster.mark(self._mine.id, LEAVING)
         return Outcome(OK)
 
     def has_left(self, id: str, now: float) -> bool:
-        """Whether the server is marked as leaving or pruned, and silent."""
+        """Return whether the server is unresponsive and marked as leaving or pruned."""
         return bool(self._marked(id)) and not self.is_alive(id, now)
 
     def _marked(self, id: str) -> str:
         return self._ejected.get(id) or self.roster.marked(id)
 
     def moved_to(self, server: Server, now: float) -> str | None:
-        """The new address of a live member, None if the configuration has it already."""
+        """Return a live member's new address, or None if the configuration is up to date."""
         known = self.roster.known.get(server.id)
         if known is None or known.info.raft_protocol == 2 or not self.is_alive(server.id, now):
             return None
         return known.info.address if known.info.address != server.address else None
 
     def last_heard(self, id: str) -> float:
-        """When the last message of this server arrived; -inf if it has been silent for long, or its process ended."""
+        """Return when the server's last message arrived, or -inf if it has long been silent or has exited."""
         return self.heard.get(id, float("-inf"))
 
     def is_alive(self, id: str, now: float) -> bool:
-        """Whether a message of this server arrived in the last SILENCE_S."""
+        """Return whether a message from the server arrived within the last SILENCE_S."""
         return id == self._mine.id or now - self.last_heard(id) <= SILENCE_S
 
     def members(self, now: float) -> list[dict[str, Any]]:
-        """All members, this server, and known former members, sorted by name and address.
+        """Return all members, known former members, and this server, sorted by name and address.
 
-        [{"id", "address": str, "name": str or None, "raft_protocol": int or None (both None if never met),
-        "datacenter", "build": str ("" if never met), "nonvoter": bool,
-        "status": "alive" | "leaving" | "left" | "failed"}]
+        Each item has these keys:
+
+        - "id", "address": str
+        - "name": str, or None if the server has never been seen
+        - "raft_protocol": int, or None if the server has never been seen
+        - "datacenter", "build": str, or "" if the server has never been seen
+        - "nonvoter": bool
+        - "status": "alive", "leaving", "left", or "failed"
         """
         config = self._raft.config
         known = self.roster.known

@@ -1,4 +1,4 @@
-"""Graceful leave: the requests by which a server leaves its cluster."""
+"""The sequence of requests that a server uses to leave its cluster gracefully."""
 
 from __future__ import annotations
 
@@ -9,19 +9,19 @@ from raftsim.raft.roles import LEADER
 from raftsim.server import requests
 from raftsim.server.requests import Outcome, RemovePeer, Request
 
-_TRIES: Final = 3  # of a removal that is refused because the leader is transferring leadership
+_TRIES: Final = 3  # attempts at a removal that is refused because a leadership transfer is in progress
 
 
 def leave_steps(id: str) -> Generator[Request, Outcome, Outcome]:
-    """Requests for server `id` itself, one after another; returns the outcome of the last one.
+    """Yield the requests that server `id` submits to itself in order to leave, and return the last outcome.
 
-    The server tells the others that it is leaving, transfers leadership if it leads, and has itself removed. A leader
-    could remove itself, too, but then the others would have to notice that there is no leader.
+    The server announces that it's leaving, transfers leadership if it's the leader, and then requests its own removal.
+    A leader could remove itself directly, but the other servers would then have to detect that the leader is gone.
     """
     yield requests.AnnounceLeave()
     status = (yield requests.ReadStatus()).value
     if status["role"] == LEADER:
-        yield requests.TransferLeadership()  # if no other server can lead, the removal is refused as well
+        yield requests.TransferLeadership()  # if no other server can become leader, the removal is also refused
     for _ in range(_TRIES):
         outcome = yield RemovePeer(id=id)
         if outcome.reason != requests.TRANSFERRING:

@@ -1,4 +1,4 @@
-"""Recent latencies of disk syncs and peers. Operators use them to choose election timeouts. No code depends on them."""
+"""Recent disk sync and peer latencies, which help operators choose election timeouts. No behavior depends on them."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from raftsim.server.status_types import (
     MeasuredStatus,
 )
 
-SAMPLES: Final = 256  # the latest, of each
+SAMPLES: Final = 256  # samples kept per series
 
 
 class LatencySamples:
-    """Collects the times of syncs and round trips and keeps the latest SAMPLES of each."""
+    """Collects sync and round-trip times, and keeps the most recent SAMPLES of each."""
 
     def __init__(self, raft: Raft) -> None:
         self._raft = raft
@@ -26,11 +26,14 @@ class LatencySamples:
         self._trips: dict[str, _Trips] = {}
 
     def syncing_ends(self, now: float) -> None:
-        """Call when a write is durable, before the protocol is told."""
+        """Record a sync. Call this when a write becomes durable, before notifying the protocol."""
         self._syncs_s.append(self._raft.durable.stalled(now))
 
     def answered(self, follower: str, now: float) -> None:
-        """Call after the protocol took in a reply of `follower`. Only the first reply to a round counts."""
+        """Record a round trip. Call this after the protocol has processed a reply from `follower`.
+
+        Only the first reply in each heartbeat round is counted.
+        """
         progress = self._raft.progress.get(follower)
         if progress is None:
             return
@@ -46,8 +49,8 @@ class LatencySamples:
     def view(self) -> MeasuredStatus:
         """Summarize the samples. Only a leader has round trips.
 
-        A sync is timed from when the disk gets the write, so it may include the end of the previous sync. A round trip
-        lasts from the start of a heartbeat round to the first reply, so it may include a sync on the follower.
+        A sync is timed from when the disk receives the write, so it may include the end of the previous sync. A round
+        trip is timed from the start of a heartbeat round to the first reply, so it may include a sync on the follower.
         """
         trips = {id: self._trips[id].times_s if id in self._trips else () for id in self._raft.progress}
         return {
@@ -57,13 +60,13 @@ class LatencySamples:
 
 
 class _Trips:
-    """Round trips to one follower, as long as this server leads and the follower keeps its disk."""
+    """Round-trip times to one follower, kept until this server loses leadership or the follower loses its disk."""
 
     __slots__ = ("of", "proven", "times_s")
 
     def __init__(self, of: Progress) -> None:
         self.of = of
-        self.proven = -inf  # beginning of the last round that the follower answered
+        self.proven = -inf  # start of the last round that the follower replied to
         self.times_s: deque[float] = deque(maxlen=SAMPLES)
 
 

@@ -1,7 +1,8 @@
-"""Forwards requests to the leader and matches its replies with the pending requests.
+"""Forwarding of requests to the leader, and matching of its replies to pending requests.
 
-Commands and requests of operators are forwarded one by one. For queries the follower asks only for a read index, once
-for all queries of a turn (dissertation 6.4), and answers from its own machine. So reads do not load the leader.
+Commands and operator requests are forwarded individually. For queries, the follower requests only a read index, once
+for all the queries in a turn (dissertation 6.4), and then serves them from its own state machine. This keeps the read
+load off the leader.
 """
 
 from __future__ import annotations
@@ -19,19 +20,19 @@ class LeaderForwarding:
         self._network = network
         self._jobs = jobs
         self._detector = detector
-        self._sent: dict[int, list[Job]] = {}  # by the number of the relay
-        self.readers: list[Job] = []  # they need a read index
+        self._sent: dict[int, list[Job]] = {}  # by relay ID
+        self.readers: list[Job] = []  # jobs that need a read index
 
     def send(self, job: Job) -> bool:
-        """False if no leader can be reached now."""
+        """Forward the job's request. Return False if no leader is currently reachable."""
         return self._raft.term != job.refused_term and self._send(job.request, [job])
 
     def ask_index(self, job: Job) -> None:
-        """Ask for a read index at the end of this turn."""
+        """Queue the job for the read index request at the end of this turn."""
         self.readers.append(job)
 
     def flush(self) -> list[Job]:
-        """End of a turn: ask for the read index. Returns the jobs for which no leader can be asked now."""
+        """Request a read index at the end of a turn, and return the jobs that currently have no leader to query."""
         readers = [job for job in self.readers if job.number in self._jobs.open]
         asking = [job for job in readers if job.refused_term != self._raft.term]
         self.readers = []
@@ -56,20 +57,21 @@ class LeaderForwarding:
         return True
 
     def answered(self, reply: RelayReply) -> list[Job]:
-        """The jobs that still wait for this reply: pending, and not forwarded again since."""
+        """Return the jobs that are waiting for this reply, meaning those that are pending and haven't been resent."""
         if reply.id not in self._sent or self._sent[reply.id][0].leader != reply.src:
             return []
         return [job for job in self._sent.pop(reply.id) if self._waits_for(reply.id, job)]
 
     def leader_deposed(self, job: Job) -> None:
-        """Shorten the wait for the answer of a deposed leader. It may have proposed this change.
+        """Shorten the wait for a reply from a deposed leader, which may have proposed this change.
 
-        A deposed leader that runs answers as soon as it learns of the new term. One that was silent for an election
-        timeout is frozen, or its network is gone. So the job ends once the next leader is known. An injected fault ends
-        at some time, and then the answer comes.
+        A deposed leader that is still running replies as soon as it learns of the new term. If it has been silent for
+        an election timeout, it's either paused or disconnected, so the job ends once the next leader is known. The
+        exception is silence caused by an injected fault, because the fault eventually clears and the reply then
+        arrives.
         """
         if job.deposed:
-            return  # it may be silent now because followers send each other little
+            return  # the old leader may be silent by now simply because followers rarely talk to each other
         job.deposed = self._raft.leader is not None
         now = self._jobs.clock.now()
         if self._raft.leader is None or self._network.silences(job.leader):
@@ -79,7 +81,7 @@ class LeaderForwarding:
         self._jobs.set_deadline(job, min(job.deadline, max(until, now)))
 
     def prune(self) -> None:
-        """Forget forwarded messages for which no job waits any more."""
+        """Forget forwarded messages that no job is waiting for."""
         self._sent = {id: jobs for id, jobs in self._sent.items() if any(self._waits_for(id, job) for job in jobs)}
 
     def _waits_for(self, id: int, job: Job) -> bool:

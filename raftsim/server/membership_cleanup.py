@@ -1,7 +1,8 @@
-"""Automatic membership changes: the leader removes members that have left, and updates changed addresses.
+"""Automatic membership changes, in which the leader removes members that have left and updates changed addresses.
 
-A server keeps its identity, id and data, when it moves to another address. In raft protocol 2 the address is the id,
-so there is nothing to update. Both are ordinary membership changes, one at a time, as an operator could request them.
+A server keeps its identity (its ID and data) when it moves to a new address. In Raft protocol 2 the address is the ID,
+so there's nothing to update. Removals and address updates are ordinary membership changes that an operator could also
+request, and they run one at a time.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from raftsim.server.requests import Ask, ChangeMembership, Outcome, RemovePeer, 
 
 
 class MembershipCleanup:
-    """`ask` sends a request to this server's own node."""
+    """Requests removals and address updates. `submit` sends a request to the local node."""
 
     def __init__(self, raft: Raft, failure_detector: FailureDetector, ask: Ask) -> None:
         self._raft = raft
@@ -22,7 +23,7 @@ class MembershipCleanup:
         self._asked = False
 
     def tick(self, now: float) -> None:
-        """Call this regularly."""
+        """Request the next change, if there is one. Call this periodically."""
         if self._asked or not self._raft.open_to_change:
             return
         request = self._wish(now)

@@ -1,7 +1,9 @@
-"""The node: one complete server without I/O. It connects the Raft core, the state machine and the three ports.
+"""A complete server without I/O, which connects the Raft core, the state machine, and the three ports.
 
-The protocol gets every input at once. Its output is drained and carried out once a turn, so batches grow with the load.
-Invariant: messages that depend on a write are sent only when that write is durable, in order.
+The protocol receives every input immediately. Its output is drained and executed once per turn, so batches grow with
+the load.
+
+Invariant: messages that depend on a write are sent in order, and only after that write is durable.
 """
 
 from __future__ import annotations
@@ -49,8 +51,11 @@ KINDS: Final = {RoleChanged: ROLE, ConfigChanged: CONFIG, Committed: COMMIT, Dis
 
 
 class Node:
-    """`restored`: the contents of the disk. `rng` draws the election timeouts and the number of the first request.
-    `listener` is told of changes of ACL tokens and policies. `view`: what others may read of this node."""
+    """A Raft server that is driven by calls from its ports.
+
+    `restored` is the state loaded from disk. `rng` generates the election timeouts and the first request number.
+    `listener` is notified of changes to ACL tokens and policies. `view` gives other code read-only access to the node.
+    """
 
     def __init__(
         self,
@@ -75,11 +80,14 @@ class Node:
         self.latencies = LatencySamples(self.raft)
         self.observer = observer
         self.applied_index = 0
-        self.apply_to = 0  # committed up to here
+        self.apply_to = 0  # entries are committed up to this index
         self.apply_batch = node_settings.apply_batch_entries
-        self.far_behind = 16_384  # entries: more than default settings leave after a snapshot, or the event stream has
+        # In entries. This is more than the default settings leave after a snapshot, and more than the event stream
+        # holds.
+        self.far_behind = 16_384
         self.durable_seq = 0
-        self.messages_after_sync: deque[tuple[int, list[Message]]] = deque()  # with the write that each list waits for
+        # Each list is paired with the sequence number of the write that it's waiting for.
+        self.messages_after_sync: deque[tuple[int, list[Message]]] = deque()
         self.links = PeerLinks(self.raft, network)
         locks = leasing(machine)
         self.replay = machine.replay if isinstance(machine, Sessions) else None
@@ -90,11 +98,11 @@ class Node:
             guarded.listen(listener)
         if info.peer_protocol < peer_messages.PEER_PROTOCOL:
             machine = OldProtocolMachine(machine, locks, info.peer_protocol)
-            self.replay = None  # that machine must check each entry
+            self.replay = None  # OldProtocolMachine has to check every entry
         self.restore_buffer = RestoreBuffer(machine)
         self.snapshot_restore = SnapshotRestore(machine, disk)
         self.compaction = Compaction(self.raft, machine, self.restore_buffer, disk, node_settings)
-        # Random, so that a late reply to a request from before a restart matches no new one.
+        # Start at a random number, so that a late reply to a request from before a restart can't match a new request.
         jobs = PendingRequests(clock, node_settings, observer, first_number=rng.getrandbits(48))
         seen: dict[str, PeerInfo] = {}
         self.failure_detector = FailureDetector(info, self.raft, Roster(info, seen))
@@ -132,15 +140,15 @@ class Node:
         self.token_expiry = TokenExpiry(guarded, clock, self.router.take)
         self.membership_cleanup = MembershipCleanup(self.raft, self.failure_detector, self.router.take)
 
-    # inputs
+    # Inputs
 
     def start(self) -> None:
-        """Tell the network its peers and start the first timer. Call it once, when the ports are ready."""
+        """Register the peers with the network and start the first timer. Call this once, when the ports are ready."""
         self.links.update()
         self.turn()
 
     def receive(self, message: PeerMessage) -> None:
-        """A message from a peer. Raises ProtocolViolation for a message that a correct peer never sends."""
+        """Handle a message from a peer. Raises ProtocolViolation if a correct peer would never send it."""
         now = self.clock.now()
         self.failure_detector.heard[message.src] = now
         if isinstance(message, (Relay, RelayReply, MemberInfo, Ping)):
@@ -150,7 +158,7 @@ class Node:
         if type(message) is AppendReply:
             self.latencies.answered(message.src, now)
         elif type(message) is VoteReply:
-            self.clock.schedule_turn()  # a refusal may bring the next election forward
+            self.clock.schedule_turn()  # a rejected vote may move the next election earlier
         self._turn_if_due()
 
     def _receive_for_server(self, message: Relay | RelayReply | MemberInfo | Ping) -> None:
@@ -164,7 +172,7 @@ class Node:
             self.clock.schedule_turn()
 
     def synced(self, seq: int) -> None:
-        """The write `seq` and all before it are durable."""
+        """Record that write `seq` and all earlier writes are durable."""
         self._observe(SYNCED, seq)
         self.durable_seq = seq
         now = self.clock.now()
@@ -175,68 +183,72 @@ class Node:
         self._turn_if_due()
 
     def request(self, request: Request, done: Callable[[Outcome], None]) -> None:
-        """A request of a client. `done` is called exactly once with the outcome, possibly before this returns."""
+        """Handle a client request. `done` is called exactly once with the outcome, possibly before this returns."""
         self.router.take(request, done)
         self.clock.schedule_turn()
 
     def clients_gone(self, waited: Collection[Callable[[Outcome], None]]) -> None:
-        """The clients that gave these callbacks to `request` are gone. Their requests may still take effect."""
+        """Record that the clients that passed these callbacks to `request` have disconnected.
+
+        Their requests may still take effect.
+        """
         self.router.gone(waited)
 
     def peer_seen(self, info: PeerInfo) -> None:
-        """A link with this peer opened."""
+        """Record that a link to this peer has opened."""
         self.failure_detector.link_opened(info, self.clock.now())
         self._turn_if_due()
 
     def link_lost(self, peer: str) -> None:
-        """The link to `peer` broke: messages without a reply may be lost."""
+        """Record that the link to `peer` broke, so unacknowledged messages may have been lost."""
         self.router.link_lost(peer)
         self.clock.schedule_turn()
 
     def link_refused(self, peer: str) -> None:
-        """The link to `peer` broke and a new connection was refused: its process has ended."""
+        """Record that the link to `peer` broke and reconnecting was refused, which means its process has exited."""
         self.failure_detector.process_died(peer)
         self.raft.unreachable(peer, self.clock.now())
         self.clock.schedule_turn()
 
     def link_rejected(self, peer: str, reason: str) -> None:
-        """This server and `peer` can reach each other, but one of them does not accept the other."""
+        """Record that this server and `peer` can reach each other, but one of them rejected the connection."""
         self.failure_detector.link_rejected(peer, reason, self.clock.now())
 
     def snapshot_saved(self, meta: SnapshotMeta | None) -> None:
-        """The snapshot of this server's own machine is durable; None: there was no space for it."""
+        """Record that this server's own snapshot is durable. `meta` is None if there was no space for it."""
         self.compaction.saved(meta)
         self.clock.schedule_turn()
 
     def chunk_read(self, wanted: ChunkWanted, data: bytes | None, last: bool) -> None:
-        """A part of a snapshot for a follower; None if the snapshot has been deleted."""
+        """Pass on a snapshot chunk that was read for a follower. `data` is None if the snapshot has been deleted."""
         self.raft.chunk(wanted, data, last=last, now=self.clock.now())
         self.clock.schedule_turn()
 
     def ping(self) -> None:
-        """Send pings to the peers. Call it every PING_INTERVAL_S (failure_detector.py)."""
+        """Ping the peers. Call this every PING_INTERVAL_S (see failure_detector.py)."""
         now = self.clock.now()
         self.failure_detector.ping(self.network, self.links.addresses, now)
         self.membership_cleanup.tick(now)
         self._turn_if_due()
 
     def stop(self) -> None:
-        """End all pending requests, as unknown or refused."""
+        """Finish all pending requests with an `unknown` or `refused` outcome."""
         self.snapshot_restore.stop()
         self.restore_buffer.forget()
         self.router.stop()
 
-    # the turn
+    # Turns
 
     def _turn_if_due(self) -> None:
-        """Ask for a turn if the protocol has output or a request waits for a retry. Most replies and syncs need
-        none.
+        """Schedule a turn if the protocol has output or a request is waiting to be retried.
+
+        Most replies and syncs don't need a turn.
         """
         if has_output(self.raft) or self.router.waiting:
             self.clock.schedule_turn()
 
     def turn(self) -> None:
-        """Drain the protocol, carry out its output, and set the timer."""
+        """Drain the protocol's output, execute it, and set the timer."""
         clock = self.clock
         raft = self.raft
         router = self.router
@@ -247,14 +259,15 @@ class Node:
             self.lock_expiry.tick(now)
             self.token_expiry.tick(now)
         if self.applied_index < self.apply_to and raft.restore is None:
-            self._go_on()  # with the rest of the last turn, unless a new snapshot replaces it
-        # Read the clock again: an answered client may have sent a new read, and its lease check must come later.
+            self._go_on()  # continue the last turn's work, unless a new snapshot supersedes it
+        # Read the clock again. A client that just got a response may have sent a new read, and the lease check for that
+        # read must use a later time.
         output = raft.drain(clock.now())
         while True:
             interrupted = output is not None and self._act(output)
             asked = router.end_turn(self.applied_index, now)
             if not (asked or interrupted):
-                break  # the protocol got no new work from this turn; new inputs ask for their own turn
+                break  # this turn gave the protocol no new work, and new inputs schedule their own turn
             output = raft.drain(clock.now())
             if output is None:
                 break
@@ -264,7 +277,10 @@ class Node:
         clock.wake_at(deadline)
 
     def _act(self, output: Output) -> bool:
-        """Carry out the output of the protocol. True: requests were interrupted, and clients may have sent new ones."""
+        """Execute the protocol's output.
+
+        Return whether requests were interrupted, in which case clients may have sent new ones.
+        """
         observer = self.observer
         if observer is not None:
             for event in output.events:
@@ -291,7 +307,8 @@ class Node:
         for number, index in output.reads:
             self._observe(READ, (number, index))
             self.router.confirmed(number, index)
-        # Last: requests whose entries were just applied are answered before a lost leadership ends the others.
+        # Do this last, so that requests whose entries were just applied get their responses before a loss of leadership
+        # ends the remaining requests.
         interrupted = False
         if output.events:
             for event in output.events:
@@ -320,7 +337,7 @@ class Node:
         for place, entry in enumerate(self.raft.log.slice(lo, hi)):
             index = lo + place + 1
             if entry.kind == RESTORE_STEP and not self.restore_buffer.go_on(index, entry):
-                hi = index - 1  # the rest of it in the next turns
+                hi = index - 1  # the step continues in later turns
                 break
             if self.observer is not None:
                 self.observer(APPLY, (index, entry))
@@ -332,7 +349,7 @@ class Node:
         self.compaction.consider(hi, self.clock.now(), far_behind=far_behind)
 
     def _replay(self, hi: int) -> None:
-        """Apply the leading commands up to `hi` in the faster way, if no request can wait for their results."""
+        """Apply the leading commands up to `hi` on the fast path, provided that no request needs their results."""
         first = self.applied_index + 1
         entries = self.raft.log.slice(self.applied_index, hi)
         commands = [entry.data for entry in entries if entry.kind == COMMAND and isinstance(entry.data, bytes)]
@@ -350,7 +367,7 @@ class Node:
         self.apply_to = max(self.apply_to, meta.index)
         self.restore_buffer.forget()
         self.snapshot_restore.begin(meta)
-        self._restore(meta)  # so that the file is open before a newer one can take its place
+        self._restore(meta)  # opens the file now, before a newer snapshot can replace it
 
     def _restore(self, meta: SnapshotMeta) -> None:
         self.clock.schedule_turn()

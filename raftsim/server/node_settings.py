@@ -9,19 +9,21 @@ from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig
 
 @dataclass(frozen=True, slots=True)
 class NodeSettings:
-    leader_wait_s: float = 5.0  # how long a request waits for a leader, then `No cluster leader`
-    request_timeout_s: float = 15.0  # time for a request once there is a leader (for a read: leader_wait_s)
-    apply_batch_entries: int = 1000  # entries applied in one turn, so that a long log does not block the server
-    snapshot_threshold_entries: int = 8192  # take a snapshot when so many entries were applied since the last one
-    snapshot_threshold_bytes: int = 64 << 20  # or so many bytes of entries
-    trailing_entries: int = 10_240  # log entries kept before a snapshot, so that a slow follower needs no snapshot
-    trailing_bytes: int = 64 << 20  # but no more than so many bytes of them
-    snapshot_chunk_bytes: int = 1 << 20  # of a snapshot, in one message
-    # so that a message with it fits into a frame (network/wire/frames.py):
+    leader_wait_s: float = 5.0  # how long a request waits for a leader before failing with `No cluster leader`
+    request_timeout_s: float = 15.0  # timeout for a request once there's a leader (reads use leader_wait_s)
+    apply_batch_entries: int = 1000  # entries applied per turn, so that a long log doesn't block the server
+    snapshot_threshold_entries: int = 8192  # take a snapshot after applying this many entries
+    snapshot_threshold_bytes: int = 64 << 20  # or after applying this many bytes of entries
+    trailing_entries: int = 10_240  # entries kept behind a snapshot, so that a slow follower can catch up from the log
+    trailing_bytes: int = 64 << 20  # upper limit on the total size of those entries
+    snapshot_chunk_bytes: int = 1 << 20  # snapshot data per message
+    # A message that carries a command must fit in one frame (network/wire/frames.py).
     max_command_bytes: int = (32 << 20) - (16 << 10)
-    max_pending_requests: int = 10_000  # more are refused as busy
-    max_blocking_queries: int = 1024  # of the pending requests; each of them is evaluated again after every apply
-    max_query_wait_s: float = 600.0  # upper limit for the wait of a blocking query
+    max_pending_requests: int = 10_000  # further requests are refused as busy
+    # Limits the pending requests that are blocking queries, because each is reevaluated after every apply.
+    max_blocking_queries: int = 1024
+    max_query_wait_s: float = 600.0  # the longest that a blocking query can wait
     autopilot: bool = False  # whether a leader promotes stable servers and removes dead ones
-    dead_after_s: float = 60.0  # a server without contact for so long counts as dead, like `failed` in Nomad's gossip
-    first_autopilot: AutopilotConfig = AUTOPILOT.default  # the autopilot's configuration in a new cluster
+    # A server is considered dead after this long without contact, like `failed` in Nomad's gossip.
+    dead_after_s: float = 60.0
+    first_autopilot: AutopilotConfig = AUTOPILOT.default  # the autopilot configuration for a new cluster

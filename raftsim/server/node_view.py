@@ -1,6 +1,7 @@
-"""The read-only view of a node: everything that the operator API may show of a server.
+"""A read-only view of a node, with everything that the operator API can show about a server.
 
-To show a new fact, add a method or property to `NodeView`. Endpoints read it as `facts.node`, in every world.
+To expose something new, add a method or property to `NodeView`. Endpoints access it as `facts.node`, on both live and
+simulated servers.
 """
 
 from __future__ import annotations
@@ -29,15 +30,16 @@ from raftsim.server.status_types import (
 )
 from raftsim.trace.events import APPLY, COMMIT, CONFIG, ROLE, START, SYNCED
 
-RECENT: Final = 100  # log entries in the START event, at most
+RECENT: Final = 100  # maximum number of log entries in the START event
 
 
 class NodeView:
-    """Every call reads the present state. The results are plain data, except where noted."""
+    """Reads the node's current state on every call. Results are plain data unless noted otherwise."""
 
     def __init__(self, node: NodeParts) -> None:
         self._node = node
-        self.unresolved: dict[str, str] = {}  # set by the agent: names in `retry_join` without an address, and why
+        # Hostnames in `retry_join` that failed to resolve, with the reason. The agent sets this.
+        self.unresolved: dict[str, str] = {}
 
     @property
     def id(self) -> str:
@@ -53,18 +55,18 @@ class NodeView:
 
     @property
     def leader_address(self) -> str:
-        """The address for peers and clients of the leader, "" if none is known."""
+        """The leader's address for peers and clients, or "" if no leader is known."""
         raft = self._node.raft
         return raft.config.address(raft.leader or "") or ""
 
     @property
     def lacks_leader(self) -> bool:
-        """Whether this server hears no leader, although it is a member as far as it knows."""
+        """Whether this server has no leader even though it believes that it's a member."""
         raft = self._node.raft
         return raft.leader is None and raft.config.address(raft.id) is not None
 
     def first_servers(self) -> tuple[tuple[str, str], ...]:
-        """(id, address) of the servers that began this cluster; () once entry 1 is no longer in the log."""
+        """Return the (ID, address) pairs of the cluster's initial servers, or () once entry 1 has been compacted."""
         log = self._node.raft.log
         first = log.slice(0, 1) if log.base_index == 0 else []
         config = first[0].data if first else None
@@ -73,17 +75,17 @@ class NodeView:
         return tuple((server.id, server.address) for server in config.servers)
 
     def members(self) -> list[dict[str, Any]]:
-        """The members of the cluster and their health, as this server sees them: see `FailureDetector.members`."""
+        """Return the cluster members and their health as this server sees them (see `FailureDetector.members`)."""
         return self._node.failure_detector.members(self._node.clock.now())
 
     def state_as_events(self) -> Iterator[tuple[str, object]]:
-        """The present state as the events that lead to it. Their subjects are objects of raft/."""
+        """Return events that reconstruct the current state. Their subjects are objects from raft/, not plain data."""
         return state_as_events(self._node.raft, self._node.durable_seq, self._node.applied_index)
 
     def status(self, *, measured: bool = True) -> ServerStatus:
         """Return the body of /v1/raftsim/status.
 
-        `measured` includes the latencies, which take as long to compute as everything else together.
+        If `measured` is true, the status includes latencies, which take as long to compute as everything else combined.
         """
         node = self._node
         now = node.clock.now()
@@ -117,7 +119,7 @@ class NodeView:
         return server_status
 
     def _waits_for(self, memory: MemoryStatus | None, servers: list[MemberStatus]) -> str | None:
-        """The first servers that are missing before the cluster can have a leader, as a text."""
+        """Describe the missing initial servers that keep the cluster from electing a leader, if any."""
         if memory is None or not memory["not_met"] or memory["lost_since_met_by"]:
             return None
         missing = [server for server in servers if server["id"] in memory["not_met"] or not server["alive"]]
@@ -127,7 +129,7 @@ class NodeView:
 
 
 class NodeParts(Protocol):
-    """The attributes of `Node` that the view reads. `Node` imports this module, so it cannot be imported here."""
+    """The `Node` attributes that the view reads. Importing `Node` here would create an import cycle."""
 
     info: PeerInfo
     raft: Raft
@@ -142,7 +144,7 @@ class NodeParts(Protocol):
 
 
 def state_as_events(raft: Raft, durable_seq: int, applied_index: int) -> Iterator[tuple[str, object]]:
-    """Kinds and subjects of events, as an observer gets them."""
+    """Yield the current state as (kind, subject) pairs, in the form that an observer receives."""
     log = raft.log
     base = max(log.base_index, log.last_index - RECENT)
     yield START, Restored(raft.hard, log.slice(base, log.last_index), base, log.term_at(base) or 0, raft.snapshot)

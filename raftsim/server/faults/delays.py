@@ -1,4 +1,4 @@
-"""Distributions of message delays on a link. Each `draw` returns the seconds from sending to delivery."""
+"""Distributions of message delay on a link. Each `draw` returns the time from send to delivery, in seconds."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from math import exp, log
 from random import Random
 from typing import Final
 
-Z99: Final = 2.3263478740408408  # 99 of 100 draws of a standard normal distribution are below it
+Z99: Final = 2.3263478740408408  # the 99th percentile of the standard normal distribution
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +40,7 @@ class Exponential:
 
 @dataclass(frozen=True, slots=True)
 class LongTail:
-    """Log-normal, given by two measurable values: the median, and the time that one message in a hundred exceeds."""
+    """A log-normal distribution, defined by two measurable values: the median and the 99th percentile."""
 
     median_s: float
     p99_s: float

@@ -1,4 +1,4 @@
-"""Fault models as JSON values, and back. Input is checked, because it may come from any client."""
+"""Conversion of fault models to and from JSON. Input is validated because it can come from any client."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _NUMBERS: Final = {"loss": 1.0, "duplicate": 1.0, "bytes_per_s": inf, "queue_byt
 
 
 def plain_delay(delay: Delay) -> dict[str, list[float]]:
-    """`{"uniform": [0.001, 0.002]}`: the name of the distribution and its parameters."""
+    """Return the distribution's name and parameters, such as `{"uniform": [0.001, 0.002]}`."""
     for name, kind in DELAYS.items():
         if isinstance(delay, kind):
             return {name: [getattr(delay, field.name) for field in fields(kind)]}
@@ -30,7 +30,7 @@ def plain_delay(delay: Delay) -> dict[str, list[float]]:
 
 
 def delay_of(value: object) -> Delay:
-    """Raises ValueError."""
+    """Parse a delay distribution. Raises ValueError if it's invalid."""
     if not isinstance(value, dict) or len(value) != 1 or not DELAYS.keys() >= value.keys():
         raise ValueError(f"a delay is one of {', '.join(DELAYS)} with its numbers")
     ((name, numbers),) = value.items()
@@ -44,7 +44,7 @@ def delay_of(value: object) -> Delay:
 
 
 def plain_model(model: NetworkModel) -> dict[str, Any]:
-    """The delay of a link, and its other properties that differ from a perfect link."""
+    """Return a link's delay, plus any other properties that differ from a perfect link."""
     plain: dict[str, Any] = {"delay": plain_delay(model.delay), "fifo": model.fifo}
     for name in _NUMBERS:
         value = getattr(model, name)
@@ -54,7 +54,7 @@ def plain_model(model: NetworkModel) -> dict[str, Any]:
 
 
 def difference(model: NetworkModel, usual: NetworkModel) -> str:
-    """`delay 0.3 s, loss 0.1`: the properties of a link that differ from its usual ones."""
+    """Describe how a link differs from its usual model, such as `delay 0.3 s, loss 0.1`."""
     parts = []
     if model.delay != usual.delay:
         ((kind, numbers),) = plain_delay(model.delay).items()
@@ -66,7 +66,10 @@ def difference(model: NetworkModel, usual: NetworkModel) -> str:
 
 
 def model_of(value: object) -> NetworkModel:
-    """Raises ValueError. Missing properties are those of a perfect link without delay."""
+    """Parse a link model. Raises ValueError if it's invalid.
+
+    Missing properties default to a perfect link with no delay.
+    """
     given = mapping_of(value, ("delay", "fifo", *_NUMBERS))
     numbers: dict[str, Any] = {name: number_of(given[name], most) for name, most in _NUMBERS.items() if name in given}
     delay = delay_of(given["delay"]) if "delay" in given else Uniform(0.0, 0.0)
@@ -74,9 +77,10 @@ def model_of(value: object) -> NetworkModel:
 
 
 def match_of(value: object) -> Match:
-    """`{"kinds": [...], "src": [ids], "dst": [ids], "term": ">= 3", "index": "== 7"}`; every key is optional.
+    """Parse a message filter. Raises ValueError if it's invalid.
 
-    Raises ValueError.
+    The format is `{"kinds": [...], "src": [ids], "dst": [ids], "term": ">= 3", "index": "== 7"}`. Every key is
+    optional.
     """
     given = mapping_of(value, ("kinds", "src", "dst", "term", "index"))
     conditions: dict[str, Any] = {
@@ -97,21 +101,21 @@ def _comparison(value: object) -> Comparison:
 
 
 def mapping_of(value: object, keys: tuple[str, ...]) -> Mapping[str, Any]:
-    """`value`, a mapping with no other keys. Raises ValueError."""
+    """Return `value` if it's a mapping that uses only the given keys. Otherwise, raise ValueError."""
     if not isinstance(value, dict) or not value.keys() <= set(keys):
         raise ValueError(f"expected an object of {', '.join(keys)}")
     return value
 
 
 def texts_of(value: object) -> list[str]:
-    """`value`, a list of texts. Raises ValueError."""
+    """Return `value` if it's a list of strings. Otherwise, raise ValueError."""
     if not isinstance(value, list) or not all(isinstance(item, str) for item in value):
         raise ValueError("expected a list of texts")
     return value
 
 
 def number_of(value: object, most: float = inf) -> float:
-    """`value`, a number from 0 to `most`. Raises ValueError."""
+    """Return `value` if it's a number from 0 to `maximum`. Otherwise, raise ValueError."""
     if isinstance(value, bool) or not isinstance(value, int | float) or not 0 <= value <= most:
         raise ValueError(f"expected a number from 0 to {most:g}, got {str(value)[:40]}")
     return value

@@ -1,4 +1,4 @@
-"""Disk faults: injected errors in file operations."""
+"""Disk faults, which are injected as errors in file operations."""
 
 from __future__ import annotations
 
@@ -7,11 +7,15 @@ import os
 from collections import Counter
 from typing import Final
 
-MUTATING: Final = ("create", "open", "write", "sync", "rename", "remove")  # "open" for writing
+MUTATING: Final = ("create", "open", "write", "sync", "rename", "remove")  # "open" means opening for writing
 
 
 class FileFaults:
-    """`failing`, `failing_once`: operation of MUTATING -> errno. `felt`: how many operations each fault has hit."""
+    """The file operations that are set to fail.
+
+    `failing` and `failing_once` map an operation in MUTATING to an errno. `felt` counts the operations that each fault
+    has affected.
+    """
 
     def __init__(self) -> None:
         self.failing: dict[str, int] = {}
@@ -19,7 +23,7 @@ class FileFaults:
         self.felt: Counter[str] = Counter()
 
     def check(self, operation: str, path: str) -> None:
-        """Called before every operation. Raises OSError if the operation is to fail."""
+        """Raise OSError if the operation is set to fail. This is called before every operation."""
         number = self.failing_once.pop(operation, None) or self.failing.get(operation)
         if number is not None:
             self.felt["read_only" if number == errno.EROFS else "fail"] += 1

@@ -1,4 +1,4 @@
-"""The model of a link: delay, loss, duplicates, order and bandwidth, and the arrival times that follow from it."""
+"""A link model that computes arrival times from delay, loss, duplication, ordering, and bandwidth."""
 
 from __future__ import annotations
 
@@ -17,32 +17,35 @@ from raftsim.server.peer_messages import MemberInfo, Packet, PeerMessage
 from raftsim.server.requests import Relay, RelayReply
 from raftsim.trace.events import DUPLICATE
 
-HEADER_BYTES: Final = 64  # of any message, about
+HEADER_BYTES: Final = 64  # approximate overhead per message
 
 
-Link = tuple[str, str]  # (src id, dst id): one direction
+Link = tuple[str, str]  # (source ID, destination ID), so a link has one direction
 
 LossReason = Literal["cut", "blocked", "loss", "down", "dropped by hand", "queue"]
 CUT: Final = "cut"
 BLOCKED: Final = "blocked"  # in both directions
 LOSS: Final = "loss"
-DOWN: Final = "down"  # the receiver is down, or is not the process it was sent to any more
+DOWN: Final = "down"  # the receiver is down, or has restarted since the message was sent
 DROPPED: Final = "dropped by hand"
-QUEUE: Final = "queue"  # the queue for the link's bandwidth was full
-# effects on messages that are not lost
-THIN: Final = "thin"  # waited for earlier messages because of the bandwidth
+QUEUE: Final = "queue"  # the queue of a bandwidth-limited link was full
+# Effects on messages that aren't lost
+THIN: Final = "thin"  # queued behind earlier messages because of the bandwidth limit
 CLOG: Final = "clog"
-SENT: Final = "sent"  # over a link that differs from the network
+SENT: Final = "sent"  # sent over a link whose model differs from the network default
 
-DELAY: Final = Uniform(0.0005, 0.002)  # of a good network
-RELAYED: Final = frozenset({Relay, RelayReply, MemberInfo})  # these travel in order and are never lost on their way
+DELAY: Final = Uniform(0.0005, 0.002)  # typical of a healthy network
+RELAYED: Final = frozenset({Relay, RelayReply, MemberInfo})  # delivered in order and never lost in transit
 
 
 @dataclass(frozen=True, slots=True)
 class NetworkModel:
-    """One direction of one link. `loss` and `duplicate` are probabilities; `fifo`: no message overtakes another.
+    """The properties of one direction of a link.
 
-    Raft messages share `bytes_per_s`: each waits for those before it, and is lost if more than `queue_bytes` wait.
+    `loss` and `duplicate` are probabilities. If `fifo` is set, messages are never reordered.
+
+    Raft messages share the bandwidth of `bytes_per_s`. Each message waits for the ones ahead of it, and is dropped if
+    the queue would exceed `queue_bytes`.
     """
 
     delay: Delay = DELAY
@@ -61,17 +64,17 @@ class NetworkModel:
 
 
 class LinkModel:
-    """Draws the fate of every message on some links."""
+    """Randomly decides whether and when each message arrives on a set of links."""
 
     def __init__(self, rng: Random) -> None:
         self._rng = rng
         self._last_arrival: dict[Link, float] = {}
-        self._free_at: dict[Link, float] = {}  # when a link of limited bandwidth has sent everything that is queued
+        self._free_at: dict[Link, float] = {}  # when each bandwidth-limited link will have drained its queue
 
     def send(
         self, link: Link, model: NetworkModel, message: PeerMessage | Packet, now: float
     ) -> list[float | LossReason]:
-        """For each copy of a message that is sent `now`: its arrival time, or the reason why it is lost."""
+        """Return the arrival time or loss reason for each copy of a message sent at `now`."""
         rng = self._rng
         if model.loss and rng.random() < model.loss:
             return [LOSS]
@@ -80,7 +83,7 @@ class LinkModel:
         return [self._travel(link, model, message, now)]
 
     def in_order(self, link: Link, model: NetworkModel, now: float) -> float:
-        """The arrival time of data on a connection: after everything that was sent over it before."""
+        """Return the arrival time of data on a connection, which is never before data that was sent earlier."""
         return self._after_earlier(link, now + model.delay.draw(self._rng))
 
     def _travel(self, link: Link, model: NetworkModel, message: PeerMessage | Packet, now: float) -> float | LossReason:
@@ -88,9 +91,9 @@ class LinkModel:
             begin = max(now, self._free_at.get(link, now))
             size = size_of(message)
             waiting = (begin - now) * model.bytes_per_s
-            if waiting > 0 and waiting + size > model.queue_bytes:  # an empty queue takes a message of any size
+            if waiting > 0 and waiting + size > model.queue_bytes:  # an empty queue accepts a message of any size
                 return QUEUE
-            now = begin + size / model.bytes_per_s  # when the last byte has left
+            now = begin + size / model.bytes_per_s  # when the last byte has been sent
             self._free_at[link] = now
         time = now + model.delay.draw(self._rng)
         return self._after_earlier(link, time) if model.fifo else time
@@ -102,7 +105,7 @@ class LinkModel:
 
 
 def size_of(message: PeerMessage | Packet) -> int:
-    """The size of a message on the wire, accurate enough for bandwidth."""
+    """Estimate a message's size on the wire, accurately enough for bandwidth limits."""
     if isinstance(message, Append):
         return HEADER_BYTES + sum([entry.size for entry in message.entries])
     if isinstance(message, Packet):
@@ -111,7 +114,7 @@ def size_of(message: PeerMessage | Packet) -> int:
 
 
 def effects_of(changes: Mapping[str, Any]) -> set[str]:
-    """The effects that prove that these changes of a link's model were felt."""
+    """Return the effects that prove that these changes to a link's model took effect."""
     signs = {"loss": LOSS, "duplicate": DUPLICATE, "bytes_per_s": THIN}
     return {signs.get(name, SENT) for name, value in changes.items() if value not in (0, inf)}
 
@@ -119,9 +122,9 @@ def effects_of(changes: Mapping[str, Any]) -> set[str]:
 def zoned(
     zone_of: Mapping[str, str], matrix: Mapping[tuple[str, str], NetworkModel]
 ) -> dict[tuple[str, str], NetworkModel]:
-    """The links between the servers named in `zone_of`, for `World(links=...)`.
+    """Return the links between the servers in `zone_of`, for use in `World(links=...)`.
 
-    The matrix may have one direction of a pair only, and need not have all pairs: other links are as the world's
+    The matrix may specify just one direction of a pair, and may omit pairs. Omitted links use the simulation's default
     network.
     """
     links = {}

@@ -1,4 +1,4 @@
-"""Selects the messages that a fault affects: by kind, sender, receiver, term, and index."""
+"""Filters that select the messages a fault affects, by kind, sender, receiver, term, and index."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ NAMES: Final[dict[type[Message], str]] = {
     TimeoutNow: "timeout-now",
     IncarnationCheck: "hail",
 }
-PRE: Final = "pre-"  # before `vote` and `vote-reply` of a pre-vote
+PRE: Final = "pre-"  # prefix for the `vote` and `vote-reply` messages of a pre-vote
 KINDS: Final = (*NAMES.values(), HEARTBEAT, "pre-vote", "pre-vote-reply")
 
 OPERATORS: Final[dict[str, Callable[[int, int], bool]]] = {
@@ -45,7 +45,7 @@ OPERATORS: Final[dict[str, Callable[[int, int], bool]]] = {
 
 @dataclass(frozen=True, slots=True)
 class Match:
-    """Selects messages by kind, sender, receiver (ids), term and index. None: any."""
+    """A message filter. `src` and `dst` hold server IDs, and a field that is None matches everything."""
 
     kinds: Collection[str] | None = None
     src: Collection[str] | None = None
@@ -68,7 +68,7 @@ class Match:
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """An operator and a whole number."""
+    """A comparison with an integer, such as `>= 3`."""
 
     sign: str
     number: int
@@ -88,7 +88,7 @@ def kind_of(message: Message) -> str:
 
 
 def index_of(message: Message) -> int | None:
-    """The last log index that a message brings, asks with, acknowledges or refuses. None: it has no index."""
+    """Return the last log index that a message carries, campaigns with, acknowledges, or rejects, if any."""
     match message:
         case Append():
             return message.prev_index + len(message.entries)
