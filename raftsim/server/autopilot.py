@@ -133,7 +133,7 @@ class Autopilot:
         if outcome.kind == OK:
             self._observe(AUTOPILOT_CHANGE, wish)
         elif rollback_of(outcome) is not None:
-            wish.held_back = "the change had no quorum and was rolled back"
+            wish.held_back = "the change didn't reach a quorum and was rolled back"
         else:
             wish.held_back = str(outcome.detail or outcome.reason)
         if self._doing is wish:
@@ -218,7 +218,7 @@ def _not_stable(server: Health, config: AutopilotConfig, now: float) -> str:
     if server.trouble:
         return server.trouble
     if healthy_s < wanted_s:
-        return f"it has been healthy for {healthy_s:.1f} s, and ServerStabilizationTime is {wanted_s:g} s"
+        return f"it has been healthy for {healthy_s:.1f} s, but ServerStabilizationTime is {wanted_s:g} s"
     return ""
 
 
@@ -229,7 +229,7 @@ def _still_needed(server: Health, config: AutopilotConfig, servers: Mapping[str,
     if not config.cleanup_dead_servers:
         return "CleanupDeadServers is false"
     if rest < config.min_quorum:
-        return f"MinQuorum is {config.min_quorum}, and {rest} would remain"
+        return f"MinQuorum is {config.min_quorum}, but only {rest} would remain"
     return _quorum_at_risk(voters) if server.voter else ""
 
 
@@ -240,7 +240,7 @@ def _quorum_at_risk(voters: list[Health]) -> str:
     dead = sum(1 for voter in voters if not voter.alive)
     healthy = sum(1 for voter in voters if not voter.trouble)
     if dead > bearable:
-        return f"{dead} of {len(voters)} voters are dead, and no more than {bearable} may be removed"
+        return f"{dead}/{len(voters)} voters are dead, but at most {bearable} can be removed"
     if healthy <= rest // 2:
-        return f"of the {rest} voters that would remain {healthy} are healthy, which is no majority"
+        return f"only {healthy}/{rest} remaining voters would be healthy, which isn't a majority"
     return ""

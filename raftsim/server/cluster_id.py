@@ -35,9 +35,9 @@ def cluster_conflict(peer_name: str, peer_cluster_id: str, own_cluster_id: str) 
         return ""
     printable_name = peer_name if peer_name.isprintable() else repr(peer_name)
     return (
-        f"{printable_name} belongs to cluster {peer_cluster_id!r}, this server to {own_cluster_id!r}. One of them may "
-        "have data from an earlier cluster on the same addresses. Stop the server whose cluster ID differs from the "
-        "rest, move its data directory away, and start it again"
+        f"{printable_name} belongs to cluster {peer_cluster_id!r}, but this server belongs to {own_cluster_id!r}. "
+        "One of them may have data from an earlier cluster on the same addresses. Stop the server whose cluster ID "
+        "differs from the rest, move its data directory aside, and restart it"
     )
 
 

@@ -38,12 +38,12 @@ class LatencySamples:
         if progress is None:
             return
         trips = self._trips.get(follower)
-        if trips is None or trips.of is not progress:
+        if trips is None or trips.progress is not progress:
             trips = _Trips(progress)
             kept = {id: old for id, old in self._trips.items() if id in self._raft.progress}
             self._trips = {**kept, follower: trips}
-        if progress.confirmed_contact > trips.proven:
-            trips.proven = progress.confirmed_contact
+        if progress.confirmed_contact > trips.last_round_start:
+            trips.last_round_start = progress.confirmed_contact
             trips.times_s.append(now - progress.confirmed_contact)
 
     def view(self) -> MeasuredStatus:
@@ -62,11 +62,11 @@ class LatencySamples:
 class _Trips:
     """Round-trip times to one follower, kept until this server loses leadership or the follower loses its disk."""
 
-    __slots__ = ("of", "proven", "times_s")
+    __slots__ = ("last_round_start", "progress", "times_s")
 
-    def __init__(self, of: Progress) -> None:
-        self.of = of
-        self.proven = -inf  # start of the last round that the follower replied to
+    def __init__(self, progress: Progress) -> None:
+        self.progress = progress
+        self.last_round_start = -inf  # start of the last round that the follower replied to
         self.times_s: deque[float] = deque(maxlen=SAMPLES)
 
 

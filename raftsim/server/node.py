@@ -391,7 +391,7 @@ class Node:
         return self.failure_detector.force_leave(request, self.clock.now())
 
     def _refuse_contact(self, _: requests.ContactServers) -> Outcome:
-        return Outcome(REFUSED, reason=requests.INVALID, detail="this server cannot reach others by address")
+        return Outcome(REFUSED, reason=requests.INVALID, detail="this server can't contact other servers by address")
 
     def _renew(self, request: requests.RenewLock) -> Outcome:
         return self.lock_expiry.renew(request)

@@ -19,7 +19,7 @@ class ClockModel:
 
     def __post_init__(self) -> None:
         if not 0 < self.rate < inf:
-            raise ValueError(f"a clock runs forward: its rate is more than 0, got {self.rate}")
+            raise ValueError(f"a clock must run forward, so its rate must be greater than 0, got {self.rate}")
 
     def shows(self, true: float) -> float:
         """Return what the clock reads at the given true time."""
@@ -34,7 +34,7 @@ class ClockModel:
     def turned(self, true: float, rate: float, jump_s: float) -> ClockModel:
         """Return a clock that jumps forward at the given true time and then runs at `rate`. Raises ValueError."""
         if not 0 <= jump_s < inf:
-            raise ValueError(f"a clock runs forward: a jump is not less than 0, got {jump_s}")
+            raise ValueError(f"a clock must run forward, so a jump must be at least 0, got {jump_s}")
         return ClockModel(true, self.shows(true) + jump_s, rate)
 
 

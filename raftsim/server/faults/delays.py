@@ -47,7 +47,7 @@ class LongTail:
 
     def __post_init__(self) -> None:
         if not 0 < self.median_s <= self.p99_s:
-            raise ValueError(f"a long tail needs 0 < median <= p99, got {self.median_s} and {self.p99_s}")
+            raise ValueError(f"a long-tail delay requires 0 < median <= p99, got {self.median_s} and {self.p99_s}")
 
     def draw(self, rng: Random) -> float:
         return self.median_s * exp(rng.gauss(0, 1) * log(self.p99_s / self.median_s) / Z99)

@@ -26,21 +26,21 @@ def plain_delay(delay: Delay) -> dict[str, list[float]]:
     for name, kind in DELAYS.items():
         if isinstance(delay, kind):
             return {name: [getattr(delay, field.name) for field in fields(kind)]}
-    raise TypeError(f"no distribution that has a name: {delay!r}")
+    raise TypeError(f"unknown delay distribution: {delay!r}")
 
 
 def delay_of(value: object) -> Delay:
     """Parse a delay distribution. Raises ValueError if it's invalid."""
     if not isinstance(value, dict) or len(value) != 1 or not DELAYS.keys() >= value.keys():
-        raise ValueError(f"a delay is one of {', '.join(DELAYS)} with its numbers")
+        raise ValueError(f"a delay must be one of {', '.join(DELAYS)}, with its parameters")
     ((name, numbers),) = value.items()
     kind = DELAYS[name]
     if not isinstance(numbers, list) or not 1 <= len(numbers) <= len(fields(kind)):
-        raise ValueError(f"{name} has the numbers {', '.join(field.name for field in fields(kind))}")
+        raise ValueError(f"{name} takes the parameters {', '.join(field.name for field in fields(kind))}")
     try:
         return kind(*(number_of(number, _MAX_S) for number in numbers))
     except TypeError:
-        raise ValueError(f"{name} has the numbers {', '.join(field.name for field in fields(kind))}") from None
+        raise ValueError(f"{name} takes the parameters {', '.join(field.name for field in fields(kind))}") from None
 
 
 def plain_model(model: NetworkModel) -> dict[str, Any]:
@@ -88,7 +88,7 @@ def match_of(value: object) -> Match:
     }
     unknown = conditions.get("kinds", frozenset()) - set(KINDS)
     if unknown:
-        raise ValueError(f"no kind of message: {', '.join(sorted(unknown))}")
+        raise ValueError(f"unknown message kind: {', '.join(sorted(unknown))}")
     conditions |= {key: _comparison(given[key]).holds for key in ("term", "index") if key in given}
     return Match(**conditions)
 
@@ -103,14 +103,14 @@ def _comparison(value: object) -> Comparison:
 def mapping_of(value: object, keys: tuple[str, ...]) -> Mapping[str, Any]:
     """Return `value` if it's a mapping that uses only the given keys. Otherwise, raise ValueError."""
     if not isinstance(value, dict) or not value.keys() <= set(keys):
-        raise ValueError(f"expected an object of {', '.join(keys)}")
+        raise ValueError(f"expected an object whose keys are among {', '.join(keys)}")
     return value
 
 
 def texts_of(value: object) -> list[str]:
     """Return `value` if it's a list of strings. Otherwise, raise ValueError."""
     if not isinstance(value, list) or not all(isinstance(item, str) for item in value):
-        raise ValueError("expected a list of texts")
+        raise ValueError("expected a list of strings")
     return value
 
 

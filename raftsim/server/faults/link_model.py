@@ -60,7 +60,9 @@ class NetworkModel:
             if not 0 <= getattr(self, name) <= 1:
                 raise ValueError(f"{name} must be a probability between 0 and 1, got {getattr(self, name)}")
         if self.bytes_per_s <= 0 or self.queue_bytes <= 0:
-            raise ValueError(f"bandwidth and queue must be positive, got {self.bytes_per_s} and {self.queue_bytes}")
+            raise ValueError(
+                f"bandwidth and queue size must be positive, got {self.bytes_per_s} and {self.queue_bytes}"
+            )
 
 
 class LinkModel:
