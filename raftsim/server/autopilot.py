@@ -79,9 +79,9 @@ class Autopilot:
             self._tell_first()
         elif now < self._next:
             return
-        slept = self._next > 0 and now > self._next + self._settings.dead_after_s / 2
+        was_suspended = self._next > 0 and now > self._next + self._settings.dead_after_s / 2
         self._next = now + EVERY_S
-        if slept:
+        if was_suspended:
             return  # This process was suspended and received nothing, so the other servers may still be alive.
         config = self._machine.config
         self._servers = self._healths(config, now)
@@ -98,26 +98,26 @@ class Autopilot:
 
     def _tell_first(self) -> None:
         """Write the cluster's initial autopilot configuration if the default is still in effect."""
-        first = self._settings.first_autopilot
-        if self._machine.config == AUTOPILOT.default and first != AUTOPILOT.default:
-            self._ask(Command(set_command(first, AUTOPILOT.default.modify_index)), lambda _: None)
+        initial_config = self._settings.first_autopilot
+        if self._machine.config == AUTOPILOT.default and initial_config != AUTOPILOT.default:
+            self._ask(Command(set_command(initial_config, AUTOPILOT.default.modify_index)), lambda _: None)
 
     def _healths(self, config: AutopilotConfig, now: float) -> dict[str, Health]:
         """Return the current health of every member, carrying over timestamps from the last check in this term."""
         healths = {}
-        checked = self._term == self._raft.term
+        checked_this_term = self._term == self._raft.term
         dead_after_s = self._settings.dead_after_s
-        new_leader = not checked or now < self._judges_from
+        new_leader = not checked_this_term or now < self._judges_from
         for id in self._raft.config.members():
-            new = health(self._raft, id, config, dead_after_s, now, new_leader=new_leader)
-            old = self._servers.get(id) if checked else None
-            if old is None or bool(old.trouble) != bool(new.trouble):
-                new.since = now
-                new.since_ns = self._clock.wall_ns()
+            current = health(self._raft, id, config, dead_after_s, now, new_leader=new_leader)
+            previous = self._servers.get(id) if checked_this_term else None
+            if previous is None or bool(previous.trouble) != bool(current.trouble):
+                current.since = now
+                current.since_ns = self._clock.wall_ns()
             else:
-                new.since = old.since
-                new.since_ns = old.since_ns
-            healths[id] = new
+                current.since = previous.since
+                current.since_ns = previous.since_ns
+            healths[id] = current
         return healths
 
     def _act(self) -> None:
@@ -203,44 +203,44 @@ def wishes(members: Config, config: AutopilotConfig, servers: Mapping[str, Healt
     dead = [server for server in learners if not server.alive]
     dead += [server for server in servers.values() if server.voter and not server.alive]
     # Skip servers that lost their disk. The protocol promotes them itself once they have caught up.
-    waiting = [server for server in learners if server.alive and server.id not in members.returning]
+    promotable = [server for server in learners if server.alive and server.id not in members.returning]
     promotions = [
         Wish(server.id, VOTER, f"it has been healthy for {now - server.since:.1f} s", _not_stable(server, config, now))
-        for server in waiting
+        for server in promotable
     ]
     removals = [Wish(server.id, REMOVE, server.trouble, _still_needed(server, config, servers)) for server in dead]
     return promotions + removals
 
 
 def _not_stable(server: Health, config: AutopilotConfig, now: float) -> str:
-    wanted_s = config.server_stabilization_time_ns / 1e9
+    required_s = config.server_stabilization_time_ns / 1e9
     healthy_s = now - server.since
     if server.trouble:
         return server.trouble
-    if healthy_s < wanted_s:
-        return f"it has been healthy for {healthy_s:.1f} s, but ServerStabilizationTime is {wanted_s:g} s"
+    if healthy_s < required_s:
+        return f"it has been healthy for {healthy_s:.1f} s, but ServerStabilizationTime is {required_s:g} s"
     return ""
 
 
 def _still_needed(server: Health, config: AutopilotConfig, servers: Mapping[str, Health]) -> str:
     """Return why a dead server must remain a member, or "" if it can be removed."""
     voters = [other for other in servers.values() if other.voter]
-    rest = len(voters if server.voter else servers) - 1
+    remaining = len(voters if server.voter else servers) - 1
     if not config.cleanup_dead_servers:
         return "CleanupDeadServers is false"
-    if rest < config.min_quorum:
-        return f"MinQuorum is {config.min_quorum}, but only {rest} would remain"
+    if remaining < config.min_quorum:
+        return f"MinQuorum is {config.min_quorum}, but only {remaining} would remain"
     return _quorum_at_risk(voters) if server.voter else ""
 
 
 def _quorum_at_risk(voters: list[Health]) -> str:
     """Return why removing a dead voter would endanger the quorum, or "" if it's safe."""
-    bearable = (len(voters) - 1) // 2
-    rest = len(voters) - 1
+    tolerated = (len(voters) - 1) // 2
+    remaining = len(voters) - 1
     dead = sum(1 for voter in voters if not voter.alive)
     healthy = sum(1 for voter in voters if not voter.trouble)
-    if dead > bearable:
-        return f"{dead}/{len(voters)} voters are dead, but at most {bearable} can be removed"
-    if healthy <= rest // 2:
-        return f"only {healthy}/{rest} remaining voters would be healthy, which isn't a majority"
+    if dead > tolerated:
+        return f"{dead}/{len(voters)} voters are dead, but at most {tolerated} can be removed"
+    if healthy <= remaining // 2:
+        return f"only {healthy}/{remaining} remaining voters would be healthy, which isn't a majority"
     return ""

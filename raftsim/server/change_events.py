@@ -79,17 +79,17 @@ class Events:
         An `index` of 0 starts at the oldest batch. Until `Follower.leave` is called, `wake` is called whenever new
         batches may be available, possibly in the middle of a turn.
         """
-        begin = self._end - len(self._ring)
+        oldest = self._end - len(self._ring)
         older = sum(batch.index < index for batch in self._ring)
         self._wakes.add(wake)
-        return Follower(self, wanted, begin + min(older, max(len(self._ring) - 1, 0)), wake)
+        return Follower(self, wanted, oldest + min(older, max(len(self._ring) - 1, 0)), wake)
 
     def batch(self, number: int) -> Batch | None:
         """Return the batch with this number, or None if it doesn't exist yet. Raises Gap if it has been dropped."""
-        place = number - (self._end - len(self._ring))
-        if place < 0:
+        position = number - (self._end - len(self._ring))
+        if position < 0:
             raise Gap
-        return self._ring[place] if place < len(self._ring) else None
+        return self._ring[position] if position < len(self._ring) else None
 
     def leave(self, wake: Callable[[], None]) -> None:
         self._wakes.discard(wake)
@@ -114,15 +114,15 @@ class Follower:
         A batch that matches in full isn't copied, so all subscribers share the same object. Raises Gap if changes were
         missed.
         """
-        taken: list[Batch] = []
-        while len(taken) < AT_ONCE and (batch := self._events.batch(self._number)) is not None:
+        batches: list[Batch] = []
+        while len(batches) < AT_ONCE and (batch := self._events.batch(self._number)) is not None:
             self._number += 1
-            wanted = [change for change in batch.changes if self._wanted.takes(change)]
-            if len(wanted) == len(batch.changes):
-                taken.append(batch)
-            elif wanted:
-                taken.append(Batch(batch.index, wanted))
-        return taken
+            matching = [change for change in batch.changes if self._wanted.takes(change)]
+            if len(matching) == len(batch.changes):
+                batches.append(batch)
+            elif matching:
+                batches.append(Batch(batch.index, matching))
+        return batches
 
     def leave(self) -> None:
         """Unsubscribe."""

@@ -30,9 +30,9 @@ LEFT: Final = "left"  # an unresponsive server that isn't a member or is marked 
 class FailureDetector:
     """Tracks the last contact with each server. `own_info` describes this server."""
 
-    def __init__(self, mine: PeerInfo, raft: Raft, roster: Roster) -> None:
+    def __init__(self, own_info: PeerInfo, raft: Raft, roster: Roster) -> None:
         self.roster = roster
-        self._mine = mine
+        self._mine = own_info
         self._raft = raft
         self.heard: dict[str, float] = {}  # arrival time of the last message of any kind, by server ID
         self._ejected: dict[str, str] = {}  # marks that aren't shared with other servers, by server ID
@@ -147,7 +147,7 @@ class FailureDetector:
 
     def _status(self, id: str, now: float) -> str:
         alive = self.is_alive(id, now)
-        marked = self._marked(id)
+        mark = self._marked(id)
         if alive:
-            return LEAVING if marked else ALIVE
-        return FAILED if id in self._raft.config.members() and not marked else LEFT
+            return LEAVING if mark else ALIVE
+        return FAILED if id in self._raft.config.members() and not mark else LEFT

@@ -40,8 +40,8 @@ class LatencySamples:
         trips = self._trips.get(follower)
         if trips is None or trips.progress is not progress:
             trips = _Trips(progress)
-            kept = {id: old for id, old in self._trips.items() if id in self._raft.progress}
-            self._trips = {**kept, follower: trips}
+            current_trips = {id: samples for id, samples in self._trips.items() if id in self._raft.progress}
+            self._trips = {**current_trips, follower: trips}
         if progress.confirmed_contact > trips.last_round_start:
             trips.last_round_start = progress.confirmed_contact
             trips.times_s.append(now - progress.confirmed_contact)

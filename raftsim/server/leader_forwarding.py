@@ -34,9 +34,9 @@ class LeaderForwarding:
     def flush(self) -> list[Job]:
         """Request a read index at the end of a turn, and return the jobs that currently have no leader to query."""
         readers = [job for job in self.readers if job.number in self._jobs.open]
-        asking = [job for job in readers if job.refused_term != self._raft.term]
+        ready = [job for job in readers if job.refused_term != self._raft.term]
         self.readers = []
-        if asking and self._send(ReadIndex(), asking):
+        if ready and self._send(ReadIndex(), ready):
             return [job for job in readers if job.refused_term == self._raft.term]
         return readers
 
@@ -75,10 +75,10 @@ class LeaderForwarding:
         job.deposed = self._raft.leader is not None
         now = self._jobs.clock.now()
         if self._raft.leader is None or self._network.silences(job.leader):
-            until = now + self._jobs.settings.leader_wait_s
+            deadline = now + self._jobs.settings.leader_wait_s
         else:
-            until = self._detector.last_heard(job.leader) + self._raft.settings.election_timeout_min_s
-        self._jobs.set_deadline(job, min(job.deadline, max(until, now)))
+            deadline = self._detector.last_heard(job.leader) + self._raft.settings.election_timeout_min_s
+        self._jobs.set_deadline(job, min(job.deadline, max(deadline, now)))
 
     def prune(self) -> None:
         """Forget forwarded messages that no job is waiting for."""

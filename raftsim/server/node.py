@@ -91,11 +91,11 @@ class Node:
         self.links = PeerLinks(self.raft, network)
         locks = leasing(machine)
         self.replay = machine.replay if isinstance(machine, Sessions) else None
-        governed = WithAutopilot(machine)
-        guarded = WithAcl(governed)
-        machine = guarded
+        autopilot_machine = WithAutopilot(machine)
+        acl_machine = WithAcl(autopilot_machine)
+        machine = acl_machine
         if listener is not None:
-            guarded.listen(listener)
+            acl_machine.listen(listener)
         if info.peer_protocol < peer_messages.PEER_PROTOCOL:
             machine = OldProtocolMachine(machine, locks, info.peer_protocol)
             self.replay = None  # OldProtocolMachine has to check every entry
@@ -107,7 +107,7 @@ class Node:
         seen: dict[str, PeerInfo] = {}
         self.failure_detector = FailureDetector(info, self.raft, Roster(info, seen))
         self.view = NodeView(self)
-        at_once: AtOnce = {
+        local_handlers: AtOnce = {
             requests.ReadStatus: self._read_status,
             requests.SetCompaction: self.compaction.set_policy,
             requests.RenewLock: self._renew,
@@ -123,13 +123,13 @@ class Node:
             network=network,
             jobs=jobs,
             seen=seen,
-            at_once=at_once,
+            at_once=local_handlers,
             gate=gate,
             detector=self.failure_detector,
         )
         self.autopilot = Autopilot(
             raft=self.raft,
-            machine=governed,
+            machine=autopilot_machine,
             clock=clock,
             seen=seen,
             settings=node_settings,
@@ -137,7 +137,7 @@ class Node:
             observe=self._observe,
         )
         self.lock_expiry = LockExpiry(self.raft, locks, machine, clock, self.router.take)
-        self.token_expiry = TokenExpiry(guarded, clock, self.router.take)
+        self.token_expiry = TokenExpiry(acl_machine, clock, self.router.take)
         self.membership_cleanup = MembershipCleanup(self.raft, self.failure_detector, self.router.take)
 
     # Inputs
@@ -187,12 +187,12 @@ class Node:
         self.router.take(request, done)
         self.clock.schedule_turn()
 
-    def clients_gone(self, waited: Collection[Callable[[Outcome], None]]) -> None:
+    def clients_gone(self, callbacks: Collection[Callable[[Outcome], None]]) -> None:
         """Record that the clients that passed these callbacks to `request` have disconnected.
 
         Their requests may still take effect.
         """
-        self.router.gone(waited)
+        self.router.gone(callbacks)
 
     def peer_seen(self, info: PeerInfo) -> None:
         """Record that a link to this peer has opened."""
@@ -219,9 +219,9 @@ class Node:
         self.compaction.saved(meta)
         self.clock.schedule_turn()
 
-    def chunk_read(self, wanted: ChunkWanted, data: bytes | None, last: bool) -> None:
+    def chunk_read(self, request: ChunkWanted, data: bytes | None, last: bool) -> None:
         """Pass on a snapshot chunk that was read for a follower. `data` is None if the snapshot has been deleted."""
-        self.raft.chunk(wanted, data, last=last, now=self.clock.now())
+        self.raft.chunk(request, data, last=last, now=self.clock.now())
         self.clock.schedule_turn()
 
     def ping(self) -> None:
@@ -265,8 +265,8 @@ class Node:
         output = raft.drain(clock.now())
         while True:
             interrupted = output is not None and self._act(output)
-            asked = router.end_turn(self.applied_index, now)
-            if not (asked or interrupted):
+            has_new_work = router.end_turn(self.applied_index, now)
+            if not (has_new_work or interrupted):
                 break  # this turn gave the protocol no new work, and new inputs schedule their own turn
             output = raft.drain(clock.now())
             if output is None:
@@ -296,8 +296,8 @@ class Node:
                 self._send(output.send_after_sync)
             else:
                 self.messages_after_sync.append((output.sync_seq, output.send_after_sync))
-        for wanted in output.chunks:
-            self.compaction.read(wanted)
+        for chunk_request in output.chunks:
+            self.compaction.read(chunk_request)
         if output.restore is not None:
             self._begin_to_restore(output.restore)
         if output.apply is not None:
@@ -334,8 +334,8 @@ class Node:
         if far_behind:
             self._replay(hi)
         lo = self.applied_index
-        for place, entry in enumerate(self.raft.log.slice(lo, hi)):
-            index = lo + place + 1
+        for offset, entry in enumerate(self.raft.log.slice(lo, hi)):
+            index = lo + offset + 1
             if entry.kind == RESTORE_STEP and not self.restore_buffer.go_on(index, entry):
                 hi = index - 1  # the step continues in later turns
                 break

@@ -92,8 +92,8 @@ class NodeView:
         raft_status = status(node.raft, now)
         servers = raft_status["configuration"]["servers"]
         for server in servers:
-            seen = node.router.seen.get(server["address"])
-            server["name"] = seen.name if seen else None
+            peer_info = node.router.seen.get(server["address"])
+            server["name"] = peer_info.name if peer_info else None
             server["alive"] = node.failure_detector.is_alive(server["id"], now)
         raft_reasons = reasons(node.raft, now)
         why: WhyStatus = {
@@ -124,8 +124,8 @@ class NodeView:
             return None
         missing = [server for server in servers if server["id"] in memory["not_met"] or not server["alive"]]
         names = [(server["name"] or "").rpartition(".")[0] or server["address"] for server in missing]
-        late = [name for name in names if name not in self.unresolved]
-        return "; ".join([have_met(len(servers) - len(missing), len(servers), late), *unresolved(self.unresolved)])
+        awaited = [name for name in names if name not in self.unresolved]
+        return "; ".join([have_met(len(servers) - len(missing), len(servers), awaited), *unresolved(self.unresolved)])
 
 
 class NodeParts(Protocol):

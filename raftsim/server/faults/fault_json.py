@@ -61,8 +61,8 @@ def difference(model: NetworkModel, usual: NetworkModel) -> str:
         values = " ".join(f"{number:g}" for number in dict.fromkeys(numbers))
         is_constant = len(set(numbers)) <= 1
         parts.append(f"delay {values} s" if is_constant else f"delay {kind} {values} s")
-    others = [name for name in ("loss", "duplicate", "bytes_per_s") if getattr(model, name) != getattr(usual, name)]
-    return ", ".join(parts + [f"{name} {getattr(model, name):g}" for name in others])
+    changed = [name for name in ("loss", "duplicate", "bytes_per_s") if getattr(model, name) != getattr(usual, name)]
+    return ", ".join(parts + [f"{name} {getattr(model, name):g}" for name in changed])
 
 
 def model_of(value: object) -> NetworkModel:
@@ -70,10 +70,12 @@ def model_of(value: object) -> NetworkModel:
 
     Missing properties default to a perfect link with no delay.
     """
-    given = mapping_of(value, ("delay", "fifo", *_NUMBERS))
-    numbers: dict[str, Any] = {name: number_of(given[name], most) for name, most in _NUMBERS.items() if name in given}
-    delay = delay_of(given["delay"]) if "delay" in given else Uniform(0.0, 0.0)
-    return NetworkModel(delay=delay, fifo=given.get("fifo") is True, **numbers)
+    properties = mapping_of(value, ("delay", "fifo", *_NUMBERS))
+    numbers: dict[str, Any] = {
+        name: number_of(properties[name], maximum) for name, maximum in _NUMBERS.items() if name in properties
+    }
+    delay = delay_of(properties["delay"]) if "delay" in properties else Uniform(0.0, 0.0)
+    return NetworkModel(delay=delay, fifo=properties.get("fifo") is True, **numbers)
 
 
 def match_of(value: object) -> Match:
@@ -82,14 +84,14 @@ def match_of(value: object) -> Match:
     The format is `{"kinds": [...], "src": [ids], "dst": [ids], "term": ">= 3", "index": "== 7"}`. Every key is
     optional.
     """
-    given = mapping_of(value, ("kinds", "src", "dst", "term", "index"))
+    properties = mapping_of(value, ("kinds", "src", "dst", "term", "index"))
     conditions: dict[str, Any] = {
-        key: frozenset(texts_of(given[key])) for key in ("kinds", "src", "dst") if key in given
+        key: frozenset(texts_of(properties[key])) for key in ("kinds", "src", "dst") if key in properties
     }
     unknown = conditions.get("kinds", frozenset()) - set(KINDS)
     if unknown:
         raise ValueError(f"unknown message kind: {', '.join(sorted(unknown))}")
-    conditions |= {key: _comparison(given[key]).holds for key in ("term", "index") if key in given}
+    conditions |= {key: _comparison(properties[key]).holds for key in ("term", "index") if key in properties}
     return Match(**conditions)
 
 
@@ -114,8 +116,8 @@ def texts_of(value: object) -> list[str]:
     return value
 
 
-def number_of(value: object, most: float = inf) -> float:
+def number_of(value: object, maximum: float = inf) -> float:
     """Return `value` if it's a number from 0 to `maximum`. Otherwise, raise ValueError."""
-    if isinstance(value, bool) or not isinstance(value, int | float) or not 0 <= value <= most:
-        raise ValueError(f"expected a number from 0 to {most:g}, got {str(value)[:40]}")
+    if isinstance(value, bool) or not isinstance(value, int | float) or not 0 <= value <= maximum:
+        raise ValueError(f"expected a number from 0 to {maximum:g}, got {str(value)[:40]}")
     return value

@@ -24,7 +24,7 @@ class FileFaults:
 
     def check(self, operation: str, path: str) -> None:
         """Raise OSError if the operation is set to fail. This is called before every operation."""
-        number = self.failing_once.pop(operation, None) or self.failing.get(operation)
-        if number is not None:
-            self.felt["read_only" if number == errno.EROFS else "fail"] += 1
-            raise OSError(number, os.strerror(number), path)
+        error_number = self.failing_once.pop(operation, None) or self.failing.get(operation)
+        if error_number is not None:
+            self.felt["read_only" if error_number == errno.EROFS else "fail"] += 1
+            raise OSError(error_number, os.strerror(error_number), path)

@@ -90,12 +90,14 @@ class LinkModel:
 
     def _travel(self, link: Link, model: NetworkModel, message: PeerMessage | Packet, now: float) -> float | LossReason:
         if model.bytes_per_s < inf:
-            begin = max(now, self._free_at.get(link, now))
+            start = max(now, self._free_at.get(link, now))
             size = size_of(message)
-            waiting = (begin - now) * model.bytes_per_s
-            if waiting > 0 and waiting + size > model.queue_bytes:  # an empty queue accepts a message of any size
+            queued_bytes = (start - now) * model.bytes_per_s
+            if (
+                queued_bytes > 0 and queued_bytes + size > model.queue_bytes
+            ):  # an empty queue accepts a message of any size
                 return QUEUE
-            now = begin + size / model.bytes_per_s  # when the last byte has been sent
+            now = start + size / model.bytes_per_s  # when the last byte has been sent
             self._free_at[link] = now
         time = now + model.delay.draw(self._rng)
         return self._after_earlier(link, time) if model.fifo else time
@@ -117,8 +119,8 @@ def size_of(message: PeerMessage | Packet) -> int:
 
 def effects_of(changes: Mapping[str, Any]) -> set[str]:
     """Return the effects that prove that these changes to a link's model took effect."""
-    signs = {"loss": LOSS, "duplicate": DUPLICATE, "bytes_per_s": THIN}
-    return {signs.get(name, SENT) for name, value in changes.items() if value not in (0, inf)}
+    effects = {"loss": LOSS, "duplicate": DUPLICATE, "bytes_per_s": THIN}
+    return {effects.get(name, SENT) for name, value in changes.items() if value not in (0, inf)}
 
 
 def zoned(
@@ -130,9 +132,9 @@ def zoned(
     network.
     """
     links = {}
-    for src, here in zone_of.items():
-        for dst, there in zone_of.items():
-            model = matrix.get((here, there)) or matrix.get((there, here))
+    for src, src_zone in zone_of.items():
+        for dst, dst_zone in zone_of.items():
+            model = matrix.get((src_zone, dst_zone)) or matrix.get((dst_zone, src_zone))
             if src != dst and model is not None:
                 links[src, dst] = model
     return links
