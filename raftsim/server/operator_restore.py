@@ -1,12 +1,15 @@
-"""An operator's restore: replaces the machine's state on all servers with a previously saved state.
+"""Operator restores, which replace the state machine's contents on all servers with a previously saved state.
 
-The saved state goes through the log in parts, as entries of kind RESTORE_STEP. Every server buffers the parts. The
-last step replaces the state at the same index on all servers, or on none. So the restore is atomic despite crashes
-and new leaders, and it overwrites everything that clients wrote before the last step. `Machine.replace` says how a
-machine treats indexes and sessions of the old log.
+The saved state is replicated through the log in parts, as RESTORE_STEP entries, and every server buffers the parts. The
+last step replaces the state either on all servers, at the same index, or on none. A restore is therefore atomic across
+crashes and leader changes, and it overwrites everything that clients wrote before the last step. `Machine.replace`
+describes how a state machine treats the indexes and sessions from the old log.
 
-Invariants: the buffer is a function of the log; it is limited in bytes and entries, whatever was proposed; no
-snapshot is taken while it holds parts (`Compaction`), so snapshots need not contain it.
+Invariants:
+
+- The buffer's contents depend only on the log.
+- The buffer is bounded in both bytes and entries, regardless of what was proposed.
+- No snapshot is taken while the buffer holds parts (see `Compaction`), so snapshots don't need to include it.
 """
 
 from __future__ import annotations
@@ -19,9 +22,9 @@ from raftsim.raft.log import Entry
 from raftsim.server.requests import INVALID, OK, REFUSED, UNKNOWN, Outcome, RestoreStep
 
 PART_BYTES: Final = 1 << 20
-# Both limits decide how servers apply the log, so no version may ever change them.
-MAX_BYTES: Final = 256 << 20  # of a state
-MAX_ENTRIES: Final = 1 << 18  # from the first step to the last, with all entries between them
+# These two limits affect how servers apply the log, so they must never change between versions.
+MAX_BYTES: Final = 256 << 20  # maximum size of a restored state
+MAX_ENTRIES: Final = 1 << 18  # maximum span from the first step to the last, counting all entries in between
 _TRIES: Final = 3
 
 _BEGIN: Final = 0
@@ -30,25 +33,32 @@ _END: Final = 2
 
 
 class RestoreBuffer:
-    """Buffers the parts of a restore, then replaces the machine's state. `replaced`: the index of the last time."""
+    """Buffers the parts of a restore and then replaces the state machine's contents.
+
+    `replaced` is the log index of the most recent replacement.
+    """
 
     def __init__(self, machine: Machine) -> None:
         self.replaced = 0
         self._machine = machine
-        self._began = 0  # the index of the first step, which names the restore; 0: there is none
+        self._began = 0  # index of the first step, which identifies the restore; 0 if there's no restore
         self._parts: list[bytes] = []
         self._size = 0
         self._replacing: Slices[None] | None = None  # set while the last step is being applied
-        self._refused: str | None = None  # the result of a finished step: "" or an error
+        self._refused: str | None = None  # the result of a finished step: "" or an error message
 
     def holds(self, index: int) -> bool:
-        """Whether a restore is under way once `index` is applied. It expires after MAX_ENTRIES entries."""
+        """Return whether a restore is in progress once `index` is applied. Restores expire after MAX_ENTRIES entries.
+        """
         if self._began and index >= self._began + MAX_ENTRIES:
             self.forget()
         return self._began > 0 or self._replacing is not None
 
     def forget(self) -> None:
-        """End the restore: complete, given up, or replaced by a snapshot (none is taken during a restore)."""
+        """Discard the restore because it has completed, been abandoned, or been superseded by a snapshot.
+
+        Snapshots are never taken during a restore, so no snapshot falls in the middle of one.
+        """
         self._began = 0
         self._parts = []
         self._size = 0
@@ -57,9 +67,10 @@ class RestoreBuffer:
         self._replacing = self._refused = None
 
     def go_on(self, index: int, step: Entry) -> bool:
-        """Apply one slice of the committed step at `index`. True: it was the last; then call `apply` for the result.
+        """Apply one slice of the committed step at `index`, and return whether it was the last slice.
 
-        Until the last slice the machine keeps its old state, and no other entry may be applied.
+        After the last slice, call `apply` to get the result. Until then, the state machine keeps its old state and no
+        other entry may be applied.
         """
         if self._replacing is not None:
             self._refused = self._replace(index, self._replacing)
@@ -69,7 +80,10 @@ class RestoreBuffer:
         return self._refused is not None
 
     def apply(self, index: int, step: Entry) -> dict[str, Any]:
-        """Apply the rest of the step. Returns {"index": index, "refused": why it changed nothing, or ""}."""
+        """Apply the rest of the step and return {"index": index, "refused": reason}.
+
+        The reason explains why the step had no effect, and is "" if the step succeeded.
+        """
         while not self.go_on(index, step):
             pass
         refused = self._refused
@@ -77,7 +91,7 @@ class RestoreBuffer:
         return {"index": index, "refused": refused}
 
     def _apply(self, index: int, data: bytes) -> str | None:
-        """The result of the step: "" or an error; None if the machine has begun to replace its state."""
+        """Return the step's result ("" or an error message), or None if the state is still being replaced."""
         kind = data[0] if data else -1
         restore = int.from_bytes(data[1:9], "big")
         number = int.from_bytes(data[9:13], "big")
@@ -98,7 +112,7 @@ class RestoreBuffer:
 
     def _take(self, number: int, part: bytes) -> str:
         if number < len(self._parts):
-            return ""  # a repetition
+            return ""  # a duplicate
         if number > len(self._parts):
             return "a part is missing"
         if self._size + len(part) > MAX_BYTES:
@@ -123,10 +137,14 @@ class RestoreBuffer:
 
 
 def restore_steps(state: Iterable[bytes]) -> Generator[RestoreStep, Outcome, Outcome]:
-    """Yields the requests that restore `state`, given in pieces of any size. Send the outcome of each one back in.
+    """Yield the requests that restore `state`, which can be split into pieces of any size.
 
-    Returns the outcome of the restore: ok (value: {"index": of the entry that replaced the state}), refused (INVALID if
-    `state` is no valid state; nothing has changed), or unknown. Each request may go to a different server.
+    Send each request's outcome back into the generator. Each request may go to a different server. The generator
+    returns the overall outcome:
+
+    - `ok`, whose value is {"index": the index of the entry that replaced the state}
+    - `refused`, in which case nothing has changed. The reason is INVALID if `state` isn't a valid state.
+    - `unknown`
     """
     begun = yield from _insist(_step(_BEGIN))
     if begun.kind != OK:
@@ -138,14 +156,15 @@ def restore_steps(state: Iterable[bytes]) -> Generator[RestoreStep, Outcome, Out
         if taken.kind != OK or taken.value["refused"]:
             return _nothing_happened(taken)
         count += 1
-    ended = yield _step(_END, restore, count)  # no retry: it could not tell whether the first try took effect
+    # Don't retry, because a retry couldn't tell whether the first attempt took effect.
+    ended = yield _step(_END, restore, count)
     if ended.kind != OK:
         return ended
     return _nothing_happened(ended) if ended.value["refused"] else Outcome(OK, {"index": ended.value["index"]})
 
 
 def _insist(step: RestoreStep) -> Generator[RestoreStep, Outcome, Outcome]:
-    """Retry while the outcome is unknown: a repeated step has no effect."""
+    """Retry a step while its outcome is unknown. This is safe because repeating a step has no effect."""
     for _ in range(_TRIES):
         outcome = yield step
         if outcome.kind != UNKNOWN:
@@ -154,7 +173,7 @@ def _insist(step: RestoreStep) -> Generator[RestoreStep, Outcome, Outcome]:
 
 
 def _nothing_happened(outcome: Outcome) -> Outcome:
-    """The outcome of a restore whose last step was never proposed, or was refused."""
+    """Return the outcome of a restore whose last step was refused or never proposed."""
     if outcome.kind == OK:
         return Outcome(REFUSED, reason=INVALID, detail=outcome.value["refused"])
     return Outcome(REFUSED, reason=outcome.reason, detail=outcome.detail)
@@ -165,7 +184,7 @@ def _step(kind: int, restore: int = 0, number: int = 0, part: bytes = b"") -> Re
 
 
 def _cut(state: Iterable[bytes]) -> Iterator[bytes]:
-    """The same bytes in non-empty parts of at most PART_BYTES."""
+    """Split the state into non-empty parts of at most PART_BYTES."""
     for piece in state:
         for start in range(0, len(piece), PART_BYTES):
             yield piece[start : start + PART_BYTES]

@@ -1,4 +1,4 @@
-"""The peers that a server keeps links to: all members, and a removed server until it has learned of its removal."""
+"""The peers that a server stays connected to: all members, plus removed servers until they learn of their removal."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from raftsim.server.ports import Network
 
 
 class PeerLinks:
-    """`addresses`: the address of each linked peer, by id."""
+    """Keeps the network's peer list up to date. `addresses` maps each linked peer's ID to its address."""
 
     def __init__(self, raft: Raft, network: Network) -> None:
         self._raft = raft
@@ -17,11 +17,11 @@ class PeerLinks:
         self._made_for: Config | None = None
 
     def update(self) -> None:
-        """Tell the network if the peers have changed. Called after every event of the protocol."""
+        """Notify the network if the peers have changed. This is called after every protocol event."""
         raft = self._raft
         config = self._raft.config
         if config is self._made_for and len(self.addresses) < len(config.servers):
-            return  # same configuration, and no removed server among the peers
+            return  # the configuration is unchanged, and no removed server is still linked
         self._made_for = config
         links = {server.id: server.address for server in config.servers if server.id != raft.id}
         for leaving in sorted(raft.progress.keys() & self.addresses.keys() - links.keys()):

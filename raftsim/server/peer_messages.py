@@ -1,4 +1,4 @@
-"""The peer protocol's version, and its messages other than Raft's own (raft/messages.py)."""
+"""The peer protocol version, and the peer messages that aren't part of Raft itself (raft/messages.py)."""
 
 from __future__ import annotations
 
@@ -8,13 +8,13 @@ from typing import Final
 from raftsim.raft.messages import Message
 from raftsim.server.requests import Relay, RelayReply
 
-PEER_PROTOCOL: Final = 8  # the version of the peer protocol in this program: see rolling_upgrades.py
-OLDEST_PROTOCOL: Final = 6  # the oldest version that it still supports
+PEER_PROTOCOL: Final = 8  # the peer protocol version of this release (see rolling_upgrades.py)
+OLDEST_PROTOCOL: Final = 6  # the oldest version that is still supported
 
 
 @dataclass(frozen=True, slots=True)
 class Ping:
-    """A sign of life from `src`, without a reply."""
+    """A keepalive message from `src`. It gets no reply."""
 
     src: str
     dst: str
@@ -22,8 +22,11 @@ class Ping:
 
 @dataclass(frozen=True, slots=True)
 class PeerInfo:
-    """A server's description of itself, sent when a link opens: id, member name (`n1.global`), address, raft protocol,
-    datacenter, version of the program, version of the peer protocol."""
+    """A server's description of itself, sent when a link opens.
+
+    `name` is the member name, such as `n1.global`. `build` is the raftsim version, and `peer_protocol` is the peer
+    protocol version.
+    """
 
     id: str
     name: str
@@ -36,7 +39,7 @@ class PeerInfo:
 
 @dataclass(frozen=True, slots=True)
 class Known:
-    """The latest information about one server: see roster.py."""
+    """The latest information about one server (see roster.py)."""
 
     info: PeerInfo
     mark: str = ""  # "", or one of the marks in roster.py
@@ -45,7 +48,7 @@ class Known:
 
 @dataclass(frozen=True, slots=True)
 class MemberInfo:
-    """Everything that `src` knows about servers, for another member."""
+    """The complete roster of `src`, sent to another member."""
 
     src: str
     dst: str
@@ -57,9 +60,10 @@ PeerMessage = Message | Relay | RelayReply | Ping | MemberInfo
 
 @dataclass(frozen=True, slots=True)
 class Packet:
-    """A part of a simulated TCP connection between a server and its client: see sim/connections.py.
+    """A packet on a simulated TCP connection between a server and a client (see sim/connections.py).
 
-    `size`: bytes of data. `text`: the first line of an HTTP request or response, otherwise "".
+    `size` is the payload size in bytes. `text` is the first line of an HTTP request or response, or "" for other
+    packets.
     """
 
     src: str

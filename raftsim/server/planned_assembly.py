@@ -1,4 +1,4 @@
-"""Discovery for a server that already knows the initial servers of its cluster, but not the cluster ID."""
+"""Discovery for a server that already knows its cluster's initial servers, but not the cluster ID."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from raftsim.server.regions import RegionServer
 class PlannedAssembly(Assembly):
     """Agrees on a cluster ID with the other servers in `plan`, the initial configuration.
 
-    If one of them already has a cluster ID, this server adopts it. Otherwise all of them must respond, and then the
+    If any of them already has a cluster ID, this server adopts it. Otherwise, all of them must respond before the
     coordinator generates the ID. The coordinator is the server with the lowest address among those that have the plan.
     Servers that only have `retry_join` adopt the ID along with the plan.
     """
@@ -31,7 +31,7 @@ class PlannedAssembly(Assembly):
 
     @property
     def view(self) -> View:
-        # Never `complete`, so that no server without the plan bootstraps a cluster that includes this one.
+        # Never report `complete`, so that a server without the plan can't bootstrap a cluster that includes this one.
         return replace(self._undecided_view(), complete=False, first=self._planned)
 
     @property
@@ -41,7 +41,7 @@ class PlannedAssembly(Assembly):
 
     @property
     def grace_s(self) -> float:
-        """Unlimited after contact with any other server, because the rest of the initial servers may start late."""
+        """Unlimited once any other server has made contact, because the remaining initial servers may start late."""
         return inf if self._has_contact or self._unanswered_members else 0.0
 
     @property
@@ -84,12 +84,12 @@ class PlannedAssembly(Assembly):
         return ""
 
     def _confirms_plan(self, view: View) -> bool:
-        """Return whether that server's cluster is known to have started from this plan."""
+        """Return whether the other server's cluster is known to have started from this plan."""
         return sorted(view.first) == sorted(self._planned) or view.cluster_id == legacy_cluster_id(self._plan.servers)
 
     def _adopt(self, view: View) -> Decision:
-        # Without the confirmation, the cluster has a term (see `_obstacle`). So its bootstrap is complete, and doesn't
-        # depend on this server.
+        # If the plan isn't confirmed, the cluster has a term (see `_obstacle`). Its bootstrap is therefore complete and
+        # doesn't depend on this server.
         first = self._plan if self._confirms_plan(view) else None
         return Decision(view.cluster_id, first, view.shows_running_cluster)
 

@@ -1,6 +1,7 @@
-"""A node's ports to the outside: disk, network, clock, and observer. Live and simulated servers differ only in these.
+"""A node's interfaces to the outside world: disk, network, clock, and observer.
 
-Compiled code calls the methods of a port directly only if its class names the protocol as its base class.
+These ports are the only difference between live and simulated servers. Compiled code calls a port's methods directly
+only if the port's class explicitly inherits from the protocol.
 """
 
 from __future__ import annotations
@@ -15,56 +16,59 @@ from raftsim.server.peer_messages import PeerMessage
 
 class Disk(Protocol):
     def submit(self, write: Write) -> None:
-        """Make `write` durable, after all earlier ones; then call `Node.synced(write.seq)`.
+        """Make `write` durable after all earlier writes, then call `Node.synced(write.seq)`.
 
-        One call of `synced` may confirm several writes. After a failure there is no call: the disk stops the server.
-        `write.chunk`, if there is one, becomes durable after the rest of the write.
+        A single `synced` call may confirm several writes. After a failure, the disk stops the server instead of calling
+        `synced`. If the write has a `chunk`, the chunk becomes durable after the rest of the write.
         """
 
     def save_snapshot(self, meta: SnapshotMeta, state: Iterator[bytes]) -> None:
-        """Save a snapshot of this server's machine without blocking writes; then call `Node.snapshot_saved(meta)`.
+        """Save a snapshot of the state machine without blocking writes, then call `Node.snapshot_saved(meta)`.
 
-        `state` may be iterated on another thread. The node saves one snapshot at a time.
+        `state` may be iterated on another thread. The node saves only one snapshot at a time.
         """
 
     def read_chunk(self, wanted: ChunkWanted, max_bytes: int) -> None:
-        """Read a part of a snapshot for a follower; then call `Node.chunk_read(wanted, data, last)`.
+        """Read a snapshot chunk for a follower, then call `Node.chunk_read(wanted, data, last)`.
 
-        data: at most `max_bytes` of the state, None if that snapshot has been deleted.
+        `data` is at most `max_bytes` of the state, or None if the snapshot has been deleted.
         """
 
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
-        """The state in the snapshot `meta`, which is durable."""
+        """Return the state stored in the durable snapshot `meta`."""
 
     def compact(self, index: int) -> None:
-        """The log up to `index` is no longer needed. Files without later entries may be deleted."""
+        """Release the log up to `index`. Files that contain no later entries may be deleted."""
 
 
 class Network(Protocol):
     def send(self, message: PeerMessage) -> bool:
-        """Send to `message.dst`, as soon as this turn ends. Messages may be lost. False: certainly not sent."""
+        """Send a message to `message.dst` as soon as this turn ends.
+
+        Messages may be lost. A result of False means that the message definitely wasn't sent.
+        """
 
     def set_peers(self, addresses: Mapping[str, str]) -> None:
-        """The members to keep links to: id -> address, without this server itself."""
+        """Set the members to stay connected to. `addresses` maps IDs to addresses and excludes this server."""
 
     def silences(self, peer: str) -> bool:
-        """Whether an injected fault holds back everything from this peer, so that its silence tells nothing of it."""
+        """Return whether an injected fault is holding back all messages from `peer`, making its silence meaningless."""
 
 
 class Clock(Protocol):
     def now(self) -> float:
-        """Seconds of a clock that never goes back; the one clock of this server's timeouts."""
+        """Return the monotonic time in seconds. All of this server's timeouts use this clock."""
 
     def wall_ns(self) -> int:
-        """Nanoseconds since 1970. It may be wrong, so no decision depends on it alone."""
+        """Return nanoseconds since the Unix epoch. This clock may be wrong, so no decision relies on it alone."""
 
     def wake_at(self, deadline: float) -> None:
-        """Call `Node.turn()` at `deadline`; replaces the deadline given before."""
+        """Call `Node.turn()` at `deadline`, replacing any previous deadline."""
 
     def schedule_turn(self) -> None:
-        """Call `Node.turn()` once, after all inputs that are already waiting."""
+        """Call `Node.turn()` once, after all inputs that are already queued."""
 
 
 class Observer(Protocol):
     def __call__(self, kind: str, subject: object) -> None:
-        """Called for every event of this server, in order. `kind` is one of `raftsim.trace.events`."""
+        """Receive each of this server's events, in order. The kinds are defined in `raftsim.trace.events`."""

@@ -1,4 +1,4 @@
-"""The protocol's part of the server status, including why a server can't lead, commit, or change the membership."""
+"""The protocol's part of the server status, including what blocks an election, a commit, or a membership change."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from raftsim.server.status_types import (
 
 
 def status(raft: RaftState, now: float) -> RaftStatus:
-    """Role, term, indexes, configuration and followers. Times are in seconds ago, None for never."""
+    """Return the role, term, indexes, configuration, and followers. Times are in seconds ago, or None for never."""
     leading = raft.role == LEADER
     contact = 0.0 if leading else now - raft.leader_contact
     return {
@@ -61,7 +61,7 @@ def configuration(raft: RaftState) -> ConfigurationStatus:
 
 
 def reasons(raft: RaftState, now: float) -> RaftReasons:
-    """The results of the functions below, by name. Those that need a leader are empty on other servers."""
+    """Collect the results of the functions below. Those that only a leader can compute are empty on other servers."""
     leading = raft.role == LEADER
     return {
         "last_election": _last_election(raft),
@@ -73,7 +73,7 @@ def reasons(raft: RaftState, now: float) -> RaftReasons:
 
 
 def _last_election(raft: RaftState) -> ElectionStatus | None:
-    """The last election in which this server was a candidate: votes, refusals with reasons, and silent voters."""
+    """Return the votes, rejections (with reasons), and unresponsive voters from this server's last campaign."""
     if raft.last_election is None:
         return None
     term, pre = raft.last_election
@@ -85,7 +85,7 @@ def _last_election(raft: RaftState) -> ElectionStatus | None:
 
 
 def _uncommitted(raft: RaftState) -> UncommittedStatus | None:
-    """The range of uncommitted entries, and the voters that do not hold the first of them durably."""
+    """Return the range of uncommitted entries, and the voters that lack a durable copy of the first one."""
     if raft.log.last_index == raft.commit:
         return None
     copies = {id: progress.match for id, progress in voting_followers(raft.progress).items()}
@@ -96,7 +96,7 @@ def _uncommitted(raft: RaftState) -> UncommittedStatus | None:
 
 
 def _change_waits(raft: RaftState) -> str | None:
-    """The reason why no membership change can begin; None if one can."""
+    """Return why a membership change can't start, or None if it can."""
     if raft.transfer_target is not None:
         return f"leadership is being handed to {raft.transfer_target}"
     if not raft.ready:
@@ -109,7 +109,7 @@ def _change_waits(raft: RaftState) -> str | None:
 
 
 def _cannot_lead(raft: RaftState, now: float) -> dict[str, str]:
-    """The other members that could not be elected now, with the reason for each."""
+    """Return the other members that couldn't currently be elected, with the reason for each."""
     reasons = {}
     for id, progress in raft.progress.items():
         silent_s = now - progress.contact
@@ -127,9 +127,9 @@ def _cannot_lead(raft: RaftState, now: float) -> dict[str, str]:
 
 
 def _memory(raft: RaftState) -> MemoryStatus | None:
-    """The first servers that have not confirmed the incarnation of this server, and those that refused it.
+    """Return the initial servers that haven't confirmed this server's incarnation, and those that rejected it.
 
-    None if this server needs no confirmation.
+    Return None if this server doesn't need confirmation.
     """
     founding = raft.founding
     if founding.founder or not founding.asks or raft.config.has_vote(raft.id, founding.incarnation):

@@ -1,7 +1,8 @@
-"""Tracks the known servers of other regions. Each region has its own cluster, and Raft messages never cross regions.
+"""Tracking of the known servers in other regions.
 
-Discovery messages carry this knowledge, in place of Nomad's gossip: each names the sender and some servers of regions
-other than the receiver's. A server that has not answered for SILENCE_S is not named, so all servers forget it.
+Each region has its own cluster, and Raft messages never cross regions. Where Nomad uses gossip, raftsim spreads this
+information in discovery messages. Each message lists the sender and some servers outside the receiver's region. A
+server that hasn't responded for SILENCE_S is no longer listed, so all servers eventually forget it.
 """
 
 from __future__ import annotations
@@ -12,14 +13,14 @@ from typing import Final
 
 from raftsim.server.peer_messages import PeerInfo
 
-MAX_SERVERS: Final = 32  # of other regions, remembered and sent
+MAX_SERVERS: Final = 32  # maximum number of servers from other regions to remember and send
 SILENCE_S: Final = 15.0
-FORGET_S: Final = 86_400.0  # a silent server is asked for so long, in case it comes back
+FORGET_S: Final = 86_400.0  # how long to keep querying an unresponsive server in case it comes back
 
 
 @dataclass(frozen=True, slots=True)
 class RegionServer:
-    """A server, its address for peers, and the URL of its operator API."""
+    """A server's region, peer address, and operator API URL."""
 
     region: str
     address: str
@@ -27,16 +28,16 @@ class RegionServer:
 
 
 class Regions:
-    """`mine`: this server."""
+    """The known servers in other regions. `mine` is this server."""
 
     def __init__(self, mine: RegionServer) -> None:
         self.mine = mine
-        self._heard: dict[str, tuple[RegionServer, float]] = {}  # with the time of its last sign of life, by address
+        self._heard: dict[str, tuple[RegionServer, float]] = {}  # each server and its last contact time, by address
 
     def hear(self, servers: Sequence[RegionServer], now: float) -> bool:
-        """Take in the servers in a discovery message, the sender first. False: the sender is of another region.
+        """Record the servers listed in a discovery message, and return whether the sender is in this region.
 
-        An older version tells of none, and knows no regions.
+        The sender comes first in the list. Older releases don't support regions and list no servers.
         """
         if not servers:
             return True
@@ -49,7 +50,11 @@ class Regions:
         return sender.region == self.mine.region
 
     def _add(self, server: RegionServer, now: float) -> None:
-        """Others may still know this server by a region that it was in before a restart."""
+        """Remember a server in another region.
+
+        This server's own address is skipped, because others may still list it under the region that it had before a
+        restart.
+        """
         elsewhere = server.region != self.mine.region and server.address != self.mine.address
         if elsewhere and len(self._heard) < MAX_SERVERS:
             self._heard[server.address] = server, now
@@ -58,11 +63,11 @@ class Regions:
         return [server for server, last in self._heard.values() if now - last <= SILENCE_S]
 
     def told(self, now: float) -> tuple[RegionServer, ...]:
-        """The servers for a discovery message, this one first."""
+        """Return the servers to list in a discovery message, starting with this one."""
         return self.mine, *self.alive(now)
 
     def addresses(self, now: float) -> list[str]:
-        """The servers to ask for a sign of life."""
+        """Return the addresses of the servers to check for liveness."""
         self._heard = {
             address: (server, last) for address, (server, last) in self._heard.items() if now - last <= FORGET_S
         }
@@ -70,9 +75,10 @@ class Regions:
 
 
 def region_conflict(info: PeerInfo, region: str, own: str) -> str:
-    """The reason why a server in `region` cannot be in a cluster of the region `own`, "" if it can.
+    """Return why a server in `region` can't join a cluster in `own_region`, or "" if it can.
 
-    `region` is "" if the server's release does not send it. Then the region stands at the end of its member name.
+    `region` is "" if the server's release doesn't send it. In that case, the region is taken from the end of the member
+    name.
     """
     if not region and not info.name.endswith(f".{own}"):
         region = info.name.partition(".")[2]

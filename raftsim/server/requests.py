@@ -1,8 +1,10 @@
-"""All requests of clients and operators to a server, and their three outcomes.
+"""The requests that clients and operators send to a server, and their three possible outcomes.
 
-An outcome is `ok` (it happened, here is the result), `refused` (it did not happen and will not: safe to retry) or
-`unknown` (it may or may not have happened). The server never guesses. Reasons are data; http/ and cli/ make texts of
-them.
+- `ok`: the request took effect, and the outcome holds the result.
+- `refused`: the request didn't take effect and never will, so it's safe to retry.
+- `unknown`: the request may or may not have taken effect.
+
+The server never guesses. Reasons are data, which http/ and cli/ turn into messages.
 """
 
 from __future__ import annotations
@@ -17,42 +19,51 @@ OK: Final = "ok"
 REFUSED: Final = "refused"
 UNKNOWN: Final = "unknown"
 
-# reasons of refused
-NO_LEADER: Final = "no leader"  # for leader_wait_s
-NOT_READY: Final = "not ready"  # the leader did not commit an entry of its term within leader_wait_s
-NOT_FOUND: Final = "not found"  # detail: {"id": x} or {"address": x}, which is in no configuration
+# Reasons for `refused`
+NO_LEADER: Final = "no leader"  # no leader appeared within leader_wait_s
+NOT_READY: Final = "not ready"  # the leader didn't commit an entry in its term within leader_wait_s
+NOT_FOUND: Final = "not found"  # detail: the {"id": x} or {"address": x} that isn't in any configuration
 LAST_VOTER: Final = "last voter"  # detail: the non-voters that would remain, as [[id, address], ...]
-NOT_LEADER: Final = "not leader"  # only between servers: the forwarding server continues to look for the leader
-LAGGING: Final = "lagging"  # detail: how far the server to promote is behind
-NOT_A_VOTER: Final = "not a voter"  # detail: the server that cannot lead
-TRANSFERRING: Final = "transferring"  # another transfer of leadership is under way
-BUSY: Final = "busy"  # detail: the limit that is reached
-UNREACHABLE: Final = "unreachable"  # detail: the leader's address; the request never left
-INVALID: Final = "invalid"  # detail: what is wrong with the request
-TOO_OLD: Final = "too old"  # detail: {"needed": a peer protocol, "servers": members without it, or never met}
-# reasons of unknown
-LEADERSHIP_LOST: Final = "leadership lost"  # proposed, then this leader was deposed
-LINK_LOST: Final = "link lost"  # sent to the leader, then the connection broke
-# reasons of either
-TOO_LARGE: Final = "too large"  # detail: the bytes of the answer, which fit into no message; unknown for a change
-NOT_TAKEN: Final = "not taken"  # detail: the server that did not take over leadership; unknown if it still may
-TIMED_OUT: Final = "timed out"  # after request_timeout_s; unknown if the request may have changed something
-STOPPED: Final = "stopped"  # this server is stopping; unknown if the request was proposed
+NOT_LEADER: Final = "not leader"  # only used between servers; the forwarding server keeps looking for the leader
+LAGGING: Final = "lagging"  # detail: how far behind the server to be promoted is
+NOT_A_VOTER: Final = "not a voter"  # detail: the server that can't become leader
+TRANSFERRING: Final = "transferring"  # another leadership transfer is in progress
+BUSY: Final = "busy"  # detail: the limit that was reached
+UNREACHABLE: Final = "unreachable"  # the request was never sent; detail: the leader's address
+INVALID: Final = "invalid"  # detail: what's wrong with the request
+# detail: {"needed": peer protocol version, "servers": members that lack it or have never been seen}.
+TOO_OLD: Final = "too old"
+# Reasons for `unknown`
+LEADERSHIP_LOST: Final = "leadership lost"  # the leader was deposed after proposing the request
+LINK_LOST: Final = "link lost"  # the connection broke after the request was sent to the leader
+# Reasons for either `refused` or `unknown`
+# The response doesn't fit in a message, and the detail is its size in bytes. The outcome is `unknown` for a change.
+TOO_LARGE: Final = "too large"
+# The detail is the server that didn't take over leadership. The outcome is `unknown` if it still might.
+NOT_TAKEN: Final = "not taken"
+TIMED_OUT: Final = "timed out"  # after request_timeout_s; `unknown` if the request may have changed something
+STOPPED: Final = "stopped"  # this server is stopping; `unknown` if the request was proposed
 
 
 @dataclass(slots=True)
 class Command:
-    """Append `data` to the log and apply it to the machine. ok value: the result of the machine's `apply`."""
+    """Append `data` to the log and apply it to the state machine.
+
+    The `ok` value is the result of the state machine's `apply`.
+    """
 
     data: bytes
 
 
 @dataclass(slots=True)
 class Query:
-    """Read from the machine. Linearizable by read index unless `stale` (then local).
+    """Read from the state machine.
 
-    `query` is plain data for the machine's `query`, whose result is the ok value. `after` makes it a blocking query:
-    the result, a dict, is held back until its "index" is greater than `after`, or for `wait_s` seconds.
+    The read uses a read index and is linearizable, unless `stale` is set, in which case it's served locally. `query` is
+    plain data that is passed to the state machine's `query` method, whose result is the `ok` value.
+
+    Setting `after` makes this a blocking query. The result must then be a dict, and it's withheld until its "index" is
+    greater than `after` or `wait_s` seconds have passed.
     """
 
     query: tuple[Any, ...]
@@ -63,24 +74,25 @@ class Query:
 
 @dataclass(slots=True)
 class ReadIndex:
-    """Ask the leader for a read index: a server that has applied it may answer linearizable reads (dissertation 6.4).
+    """Request a read index from the leader (dissertation 6.4).
 
-    ok value: the index. Followers send this request for the queries of their clients.
+    A server that has applied this index can serve linearizable reads. Followers send this request on behalf of their
+    clients' queries. The `ok` value is the index.
     """
 
 
 @dataclass(slots=True)
 class ReadStatus:
-    """ok value: `NodeView.status` of this server, or of the `leader`."""
+    """Read this server's status, or the leader's if `leader` is set. The `ok` value is `NodeView.status`."""
 
     leader: bool = False
 
 
 @dataclass(slots=True)
 class SetCompaction:
-    """Change when this server takes snapshots, until it restarts; None leaves a value as it is.
+    """Change when this server takes snapshots. The change lasts until the server restarts.
 
-    ok value: the policy now in force, with the names of these fields as keys.
+    Fields that are None are left unchanged. The `ok` value is the resulting policy, keyed by these field names.
     """
 
     snapshot_threshold_entries: int | None = None
@@ -91,11 +103,15 @@ class SetCompaction:
 
 @dataclass(slots=True)
 class ReadMembership:
-    """ok value, local if `stale`, else the leader's:
+    """Read the leader's membership, or this server's if `stale` is set.
 
-    {"index": int, "committed": bool, "leader": address or "", "servers": [{"id": str, "address": str,
-    "name": str or None (never seen), "raft_protocol": int or None, "leader", "voter", "returning": bool}, ...]}
-    (returning: it lost its data, and gets its vote back when it has caught up)
+    The `ok` value has this form:
+
+        {"index": int, "committed": bool, "leader": address or "", "servers": [{"id": str, "address": str,
+        "name": str or None, "raft_protocol": int or None, "leader", "voter", "returning": bool}, ...]}
+
+    "name" and "raft_protocol" are None for a server that has never been seen. A "returning" server has lost its data,
+    and regains its vote once it has caught up.
     """
 
     stale: bool = False
@@ -103,9 +119,9 @@ class ReadMembership:
 
 @dataclass(slots=True)
 class ReadState:
-    """The whole state of this server's machine, at a read index unless `stale`.
+    """Read this server's entire state, at a read index unless `stale` is set.
 
-    ok value: a StateSnapshot, which is never sent to another server.
+    The `ok` value is a StateSnapshot, which is never sent to another server.
     """
 
     stale: bool = False
@@ -113,8 +129,11 @@ class ReadState:
 
 @dataclass
 class StateSnapshot:
-    """`parts`: the result of `Machine.snapshot`. It is no field, so that a trace contains `meta` only and does not
-    consume the iterator."""
+    """The result of a ReadState request.
+
+    `parts` is the result of `Machine.snapshot`. It's deliberately not a dataclass field, so that a trace records only
+    `meta` and doesn't consume the iterator.
+    """
 
     meta: SnapshotMeta
 
@@ -125,7 +144,10 @@ class StateSnapshot:
 
 @dataclass(slots=True)
 class RemovePeer:
-    """Remove the member with this id, or with this address (exactly one is given). ok value: None, once committed."""
+    """Remove the member with the given ID or address. Exactly one of the two must be set.
+
+    The request succeeds with a value of None once the removal is committed.
+    """
 
     id: str | None = None
     address: str | None = None
@@ -133,10 +155,11 @@ class RemovePeer:
 
 @dataclass(slots=True)
 class ChangeMembership:
-    """Make servers voters or non-voters, or remove them, in one step; by joint consensus if several voters change.
+    """Make servers voters or non-voters, or remove them, in one step.
 
-    `changes`: (op, id, address) with the ops of raft/config.py. A new server needs its address; a member may be named
-    by its address instead of its id. ok value: None, once the resulting configuration is committed.
+    Joint consensus is used if several voters change. Each item in `changes` is (op, ID, address), with an op from
+    raft/config.py. A new server needs an address, and an existing member can be identified by address instead of ID.
+    The request succeeds with a value of None once the resulting configuration is committed.
     """
 
     changes: tuple[tuple[str, str, str], ...]
@@ -144,9 +167,10 @@ class ChangeMembership:
 
 @dataclass(slots=True)
 class TransferLeadership:
-    """Transfer leadership to the member with this id or this address; with neither, to the best voter.
+    """Transfer leadership to the member with the given ID or address, or to the best voter if neither is set.
 
-    ok value: {"noop": bool, "from": {"id", "address"}, "to": {"id", "address"}}, once the old leader has stepped down.
+    The request succeeds once the old leader has stepped down. The `ok` value is {"noop": bool, "from": {"id",
+    "address"}, "to": {"id", "address"}}.
     """
 
     id: str | None = None
@@ -155,9 +179,10 @@ class TransferLeadership:
 
 @dataclass(slots=True)
 class Join:
-    """Make server `id` a member at `address`: a new server as a non-voter; a member gets the new address.
+    """Add server `id` as a non-voter at `address`, or update its address if it's already a member.
 
-    A new server replaces a member with the same address, unless that one has moved. ok value: None, once committed.
+    A new server replaces any member with the same address, unless that member has moved. The request succeeds with a
+    value of None once the change is committed.
     """
 
     id: str
@@ -166,9 +191,10 @@ class Join:
 
 @dataclass(slots=True)
 class ContactServers:
-    """Contact the servers at these addresses, given by an operator, and form one cluster with them.
+    """Contact the servers at these operator-supplied addresses, and form a single cluster with them.
 
-    The agent handles it, not the node, which can reach members only. ok value: {"joined": int, "errors": [str, ...]}
+    The agent handles this request, because the node can only reach members. The `ok` value is {"joined": int, "errors":
+    [str, ...]}.
     """
 
     addresses: tuple[str, ...]
@@ -176,9 +202,9 @@ class ContactServers:
 
 @dataclass(slots=True)
 class ForceLeave:
-    """Mark the servers with this member name as leaving (roster.py). With `prune`, also hide them from lists.
+    """Mark the servers with this member name as leaving (roster.py). If `prune` is set, also hide them from lists.
 
-    ok value: None, also for an unknown name.
+    The request succeeds with a value of None, even if the name is unknown.
     """
 
     name: str
@@ -187,22 +213,23 @@ class ForceLeave:
 
 @dataclass(slots=True)
 class AnnounceLeave:
-    """Announce to the other servers that this one is about to leave. ok value: None."""
+    """Announce to the other servers that this one is about to leave. The `ok` value is None."""
 
 
 @dataclass(slots=True)
 class RestoreStep:
-    """One step of an operator's restore. operator_restore.py makes the steps and reads their ok values."""
+    """One step of an operator restore. operator_restore.py creates the steps and interprets their `ok` values."""
 
     data: bytes
 
 
 @dataclass(slots=True)
 class RenewLock:
-    """Restart the TTL of the lock with this id. The leader keeps the time, so no log entry is needed.
+    """Restart the TTL of the lock with this ID. The timer runs on the leader, so this doesn't need a log entry.
 
-    ok value: {"result": "ok" | "nameless" (the id is empty) | "absent" | "unlocked" | "locked" (another id, or its
-    time is over), "variable": from the machine, None unless ok}.
+    The `ok` value is {"result": str, "variable": the variable, or None unless the result is "ok"}. The result is "ok",
+    "nameless" (the ID is empty), "absent", "unlocked", or "locked" (the lock has a different ID, or the lease has
+    expired).
     """
 
     namespace: str
@@ -232,7 +259,7 @@ Request = (
 
 @dataclass(slots=True)
 class Outcome:
-    """The result of a request. `forwarded`: another server answered it, over the peer link."""
+    """The result of a request. `forwarded` means that another server handled it over a peer link."""
 
     kind: Literal["ok", "refused", "unknown"]
     value: Any = None
@@ -245,7 +272,7 @@ Ask = Callable[[Request, Callable[[Outcome], None]], None]  # submits a request,
 
 
 def join_failure(outcome: Outcome) -> str:
-    """Return the message for the outcome of a `Join`, or "" if it succeeded."""
+    """Return an error message for the outcome of a `Join`, or "" if it succeeded."""
     if outcome.kind == UNKNOWN:
         return f"the outcome is unknown, so the server may have been added: {outcome.reason}"
     return "" if outcome.kind == OK else f"nothing was done: {outcome.reason}"
@@ -254,10 +281,10 @@ def join_failure(outcome: Outcome) -> str:
 def rollback_of(outcome: Outcome) -> dict[str, Any] | None:
     """Return the `rolled_back` detail of an outcome, or None if it has none.
 
-    A membership change that its leader rolled back ends as unknown, because it was in the log and in effect for a
+    A membership change that its leader rolled back ends as `unknown`, because it was in the log and in effect for a
     while. Its detail is {"rolled_back": {"missing_voters": [id, ...], "committed": bool}}. If the rollback isn't
-    `committed`, the next leader may still complete the change. There is no separate reason, because a server of an
-    earlier release that forwarded the request couldn't render it.
+    `committed`, the next leader may still complete the change. Rollbacks don't have their own reason, because a
+    forwarding server that runs an earlier release wouldn't be able to render it.
     """
     if outcome.kind == UNKNOWN and isinstance(outcome.detail, dict):
         return outcome.detail.get("rolled_back")
@@ -266,7 +293,7 @@ def rollback_of(outcome: Outcome) -> dict[str, Any] | None:
 
 @dataclass(slots=True)
 class Relay:
-    """A client's request that `src` forwards to the leader `dst`. `src` chooses the number `id`."""
+    """A client request that `src` forwards to the leader `dst`. The sender chooses the `id`."""
 
     src: str
     dst: str

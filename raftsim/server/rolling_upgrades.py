@@ -1,10 +1,12 @@
-"""Rolling upgrades: servers of two versions in one cluster.
+"""Support for rolling upgrades, during which a cluster runs two versions at the same time.
 
-An old server ignores unknown fields of messages (network/wire/message_codec.py). Commands that it cannot apply must
-not get into the log: the leader refuses them until every member has announced the peer protocol that introduced them.
-After the first such command there is no downgrade: an old server that finds it in the log or in a snapshot stops.
+An old server ignores unknown message fields (network/wire/message_codec.py). However, commands that it can't apply must
+stay out of the log, so the leader refuses them until every member has announced the peer protocol that introduced them.
+Downgrading is impossible after the first such command, because an old server stops if it finds one in the log or in a
+snapshot.
 
-Peer protocol 7 introduced variable locks and the announcement of the protocol itself, 8 two commands of ACLs.
+Peer protocol 7 introduced variable locks and the protocol announcement itself. Peer protocol 8 introduced two ACL
+commands.
 """
 
 from __future__ import annotations
@@ -25,7 +27,7 @@ _GATED: Final = frozenset({Command, RenewLock, RestoreStep})
 
 
 class UpgradeGate:
-    """Refuses requests that some member is too old for. `known`: the records of all known servers, by id."""
+    """Refuses requests that any member is too old to handle. `known` maps server IDs to roster records."""
 
     def __init__(self, raft: Raft, machine: Machine, leasing: Leasing | None, known: Mapping[str, Known]) -> None:
         self._raft = raft
@@ -34,19 +36,22 @@ class UpgradeGate:
         self._known = known
 
     def refusal(self, request: Request) -> Outcome | None:
-        """The refusal of a request that needs upgraded servers, or None."""
+        """Return a refusal if the request needs servers to be upgraded first, or None otherwise."""
         if type(request) not in _GATED:
             return None
         raft = self._raft
         known = self._known
-        # The servers that must understand the request: for the leader all members, for others the leader.
+        # Find the servers that must understand the request. The leader checks all members, and other servers check only
+        # the leader.
         members: Iterable[str] = raft.config.members() if raft.role == LEADER else known.keys() & {raft.leader}
         older = [id for id in members if id not in known or known[id].info.peer_protocol < PEER_PROTOCOL]
         if not older:
-            return None  # the usual case, at the price of one loop
+            return None  # the common case, which costs only one loop
         needed = self._needed(request)
         if needed <= LOCKS_SINCE and raft.role == LEADER and self._leasing is not None and self._leasing.leases():
-            return None  # while a lock is held the state is new already, and its holder must be able to release it
+            # A held lock means that the state is already in the new format, and the holder must be able to release the
+            # lock.
+            return None
         names = [known[id].info.name for id in older if id in known and known[id].info.peer_protocol < needed]
         if isinstance(request, Command) and needed:
             names += [id for id in older if id not in known]
@@ -57,20 +62,20 @@ class UpgradeGate:
     def _needed(self, request: Request) -> int:
         if isinstance(request, Command):
             return self._machine.check_command(request.data) or 0
-        return LOCKS_SINCE  # a restored state may hold locks, too
+        return LOCKS_SINCE  # a restored state may also contain locks
 
 
 def as_read_by(reader: PeerInfo, info: PeerInfo) -> PeerInfo:
-    """`info` as the server `reader` understands it: an old one does not read the peer protocol."""
+    """Return `info` as the server `reader` understands it. Old servers don't read the peer protocol field."""
     return info if reader.peer_protocol >= LOCKS_SINCE else replace(info, peer_protocol=OLDEST_PROTOCOL)
 
 
 class NewerState(UnreadableState):
-    """The state contains data of a newer version of raftsim."""
+    """The state contains data from a newer version of raftsim."""
 
 
 class OldProtocolMachine:
-    """The `Machine` of a server that speaks an older peer protocol: newer commands and states raise NewerState."""
+    """The `Machine` of a server that speaks an older peer protocol. Newer commands and states raise NewerState."""
 
     def __init__(self, machine: Machine, leasing: Leasing | None, speaks: int) -> None:
         self._machine = machine

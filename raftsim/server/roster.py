@@ -1,11 +1,15 @@
-"""The roster of known servers, with marks for those that are leaving. Servers exchange it instead of gossiping.
+"""The roster of known servers, with marks for those that are leaving. Servers exchange rosters instead of gossiping.
 
-A server's info comes from the server itself, when a link opens. Any server may mark another one as leaving or pruned,
-and the mark holds until that server contradicts it. Each record has a stamp. The highest stamp wins; a fixed order
-decides between equal stamps. A server sends its whole roster to each newly linked peer, and to all peers after a
-change. So linked servers agree within two rounds of pings, and a restarted server gets its roster back from the
-others. The roster is in memory only: if all servers restart at once it is lost, and a member not met since is shown
-as `(unknown)`. It has one effect on the cluster: the leader removes members that have left (membership_cleanup.py).
+Each server provides its own info when a link opens. Any server can mark another as leaving or pruned, and the mark
+stays until the marked server refutes it. Every record has a stamp. The highest stamp wins, and ties are broken in a
+fixed order.
+
+A server sends its entire roster to each newly linked peer, and to all peers after a change. Linked servers therefore
+converge within two rounds of pings, and a restarted server recovers its roster from the others.
+
+The roster is kept only in memory. If all servers restart at the same time, it's lost, and any member that hasn't been
+seen since is shown as `(unknown)`. Its only effect on the cluster is that the leader removes members that have left
+(membership_cleanup.py).
 """
 
 from __future__ import annotations
@@ -18,14 +22,17 @@ from raftsim.server.peer_messages import Known, MemberInfo, PeerInfo
 from raftsim.server.ports import Network
 from raftsim.server.rolling_upgrades import as_read_by
 
-MAX_SEEN: Final = 1024  # servers remembered
+MAX_SEEN: Final = 1024  # maximum number of servers to remember
 
 LEAVING: Final = "leaving"  # announced by the server itself or by an operator
-PRUNED: Final = "pruned"  # by an operator: as leaving, and hidden from lists of members
+PRUNED: Final = "pruned"  # set by an operator; like LEAVING, but also hides the server from member lists
 
 
 class Roster:
-    """`known`: the records by server id. `seen`: the info of each server by address, kept up to date here."""
+    """The servers that this server knows about.
+
+    `known` maps server IDs to records. The roster also keeps `seen` up to date, which maps addresses to server info.
+    """
 
     def __init__(self, mine: PeerInfo, seen: dict[str, PeerInfo]) -> None:
         self.known: dict[str, Known] = {}
@@ -36,9 +43,10 @@ class Roster:
         self._put(Known(mine), direct=True)
 
     def met(self, info: PeerInfo, *, is_member: bool = False) -> None:
-        """A link with this server opened: it is alive, so any mark is removed.
+        """Record that a link to the given server has opened. This proves that it's alive, so any mark is cleared.
 
-        A new server replaces others with its address. A member that moved there does not: they may come back elsewhere.
+        A new server replaces other servers at its address. A member that has moved to the address doesn't, because the
+        others may come back elsewhere.
         """
         info = as_read_by(self._mine, info)
         self._sent_versions.pop(info.id, None)
@@ -51,26 +59,26 @@ class Roster:
             self._put(Known(info, "", before.stamp + 1), direct=True)
 
     def _prune_others_at(self, info: PeerInfo) -> None:
-        """Mark every other server that has this server's address as PRUNED."""
+        """Mark every other server at the given server's address as PRUNED."""
         for other in list(self.known.values()):
             if other.info.address == info.address and other.info.id != info.id and other.mark != PRUNED:
                 self._put(replace(other, mark=PRUNED, stamp=other.stamp + 1))
 
     def mark(self, id: str, mark: str) -> None:
-        """Mark the server as LEAVING or PRUNED. Unknown servers cannot be marked."""
+        """Mark a server as LEAVING or PRUNED. Unknown servers are ignored."""
         known = self.known.get(id)
         if known is not None and known.mark != mark:
             self._put(replace(known, mark=mark, stamp=known.stamp + 1))
 
     def named(self, name: str) -> list[str]:
-        """The ids of all servers with this member name (`n1.global`)."""
+        """Return the IDs of all servers with this member name, such as `n1.global`."""
         return [known.info.id for known in self.known.values() if known.info.name == name]
 
     def marked(self, id: str) -> str:
         return self.known[id].mark if id in self.known else ""
 
     def merge(self, news: Iterable[Known]) -> None:
-        """Merge the records of a peer."""
+        """Merge records received from a peer."""
         for record in news:
             said = replace(record, info=as_read_by(self._mine, record.info))
             known = self.known.get(said.info.id)
@@ -78,13 +86,13 @@ class Roster:
                 self._put(self._contradicted(said) if said.info.id == self._mine.id else said)
 
     def _contradicted(self, said: Known) -> Known:
-        """This server's own record, with a stamp that wins against a wrong record `said` about it."""
+        """Return this server's own record, with a stamp that beats `received` if that record is wrong."""
         own = self.known[self._mine.id]
         same = (said.info, said.mark) == (own.info, own.mark)
         return replace(own, stamp=said.stamp if same else said.stamp + 1)
 
     def tell(self, network: Network, peers: Mapping[str, str]) -> None:
-        """Send the roster to those of `peers` that do not have its present version."""
+        """Send the roster to any of `peers` that don't have its current version."""
         self._sent_versions = {id: version for id, version in self._sent_versions.items() if id in peers}
         everything = tuple(self.known.values())
         for id in peers:

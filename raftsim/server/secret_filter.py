@@ -1,10 +1,11 @@
-"""Removes secrets from the recorded events of a cluster with ACLs, for a page that its viewers open without a token.
+"""Removal of secrets from the recorded events of a cluster with ACLs, so that the web UI can show them without a token.
 
-Secrets are the values of variables, the ids of locks, the secrets of tokens, and everything that another state machine
-than the standard one stores. Namespaces, paths and the names of items stay.
+The secrets are variable values, lock IDs, token secrets, and everything that a custom state machine stores. Namespaces,
+paths, and item names are preserved.
 
-A secret becomes a code. Equal values of one item get equal codes, so logs can be compared and histories judged as
-before. The codes of different items are unrelated: a client that may write one item cannot guess the value of another.
+Each secret is replaced with a keyed hash. Equal values of the same item get equal hashes, so logs can still be compared
+and histories can still be checked. The hashes of different items are unrelated, so a client with write access to one
+item can't guess the value of another.
 """
 
 from __future__ import annotations
@@ -24,17 +25,20 @@ from raftsim.trace.command_text import inner
 
 _CODE_BYTES: Final = 6
 _SESSION: Final = b"\xc1"
-_READS: Final = ("get", "list")  # queries of variables
+_READS: Final = ("get", "list")  # variable queries
 _RESULTS: Final = ("ok", "refused", "conflict", "locked", "unlocked", "absent")
 _METADATA: Final = ("CreateIndex", "CreateTime", "ModifyIndex", "ModifyTime", "Namespace", "Path")
 
 
 class SecretFilter:
-    """Call it with the fields of an event as plain data (trace/events.py). `key`: random bytes that stay secret."""
+    """A callable that redacts an event's fields, given as plain data (trace/events.py).
+
+    `key` must be random and kept secret.
+    """
 
     def __init__(self, key: bytes) -> None:
         self._key = key
-        self._command = lru_cache(maxsize=64)(self._without_secrets)  # an entry is in the events of all servers
+        self._command = lru_cache(maxsize=64)(self._without_secrets)  # every server reports the same entry
 
     def __call__(self, fields: Any) -> Any:
         if isinstance(fields, list):
@@ -61,13 +65,13 @@ class SecretFilter:
         return {name: self._code(namespace, path, name, value) for name, value in items.items()}
 
     def _without_secrets(self, data: str) -> str:
-        """A command without its secrets. Of all other bytes only the length stays."""
+        """Return a command with its secrets removed. For unrecognized data, only the length is preserved."""
         entry = bytes.fromhex(data)
         if entry.startswith(PREFIX):
             return self._opaque(entry, PREFIX)
         try:
             command = inner(entry)
-            if command is None:  # about the autopilot, the scheduler or a session
+            if command is None:  # an autopilot, scheduler, or session command
                 return data
             cleaned = self._variable_command(decode_command(command))
             if entry.startswith(_SESSION):
@@ -83,25 +87,26 @@ class SecretFilter:
         for part in rest:
             if isinstance(part, dict):
                 part = self._items(namespace, path, part)
-            elif isinstance(part, str):  # the id of a lock
+            elif isinstance(part, str):  # a lock ID
                 part = self._code(namespace, path, part)
             parts.append(part)
         packed: bytes = msgpack.packb(parts)
         return packed
 
     def _opaque(self, data: bytes, start: bytes = b"") -> str:
-        """A code with the length of `data`. The zero before it keeps readers from taking it for a command."""
+        """Return a hash with the same length as `data`. A leading zero byte keeps readers from parsing it as a command.
+        """
         code = start + b"\0" + self._code(data.hex()).encode()
         return code[: len(data)].ljust(len(data), b"\0").hex()
 
     def _result(self, value: Any) -> Any:
-        """The result of a command or query, as far as a history needs it."""
+        """Return only the parts of a command or query result that a history needs."""
         if not isinstance(value, dict):
             return None
         kept: dict[str, Any] = {name: value[name] for name in ("outcome", "result") if value.get(name) in _RESULTS}
         if isinstance(value.get("index"), int):
             kept["index"] = value["index"]
-        if "value" in value:  # of a session
+        if "value" in value:  # a result wrapped by a session
             kept["value"] = self._result(value["value"])
         if "variable" in value:
             kept["variable"] = self._variable(value["variable"])

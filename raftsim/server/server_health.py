@@ -1,7 +1,7 @@
-"""The leader's view of each server's health: healthy, stable, and dead as Nomad's autopilot defines them.
+"""The leader's view of each server's health, using Nomad autopilot's definitions of healthy, stable, and dead.
 
-Nomad polls every server for its statistics and asks gossip for the live ones. Here the leader knows both from
-replication: the last contact and the matching log index of a server are at most one heartbeat old.
+Nomad polls every server for statistics and uses gossip to find the live ones. Here the leader gets both from
+replication, where a server's last contact and match index are at most one heartbeat old.
 """
 
 from __future__ import annotations
@@ -14,9 +14,11 @@ from raftsim.raft.raft import Raft
 
 @dataclass(slots=True)
 class Health:
-    """One server at one moment. `trouble`: why it is not healthy, a sentence about "it"; "" if it is.
+    """One server's health at a point in time.
 
-    `since`, `since_ns`: when it last became healthy or unhealthy, by the monotonic clock and by the wall clock.
+    `trouble` explains why the server is unhealthy, in a clause that refers to it as "it". It's "" for a healthy server.
+    `since` and `since_ns` record when the server last became healthy or unhealthy, on the monotonic clock and the wall
+    clock respectively.
     """
 
     id: str
@@ -33,9 +35,10 @@ class Health:
 def health(
     raft: Raft, id: str, config: AutopilotConfig, dead_after_s: float, now: float, *, new_leader: bool = False
 ) -> Health:
-    """The health of member `id`; `raft` leads. A new leader takes all members for alive at first: Progress.contact.
+    """Return the health of member `id` as seen by the leader `raft`.
 
-    `new_leader`: the first entry of the term may still be on its way to healthy servers, so the logs are not judged.
+    A new leader initially assumes that all members are alive (see `Progress.contact`). If `new_leader` is set, logs
+    aren't checked, because the term's first entry may still be in flight to healthy servers.
     """
     if id == raft.id:
         contact_s = 0.0
@@ -77,7 +80,7 @@ def _trouble(
 
 
 def tolerance(servers: list[Health]) -> int:
-    """The number of healthy voters that may fail while the rest of them is still a majority."""
+    """Return how many healthy voters can fail before the remaining ones no longer form a majority."""
     voters = [server for server in servers if server.voter]
     healthy = sum(1 for server in voters if not server.trouble)
     return max(healthy - (len(voters) // 2 + 1), 0)

@@ -1,7 +1,10 @@
-"""Restores the machine from a snapshot, one slice per turn, so the server keeps handling heartbeats and clients.
+"""Restoration of the state machine from a snapshot, one slice per turn, so that heartbeats and clients are still
+served.
 
-A restore in one piece kept a server with 100 MB silent for seconds, and with another server dead its leader stepped
-down. Invariant: until the last slice the machine keeps its old state, and no entry is applied to it.
+Restoring a 100 MB state in one go makes a server unresponsive for seconds. If another server is down at the time,
+that's enough for the leader to step down.
+
+Invariant: until the last slice, the state machine keeps its old state and no entry is applied to it.
 """
 
 from __future__ import annotations
@@ -12,7 +15,7 @@ from raftsim.server.ports import Disk
 
 
 class SnapshotRestore:
-    """`meta`: the snapshot that is being restored, or None."""
+    """An incremental restore. `meta` is the snapshot being restored, or None if there isn't one."""
 
     def __init__(self, machine: Machine, disk: Disk) -> None:
         self.meta: SnapshotMeta | None = None
@@ -21,13 +24,13 @@ class SnapshotRestore:
         self._slices: Slices[None] | None = None
 
     def begin(self, meta: SnapshotMeta) -> None:
-        """Start to restore the snapshot `meta`; an earlier restore is abandoned."""
+        """Start restoring the snapshot `meta`, abandoning any restore in progress."""
         self.stop()
         self._slices = self._machine.restore(self._disk.load_snapshot(meta))
         self.meta = meta
 
     def go_on(self) -> bool:
-        """Restore one slice. True: it was the last. Raises UnreadableState."""
+        """Restore one slice and return whether it was the last. Raises UnreadableState if the snapshot is invalid."""
         assert self.meta is not None
         assert self._slices is not None
         try:
@@ -41,7 +44,7 @@ class SnapshotRestore:
         return False
 
     def stop(self) -> None:
-        """Abandon the restore: the machine keeps its old state."""
+        """Abandon the restore. The state machine keeps its old state."""
         if self._slices is not None:
             self._slices.close()
         self.meta = self._slices = None

@@ -1,8 +1,8 @@
-"""The type of a server's status: the result of `NodeView.status` and the body of GET /v1/raftsim/status.
+"""Types for a server's status, which is the result of `NodeView.status` and the body of GET /v1/raftsim/status.
 
 Start reading at `ServerStatus`, which comes last because it's built from the other types. A status is plain JSON data,
 and its keys are public (docs/reference/http-api.md). Servers are identified by ID unless a key says otherwise. This
-module imports only `typing`, so any command can use it without starting slower.
+module imports only `typing`, so any command can use it without slowing down its startup.
 """
 
 from typing import NotRequired, TypedDict
@@ -14,8 +14,8 @@ class MemberStatus(TypedDict):
     id: str
     address: str
     voter: bool
-    returning: bool  # it lost its data, and gets its vote back once it has caught up
-    name: NotRequired[str | None]  # None if this server has never met it
+    returning: bool  # it lost its data, and regains its vote once it has caught up
+    name: NotRequired[str | None]  # None if this server has never seen it
     alive: NotRequired[bool]  # whether this server heard from it recently
 
 
@@ -48,7 +48,7 @@ class ElectionStatus(TypedDict):
 
 
 class UncommittedStatus(TypedDict):
-    """The range of uncommitted entries, and the voters that don't hold the first entry durably."""
+    """The range of uncommitted entries, and the voters that lack a durable copy of the first one."""
 
     first: int
     last: int
@@ -56,19 +56,19 @@ class UncommittedStatus(TypedDict):
 
 
 class MemoryStatus(TypedDict):
-    """The confirmations that a server needs after it started with an empty disk (raft/disk_incarnation.py)."""
+    """The confirmations that a server needs after starting with an empty disk (raft/disk_incarnation.py)."""
 
     not_met: list[str]  # initial servers that haven't responded yet
     lost_since_met_by: list[str]  # servers that met this one before it lost its disk
 
 
 class RaftReasons(TypedDict):
-    """The part of `why` that comes from the protocol's state alone."""
+    """The part of `why` that depends only on the protocol's state."""
 
     last_election: ElectionStatus | None
     uncommitted: UncommittedStatus | None
-    change_waits: str | None  # why no membership change can start, as a message
-    cannot_lead: dict[str, str]  # members that couldn't be elected now, each with a message
+    change_waits: str | None  # a message that explains why a membership change can't start
+    cannot_lead: dict[str, str]  # members that couldn't currently be elected, each with a message
     memory: MemoryStatus | None
 
 
@@ -76,7 +76,7 @@ class WhyStatus(RaftReasons):
     """Explanations of the current state. Servers of earlier releases omit the optional keys."""
 
     rejected: NotRequired[dict[str, str]]  # members whose connections were rejected recently, each with a message
-    waits_for: NotRequired[str | None]  # why this server isn't in a running cluster yet, as a message
+    waits_for: NotRequired[str | None]  # a message that explains why this server isn't in a running cluster yet
     waits_for_join: NotRequired[bool]  # it has no cluster and no address to try, so an operator must join it
 
 
@@ -92,7 +92,7 @@ class LatencySummary(TypedDict):
 
 
 class RoundTripSummary(LatencySummary):
-    """The round trips from the leader to one follower."""
+    """Round-trip times from the leader to one follower."""
 
     id: str
 
@@ -105,7 +105,7 @@ class MeasuredStatus(TypedDict):
 
 
 class ServerHealthStatus(TypedDict):
-    """One server's health, as the leader's autopilot sees it."""
+    """One server's health, as seen by autopilot on the leader."""
 
     id: str
     address: str
@@ -114,7 +114,7 @@ class ServerHealthStatus(TypedDict):
     voter: bool
     alive: bool
     healthy: bool
-    trouble: str  # why it's unhealthy, as a message; "" if it's healthy
+    trouble: str  # a message that explains why it's unhealthy, or "" if it's healthy
     last_contact_s: float
     last_term: int
     last_index: int
@@ -122,17 +122,17 @@ class ServerHealthStatus(TypedDict):
 
 
 class WishStatus(TypedDict):
-    """A membership change that the autopilot intends to make."""
+    """A membership change that autopilot plans to make."""
 
     id: str
     does: str  # "promote" or "remove"
-    held_back: str  # why it must wait, as a message; "" if it may start
+    held_back: str  # a message that explains why it has to wait, or "" if it can start
 
 
 class AutopilotStatus(TypedDict):
-    """The cluster's health, and the decisions of the autopilot's last check."""
+    """The cluster's health, and the decisions from autopilot's last check."""
 
-    acts: bool  # whether the autopilot carries out its decisions
+    acts: bool  # whether autopilot carries out its decisions
     healthy: bool
     failure_tolerance: int
     voters: list[str]  # most trusted first
@@ -141,7 +141,7 @@ class AutopilotStatus(TypedDict):
 
 
 class RaftStatus(TypedDict):
-    """The part of the status that comes from the protocol's state alone."""
+    """The part of the status that depends only on the protocol's state."""
 
     id: str
     role: str  # "follower", "pre-candidate", "candidate", or "leader"
@@ -153,7 +153,7 @@ class RaftStatus(TypedDict):
     commit_index: int
     last_log_index: int
     last_log_term: int
-    snapshot_index: int  # 0 without a snapshot
+    snapshot_index: int  # 0 if there's no snapshot
     snapshot_term: int
     last_contact_s: float | None  # seconds since the last contact with the leader: 0.0 on the leader, None for never
     configuration: ConfigurationStatus
@@ -165,12 +165,12 @@ class ServerStatus(RaftStatus):
 
     why: WhyStatus
     name: str  # the member name, such as "n1.global"
-    address: str  # the address for peers
+    address: str  # the address that peers connect to
     raft_protocol: int
     peer_protocol: int
     applied_index: int
     pending_requests: int
     compaction: dict[str, int]  # the fields of `requests.SetCompaction`
     autopilot: AutopilotStatus | None  # None except on the leader
-    measured: NotRequired[MeasuredStatus]  # omitted by `status(measured=False)`, and so by the simulator
+    measured: NotRequired[MeasuredStatus]  # omitted by `status(measured=False)`, which the simulator uses
     cluster_id: NotRequired[str]  # added by the HTTP API and the agent, but not to a status fetched from the leader

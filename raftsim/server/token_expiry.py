@@ -1,4 +1,4 @@
-"""Expiry of ACL tokens: the leader removes tokens some time after they expire."""
+"""Expiry of ACL tokens. The leader deletes tokens some time after they expire."""
 
 from __future__ import annotations
 
@@ -9,16 +9,17 @@ from raftsim.machine.acl_machine import WithAcl
 from raftsim.server.ports import Clock
 from raftsim.server.requests import Ask, Command
 
-LOOK_S: Final = 60.0  # between two looks for expired tokens
-LATE_S: Final = 3600.0  # an expired token is removed so much later
+LOOK_S: Final = 60.0  # interval between scans for expired tokens
+LATE_S: Final = 3600.0  # how long after expiry a token is deleted
 TOKENS_AT_ONCE: Final = 1000
 
 
 class TokenExpiry:
-    """Removes expired tokens; until then they give no rights.
+    """Deletes expired tokens, which already grant no permissions.
 
-    Two clocks must agree that a token has expired: the wall clock, and the monotonic one, by which this server has
-    known the token for its whole life. Otherwise one wrong clock would remove valid tokens from all servers.
+    Both the wall clock and the monotonic clock must agree that a token has expired. On the monotonic clock, this means
+    that the server has known about the token for at least the token's full lifetime. Otherwise, a single wrong clock
+    could delete valid tokens from all servers.
     """
 
     def __init__(self, acl: WithAcl, clock: Clock, ask: Ask) -> None:
@@ -26,10 +27,11 @@ class TokenExpiry:
         self._clock = clock
         self._ask = ask
         self._next_look = 0.0
-        self._since: dict[tuple[str, int, int], float] = {}  # when this server saw a token first, by `WithAcl.lives`
+        # When this server first saw each token, keyed by the tuples from `WithAcl.lives`.
+        self._since: dict[tuple[str, int, int], float] = {}
 
     def tick(self, now: float) -> None:
-        """Call in every turn of a leader that is ready."""
+        """Scan for expired tokens if a scan is due. Call this in every turn while the server is a ready leader."""
         if now < self._next_look:
             return
         self._next_look = now + LOOK_S

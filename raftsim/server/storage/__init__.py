@@ -1,22 +1,24 @@
-"""The data of a server on its disk: a segmented write-ahead log, snapshots, the server's identity, and a lock.
+"""A server's on-disk data: a segmented write-ahead log, snapshots, the server's identity, and a lock.
 
 Start with `data_dir.py`, which opens all of these. The log is in `wal.py`, and `log_recovery.py` reads it at startup.
-`snapshots.py` keeps the server's snapshots. `snapshot_archive.py` handles the archives that operators save and restore.
+`snapshots.py` manages the server's snapshots. `snapshot_archive.py` handles the archives that operators save and
+restore.
 
-Faults of the disk, and how the server reacts:
+The server handles disk faults as follows:
 
-    no space, error on write or sync, read-only   the write fails, and all later ones (B40). The next start reads the
-                                                  log, rewrites its last frame and goes on.
-    no space for a snapshot of this server        the snapshot is given up, and the log grows until the next one
-    partial write                                 the rest is written, too
-    torn write at the end of the log              cut off and noted: it was never acknowledged
-    corrupted entries or vote record              refused, with the remedy (B42)
-    lost end of the log                           refused: it was durable up to a later place
-    missing segment                               refused, unless a snapshot covers everything before its end
-    older copy of the data                        refused, after the leader has told of the loss
-    missing log                                   refused: the votes are lost with it (B44)
-    data of another server or cluster             refused
-    newer format, foreign file                    refused
-    damaged or truncated snapshot                 noted; an older snapshot and the log replace it, else refused
-    snapshot not completely saved or received     removed; noted if it was received
+    disk full, write or sync error, read-only   This write and all later writes fail (B40). On the next start, the
+                                                server reads the log, rewrites its last frame, and continues.
+    no space for a local snapshot               The snapshot is abandoned, and the log grows until the next one.
+    short write                                 The remaining bytes are written.
+    torn write at the end of the log            It's truncated and reported. It was never acknowledged.
+    corrupt entries or vote record              Startup fails with recovery instructions (B42).
+    end of the log is lost                      Startup fails, because the log was durable past that point.
+    missing segment                             Startup fails, unless a snapshot covers the log up to its end.
+    older copy of the data                      Startup fails once the leader has reported the loss.
+    missing log                                 Startup fails, because the votes were lost with it (B44).
+    data from another server or cluster         Startup fails.
+    newer format or unrecognized file           Startup fails.
+    corrupt or truncated snapshot               It's reported, and an older snapshot plus the log is used instead.
+                                                If that isn't possible, startup fails.
+    partially saved or received snapshot        It's removed. A received one is also reported.
 """

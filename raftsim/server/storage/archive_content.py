@@ -1,4 +1,4 @@
-"""Lists the content of the state in an archive, as counts and sizes or as plain data."""
+"""Listings of the state in an archive, either as counts and sizes or as plain data."""
 
 from __future__ import annotations
 
@@ -29,7 +29,10 @@ class Stat:
 
 
 def stats(state: Iterable[bytes], size: int) -> list[Stat]:
-    """The kinds of objects in a state of `size` bytes, the largest first. A foreign state counts as one UNKNOWN."""
+    """Return statistics for each kind of object in a state of `size` bytes, largest first.
+
+    An unrecognized state is reported as a single UNKNOWN object.
+    """
     try:
         around, rest = opened(state)
         count = count_of(rest)
@@ -47,9 +50,10 @@ def stats(state: Iterable[bytes], size: int) -> list[Stat]:
 
 
 def document(state: Iterable[bytes], keep: Callable[[Mapping[str, Any]], bool] = lambda _: True) -> dict[str, Any]:
-    """The whole state as plain data, without the secrets of tokens. Raises ValueError if it is not raftsim's.
+    """Return the entire state as plain data, without token secrets.
 
-    `keep` filters the objects. A configuration that it rejects becomes None.
+    `keep` filters the objects, and a configuration that it rejects becomes None. Raises ValueError if the state isn't
+    in raftsim's format.
     """
     around, rest = opened(state)
     _, variables = at_once(unpack_state(rest))
@@ -74,7 +78,7 @@ def _kept(things: Any, keep: Callable[[Mapping[str, Any]], bool]) -> Any:
 
 
 class Around(NamedTuple):
-    """The state around the variables: access control, configurations, sessions."""
+    """The layers of state that wrap the variables: access control, configurations, and sessions."""
 
     access: Table
     autopilot: AutopilotConfig
@@ -83,7 +87,10 @@ class Around(NamedTuple):
 
 
 def opened(state: Iterable[bytes]) -> tuple[Around, Iterable[bytes]]:
-    """The state around the variables, and the variables' own state. Raises ValueError if the state is not raftsim's."""
+    """Split a state into its outer layers and the encoded variables.
+
+    Raises ValueError if the state isn't in raftsim's format.
+    """
     access, rest = at_once(unpack_access(state))
     autopilot, rest = AUTOPILOT.without_head(rest)
     scheduler, rest = SCHEDULER.without_head(rest)
@@ -101,5 +108,5 @@ def _named(plain: Mapping[str, Any], *without: str) -> dict[str, Any]:
 
 
 def _name(key: str) -> str:
-    """The key in CamelCase: `min_quorum` becomes `MinQuorum`."""
+    """Convert a key to CamelCase, so that `min_quorum` becomes `MinQuorum`."""
     return "".join(word.capitalize() for word in key.split("_"))

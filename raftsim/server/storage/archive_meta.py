@@ -1,4 +1,4 @@
-"""The file `meta.json` in a snapshot archive, which describes the state."""
+"""The `meta.json` file in a snapshot archive, which describes the state."""
 
 from __future__ import annotations
 
@@ -14,7 +14,8 @@ from raftsim.raft.config import Config
 from raftsim.raft.log import SnapshotMeta
 
 CANNOT_RESTORE: Final = "Raft error when restoring snapshot: "
-VERSION: Final = 2  # one that Nomad refuses: a server that fails in the middle of a restore never starts again
+# Deliberately a version that Nomad rejects, because a server that fails in the middle of a restore never starts again.
+VERSION: Final = 2
 _VERSIONS: Final = (0, 1, VERSION)  # versions that can be restored
 _VOTER: Final = 0
 _NONVOTER: Final = 1
@@ -22,12 +23,12 @@ _NUMBERS: Final = ("Version", "Index", "Term", "ConfigurationIndex", "Size")
 
 
 class ArchiveError(Exception):
-    """The file is not an archive, or is damaged. The message is Nomad's."""
+    """The file is corrupt or isn't an archive. The message matches Nomad's."""
 
 
 @dataclass(frozen=True, slots=True)
 class Meta:
-    """`document` is the whole `meta.json`; the other fields are those that raftsim uses."""
+    """A parsed `meta.json`. `document` is the entire file, and the other fields are the ones that raftsim uses."""
 
     document: dict[str, Any]
     version: int
@@ -37,19 +38,19 @@ class Meta:
     size: int
 
     def check(self, size: int) -> None:
-        """Raises ArchiveError unless a state of `size` bytes with this description can be restored."""
+        """Raise ArchiveError unless a state of `size` bytes can be restored with this metadata."""
         if self.version not in _VERSIONS:
             raise ArchiveError(f"{CANNOT_RESTORE}unsupported snapshot version {self.version}")
         if self.size != size:
             raise ArchiveError(f"{CANNOT_RESTORE}failed to write snapshot, size didn't match ({size} != {self.size})")
 
     def of_size(self, size: int) -> bytes:
-        """The same `meta.json` for a state of `size` bytes."""
+        """Return this `meta.json`, updated for a state of `size` bytes."""
         return _encoded({**self.document, "Version": VERSION, "Size": size})
 
 
 def describe(snapshot: SnapshotMeta, size: int, wall_ns: int) -> bytes:
-    """`meta.json` for a state of `size` bytes, taken at `wall_ns` (since 1970)."""
+    """Return the `meta.json` for a state of `size` bytes, taken at the Unix time `wall_ns`."""
     config = snapshot.config
     document = {
         "Version": VERSION,
@@ -78,14 +79,14 @@ def _encoded(document: dict[str, Any]) -> bytes:
 
 
 def _peers(config: Config) -> bytes:
-    """The addresses of the voters, in the format from before Raft's configurations."""
+    """Encode the voters' addresses in the legacy format that predates Raft configurations."""
     addresses = [server.address.encode() for server in config.servers if server.id in config.voters]
     packed: bytes = msgpack.packb(addresses, use_bin_type=False)
     return packed
 
 
 def parse_meta(text: bytes) -> Meta:
-    """Raises ArchiveError."""
+    """Parse `meta.json`. Raises ArchiveError if it's invalid."""
     try:
         document = json.loads(text)
     except (ValueError, RecursionError) as error:

@@ -1,4 +1,4 @@
-"""Removes the secrets from an archive's state, so that the archive can be shared."""
+"""Removal of secrets from an archive's state, so that the archive can be shared."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ REDACTED: Final = "[REDACTED]"
 
 
 def redacted(state: Iterable[bytes], new_secret: Callable[[], str]) -> Iterator[bytes]:
-    """The state with REDACTED for every value of a variable, and a new secret for every token and lock.
+    """Return the state with every variable value set to REDACTED, and a new secret for every token and lock.
 
-    `new_secret` must return unguessable values: a cluster that restores the state accepts these tokens. Sessions are
-    removed, because they hold responses to clients. Raises ValueError if the state is not raftsim's.
+    `new_secret` must return unguessable values, because a cluster that restores the state accepts these tokens.
+    Sessions are removed, because they hold client responses. Raises ValueError if the state isn't in raftsim's format.
     """
     around, rest = opened(state)
     index, variables = at_once(unpack_state(rest))

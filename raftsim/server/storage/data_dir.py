@@ -1,13 +1,13 @@
-"""A server's data directory: opens its lock, its identity and its log, in the order that keeps them consistent.
+"""A server's data directory. Its lock, identity, and log are opened in an order that keeps them consistent.
 
-    <path>/raft/LOCK            held while a server runs
+    <path>/raft/LOCK            held while a server is running
     <path>/raft/identity.json   written once, after the log is created
     <path>/raft/wal/            the log
-    <path>/raft/snapshots/      the newest two snapshots
+    <path>/raft/snapshots/      the two newest snapshots
 
-The log is created before the identity, so an identity without a log means that the log was lost. Such a server has
-forgotten its votes and must not continue (B44). A server whose whole directory was lost starts with a new incarnation,
-which tells the others that it is not the one that they gave a vote to.
+The log is created before the identity, so an identity without a log means that the log was lost. Such a server has lost
+its record of votes and must not continue (B44). A server that lost its entire directory starts with a new incarnation,
+which tells the other servers that it isn't the server they made a voter.
 """
 
 from __future__ import annotations
@@ -34,10 +34,12 @@ SNAPSHOTS: Final = "snapshots"
 
 
 class DataDir:
-    """An open data directory. `restored` is the content of the disk at the start, `notes` are for the operator.
+    """An open data directory.
 
-    One thread at a time may append, and another one may save a snapshot meanwhile. Every thread may read snapshots and
-    compact.
+    `restored` is the state that was on disk at startup, and `notes` are messages for the operator.
+
+    Only one thread may append at a time, and another thread may save a snapshot concurrently. Any thread may read
+    snapshots and compact the log.
     """
 
     def __init__(self, lock: Lock, wal: Wal) -> None:
@@ -59,10 +61,10 @@ class DataDir:
         settings: WalSettings | None = None,
         directory_at: Callable[[Path], Directory] = OsDirectory,
     ) -> DataDir:
-        """Open the data of this server below `path`, or create it with `incarnation` (raft/disk_incarnation.py).
+        """Open this server's data under `path`, or create it with `incarnation` (raft/disk_incarnation.py).
 
-        Raises StorageError if it is in use, belongs to another server or is damaged, and for errors of the operating
-        system.
+        Raises StorageError if the data is in use, belongs to another server, or is corrupt, and on operating system
+        errors.
         """
         raft = path / "raft"
         with explained(str(raft)):
@@ -77,43 +79,45 @@ class DataDir:
         return cls(lock, wal)
 
     def append(self, writes: Sequence[Write]) -> None:
-        """Make `writes` durable, in order; a write's chunk after its record. Blocks.
+        """Make `writes` durable in order, blocking until done. A write's chunk is stored after its record.
 
-        After the last chunk of a snapshot, the log may continue from there. Raises StorageError, and then at every
-        later call.
+        Once a snapshot's last chunk is stored, the log may continue from that snapshot. Raises StorageError on failure,
+        and on every call after that.
         """
         self._wal.append(writes)
 
     def bootstrap(self, restored: Restored) -> None:
-        """Write `restored` as the first state of this server, unless it has one. Raises StorageError."""
+        """Write `restored` as this server's initial state, unless it already has state. Raises StorageError."""
         incarnation = self.restored.incarnation
         if self.restored == Restored(incarnation=incarnation):
             self.append([Write(0, restored.hard, 1, restored.entries)])
             self.restored = replace(restored, incarnation=incarnation)
 
     def save_snapshot(self, meta: SnapshotMeta, state: Iterable[bytes]) -> None:
-        """Save a snapshot of this server and keep the newest other one. Blocks; durable on return.
+        """Save a local snapshot, blocking until it's durable. The newest previous snapshot is also kept.
 
-        Raises StorageError, and any exception of the iterator `state`; then nothing has changed.
+        Raises StorageError, and propagates any exception from the `state` iterator. In either case, nothing has
+        changed.
         """
         with explained(self._snapshots.path):
             self._snapshots.save(meta, state)
 
     def read_chunk(self, index: int, offset: int, max_bytes: int) -> tuple[bytes, bool] | None:
-        """Up to `max_bytes` of the state in the snapshot at `index`, from `offset` on, and whether they are the last.
+        """Read up to `max_bytes` of state from the snapshot at `index`, starting at `offset`.
 
-        None if that snapshot no longer exists. Raises StorageError.
+        Return the data and whether it reaches the end of the state, or None if the snapshot no longer exists. Raises
+        StorageError.
         """
         with explained(self._snapshots.path):
             return self._snapshots.read_chunk(index, offset, max_bytes)
 
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
-        """The state in the snapshot `meta`. Raises StorageError during the iteration."""
+        """Yield the state stored in the snapshot `meta`. Raises StorageError during iteration."""
         with explained(self._snapshots.path):
             yield from self._snapshots.load(meta)
 
     def compact(self, index: int) -> None:
-        """Remove the segments with entries up to `index` only, if both kept snapshots cover them.
+        """Remove the segments that have no entries after `index`, provided that both retained snapshots cover them.
 
         Raises StorageError.
         """
@@ -121,7 +125,7 @@ class DataDir:
             self._wal.compact(index)
 
     def refuse(self, reason: str) -> StorageError:
-        """Let every later start fail for `reason`. Returns the error of these starts."""
+        """Make every future startup fail with `reason`, and return the error that it will raise."""
         return self._wal.refuse(reason)
 
     def close(self) -> None:
@@ -137,7 +141,7 @@ def open_wal(
     settings: WalSettings | None = None,
     block_bytes: int = BLOCK_BYTES,
 ) -> Wal:
-    """Open the log in `wal`, or create it, and write the identity to `raft`. Raises StorageError, OSError."""
+    """Open or create the log in `wal`, and write the identity to `raft`. Raises StorageError or OSError."""
     stored = read_identity(raft)
     if stored is not None:
         check_identity(raft, stored, whose)

@@ -1,4 +1,4 @@
-"""Locks a data directory for one process, with an advisory lock that is released when the process exits."""
+"""An advisory lock that reserves a data directory for one process, and is released when that process exits."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ _PID_BYTES = 20
 
 class Lock:
     def __init__(self, path: Path) -> None:
-        """Take the lock and write our process id to the file. Raises OSError, and StorageError with the holder's id."""
+        """Acquire the lock and write this process's ID to the file.
+
+        Raises StorageError with the holder's process ID if the lock is already held, or OSError on other failures.
+        """
         self._fd = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
         try:
             system.fcntl.flock(self._fd, system.fcntl.LOCK_EX | system.fcntl.LOCK_NB)
@@ -28,5 +31,8 @@ class Lock:
             raise
 
     def release(self) -> None:
-        """The file stays: if it were removed, two processes could lock different files with the same name."""
+        """Release the lock, but keep the file.
+
+        If the file were removed, two processes could end up locking different files with the same name.
+        """
         os.close(self._fd)

@@ -1,13 +1,14 @@
-"""The durable end of the log, in a file of its own: it tells a log that lost its end from an unfinished write.
+"""A marker file that records the durable end of the log, to distinguish lost entries from an unfinished write.
 
-The file is written after every sync of the log, without a sync of its own. So it never names a frame that was not
-durable. If only the process ends, it names the last one. The operating system brings it to the disk within seconds;
-after a power cut it may name an earlier frame. It is synced when a segment is begun and when the log is closed.
+The marker is written after every sync of the log, but isn't synced itself. It therefore never points to a frame that
+wasn't durable. If only the process crashes, it points to the last durable frame. The operating system flushes it within
+seconds, so after power loss it may point to an earlier frame. It's synced when a new segment is started and when the
+log is closed.
 
-It also keeps the reason why no server may start from this log again.
+The file also stores the reason, if any, why no server may ever start from this log again.
 
-Releases without this file remove it when they open the log, because of the end of its name. So it is never older than
-entries that such a release has appended or replaced.
+Releases that predate this file delete it when they open the log, because its name has the suffix of a temporary file.
+As a result, the marker is never older than entries that such a release has appended or replaced.
 """
 
 from __future__ import annotations
@@ -20,13 +21,13 @@ from raftsim.server.storage.files import TEMPORARY, Directory, publish, read_fil
 
 FILE: Final = "durable-end" + TEMPORARY
 _NUMBERS: Final = Struct("<QQQ")
-_FRAME: Final = (0, 0)  # the number and the offset of the only frame in the file; no segment has this number
+_FRAME: Final = (0, 0)  # file number and offset of the marker's only frame; segments never use this number
 
 
 class End(NamedTuple):
-    """The log is durable up to `offset` in the segment `number`, a file of `size` bytes.
+    """The log is durable up to `offset` in segment `number`, which is a file of `size` bytes.
 
-    `refusal`: why no server may start from it; "" if it may.
+    `refusal` explains why no server may start from the log, and is "" if the log is usable.
     """
 
     number: int = 0
@@ -36,7 +37,7 @@ class End(NamedTuple):
 
 
 def read(directory: Directory) -> End:
-    """The end of the log in `directory`, as it was noted. `End()` if there is no valid file. Raises OSError."""
+    """Return the recorded end of the log in `directory`, or `End()` if there's no valid marker. Raises OSError."""
     if FILE in directory.names():
         payload = frames.decode_frame(read_file(directory, FILE), *_FRAME)
         if payload is not None and len(payload) >= _NUMBERS.size:
@@ -46,7 +47,7 @@ def read(directory: Directory) -> End:
 
 
 def write(directory: Directory, end: End) -> None:
-    """Replace the file; durable on return. Raises OSError."""
+    """Durably replace the marker. Raises OSError."""
     publish(directory, FILE, _encode(end))
 
 
@@ -55,7 +56,7 @@ def _encode(end: End) -> bytes:
 
 
 class DurableEnd:
-    """The file of an open log, which is durable up to `end`. Methods raise OSError."""
+    """The marker file of an open log that is durable up to `end`. All methods can raise OSError."""
 
     def __init__(self, directory: Directory, end: End) -> None:
         if FILE not in directory.names():

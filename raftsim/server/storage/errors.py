@@ -1,4 +1,4 @@
-"""Storage errors. Each message is one line for the operator and includes the filename."""
+"""Storage errors. Each message is a single line for the operator, and includes the filename."""
 
 from __future__ import annotations
 
@@ -14,28 +14,28 @@ REMEDY: Final = (
 
 
 class StorageError(Exception):
-    """The disk failed, or a server must not start from its content."""
+    """The disk failed, or its contents aren't safe to start from."""
 
     @classmethod
     def because(cls, path: str, error: OSError) -> StorageError:
-        """The error of the operating system, with the file."""
+        """Wrap an operating system error, including the filename in the message."""
         kind = NoSpace if error.errno in (errno.ENOSPC, errno.EDQUOT) else cls
         return kind(f"{error.filename or path}: {error.strerror or error}")
 
 
 class NoSpace(StorageError):
-    """The disk is full, or a quota is reached."""
+    """The disk is full, or a quota has been exceeded."""
 
 
 class LogRefused(StorageError):
-    """No server may start from this log, for a reason that was noted in it."""
+    """The log has been marked as unusable, so no server may start from it."""
 
     def __init__(self, path: str, reason: str) -> None:
         super().__init__(f"{path}: {reason}. {REMEDY}")
 
 
 class DamagedSnapshot(StorageError):
-    """This snapshot is corrupt. An older one and the log may replace it."""
+    """A snapshot is corrupt. An older snapshot plus the log may be able to replace it."""
 
     def __init__(self, path: str, offset: int, reason: str) -> None:
         super().__init__(f"{path}: damaged at offset {offset}: {reason}")
@@ -43,7 +43,7 @@ class DamagedSnapshot(StorageError):
 
 @contextmanager
 def explained(path: str) -> Iterator[None]:
-    """Converts an OSError to a StorageError. `path` is named if the error has no file name."""
+    """Convert an OSError to a StorageError. The message uses `path` if the error has no filename."""
     try:
         yield
     except OSError as error:

@@ -1,8 +1,8 @@
-"""The file port: all operations of this package on a disk, and their implementation for the operating system.
+"""The file port, which defines all of this package's disk operations, and its implementation on a real file system.
 
-The port is small so that tests can replace it by a disk in memory that loses unsynced data and fails on demand. Every
-method may raise OSError. The guarantee of a `Directory`: content is durable after `File.sync`, names are durable
-after `Directory.sync`, and nothing else is durable.
+The port is small so that tests can replace it with an in-memory disk that loses unsynced data and fails on demand.
+Every method can raise OSError. A `Directory` guarantees only that file contents are durable after `File.sync` and that
+filenames are durable after `Directory.sync`.
 """
 
 from __future__ import annotations
@@ -21,25 +21,26 @@ _CHUNK: Final = 1 << 20
 
 class File(Protocol):
     def size(self) -> int:
-        """The size in bytes."""
+        """Return the size in bytes."""
 
     def read(self) -> bytes:
-        """The whole content."""
+        """Return the entire contents."""
 
     def pread(self, count: int, offset: int) -> bytes:
-        """Up to `count` bytes at `offset`; fewer at the end of the file."""
+        """Read `count` bytes at `offset`, or fewer at the end of the file."""
 
     def pwrite(self, data: bytes, offset: int) -> None:
         """Write all of `data` at `offset`."""
 
     def note(self, data: bytes) -> None:
-        """Overwrite the beginning of the file, at most a sector, without a sync to follow.
+        """Overwrite at most one sector at the start of the file, without syncing afterward.
 
-        It survives the end of the process. A power cut may bring back what an earlier `note` or the last sync left.
+        The data survives a process crash. After power loss, the file may revert to the contents from an earlier `note`
+        or the last sync.
         """
 
     def sync(self) -> None:
-        """Make the content durable."""
+        """Make the contents durable."""
 
     def close(self) -> None: ...
 
@@ -47,33 +48,36 @@ class File(Protocol):
 class Directory(Protocol):
     @property
     def path(self) -> str:
-        """The path, for messages."""
+        """The path to show in messages."""
 
     def names(self) -> list[str]:
-        """The file names, sorted."""
+        """Return the filenames in sorted order."""
 
     def create(self, name: str, size: int) -> File:
-        """Create a file of `size` zeros, which are written to the disk. Replaces a file with this name."""
+        """Create a file and fill it by writing `size` zero bytes. Any existing file with this name is replaced."""
 
     def open(self, name: str, *, writable: bool = False) -> File: ...
 
     def rename(self, old: str, new: str) -> None:
-        """Rename a file. Replaces a file with the new name."""
+        """Rename a file, replacing any existing file with the new name."""
 
     def remove(self, name: str) -> None: ...
 
     def sync(self) -> None:
-        """Make the names durable."""
+        """Make the filenames durable."""
 
 
 def read_file(directory: Directory, name: str) -> bytes:
-    """The whole content of the file `name`."""
+    """Return the entire contents of the file `name`."""
     with closing(directory.open(name)) as file:
         return file.read()
 
 
 def publish(directory: Directory, name: str, content: bytes, size: int = 0) -> None:
-    """Create the file `name` with `content`, padded with zeros to `size`. A crash leaves the whole file or none."""
+    """Atomically create the file `name` with `content`, zero-padded to `size`.
+
+    A crash leaves either the complete file or no new file.
+    """
     with closing(directory.create(name + TEMPORARY, size)) as file:
         file.pwrite(content, 0)
         file.sync()
@@ -82,7 +86,7 @@ def publish(directory: Directory, name: str, content: bytes, size: int = 0) -> N
 
 
 class OsFile:
-    """An open file. Its errors have the file name."""
+    """An open file whose errors include the filename."""
 
     def __init__(self, path: Path, flags: int) -> None:
         self._path = path
@@ -108,7 +112,8 @@ class OsFile:
     def pwrite(self, data: bytes, offset: int) -> None:
         with _naming(self._path):
             written = system.pwrite(self._fd, data, offset)
-            while written < len(data):  # a nearly full disk writes a part first and returns ENOSPC for the rest
+            # A nearly full disk performs a short write first, and returns ENOSPC only for the rest.
+            while written < len(data):
                 written += system.pwrite(self._fd, data[written:], offset + written)
 
     def note(self, data: bytes) -> None:
@@ -123,9 +128,9 @@ class OsFile:
 
 
 class OsDirectory:
-    """A directory of the operating system. If it is missing, it is created durably, with its parents.
+    """A directory on the real file system.
 
-    With `make` false nothing is created.
+    A missing directory is created durably, along with its parents, unless `make` is false.
     """
 
     def __init__(self, path: Path, *, make: bool = True) -> None:

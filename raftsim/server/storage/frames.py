@@ -1,12 +1,14 @@
-"""The checksummed frames in log and snapshot files: a header of three numbers, a payload, and padding to 8 bytes.
+"""The checksummed frames that make up log and snapshot files.
 
-    u32  length of the payload, never 0
+A frame consists of a header, a payload, and padding to a multiple of 8 bytes. The header has three fields:
+
+    u32  payload length, never 0
     u32  CRC-32 of the payload
-    u32  CRC-32 of these two, the number of the file and the offset of the frame in it
+    u32  CRC-32 of the first two fields, the file number, and the frame's offset in the file
 
-The third number binds the header to its place. So a header is valid without its payload, and neither a file copied
-over another nor a client's value that looks like a frame is taken for one. The number of a segment is its place among
-the segments, that of a snapshot is its index.
+The third field ties the header to its position. A header can therefore be validated without its payload, and neither a
+file that was copied over another nor a client value that looks like a frame is mistaken for a valid frame. The file
+number is the sequence number for a segment, and the log index for a snapshot.
 """
 
 from __future__ import annotations
@@ -22,12 +24,12 @@ HEAD_BYTES: Final = _HEAD.size
 
 
 def frame_size(payload_bytes: int) -> int:
-    """The size of a frame in the file."""
+    """Return the size of a frame on disk."""
     return -(-(_HEAD.size + payload_bytes) // ALIGNMENT) * ALIGNMENT
 
 
 def encode_frame(payload: bytes, number: int, offset: int) -> bytes:
-    """The frame of `payload` at `offset` in the file `number`."""
+    """Encode `payload` as the frame at `offset` in file `number`."""
     assert payload, "an empty frame would look like the end"
     length, crc = len(payload), crc32(payload)
     head = _HEAD.pack(length, crc, crc32(_BOUND.pack(number, offset, length, crc)))
@@ -35,9 +37,9 @@ def encode_frame(payload: bytes, number: int, offset: int) -> bytes:
 
 
 def decode_frame(data: bytes, number: int, offset: int, start: int = 0) -> memoryview | None:
-    """The payload of the frame at this place, or None when the frame is incomplete or corrupt.
+    """Return the payload of the frame at `offset`, or None if the frame is incomplete or corrupt.
 
-    `data` is the content of the file from `start` on.
+    `data` holds the file's contents starting at offset `start`.
     """
     head = _head(data, number, offset, start)
     if head is None:
@@ -49,13 +51,13 @@ def decode_frame(data: bytes, number: int, offset: int, start: int = 0) -> memor
 
 
 def announced(head: bytes, number: int, offset: int) -> int | None:
-    """The length of the payload in the header `head` at this place; None when the header is not valid."""
+    """Return the payload length declared by the header `head` at `offset`, or None if the header is invalid."""
     header = _head(head, number, offset, offset)
     return header[0] if header else None
 
 
 def begun_between(data: bytes, number: int, start: int, end: int) -> bool:
-    """Whether any frame header is at an offset in [start, end); `start` is a multiple of 8."""
+    """Return whether a valid frame header starts at any offset in [start, end). `start` must be a multiple of 8."""
     return any(_head(data, number, offset) is not None for offset in range(start, end, ALIGNMENT))
 
 

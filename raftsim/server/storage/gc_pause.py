@@ -1,4 +1,4 @@
-"""Pauses Python's garbage collector while a large state is loaded."""
+"""A context manager that pauses Python's garbage collector while a large state is loaded."""
 
 from __future__ import annotations
 
@@ -9,7 +9,10 @@ from contextlib import contextmanager
 
 @contextmanager
 def collector_paused() -> Iterator[None]:
-    """Loading creates millions of objects and no garbage. The collector's scans would double the time."""
+    """Disable garbage collection for the duration of the block.
+
+    Loading creates millions of objects but no garbage, and the collector's scans would double the load time.
+    """
     enabled = gc.isenabled()
     gc.disable()
     try:

@@ -1,4 +1,4 @@
-"""Decompresses gzip in pieces, with bounded memory even for a malicious file."""
+"""Streaming gzip decompression that uses bounded memory, even for a malicious file."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ UNEXPECTED_EOF: Final = "unexpected EOF"
 
 
 class Damaged(Exception):
-    """The compressed data is damaged; the text has the reason."""
+    """The compressed data is corrupt. The message gives the reason."""
 
 
 class Gunzip:
-    """Decompresses `file` from its current position on."""
+    """Decompresses `file`, starting at its current position."""
 
     def __init__(self, file: BinaryIO) -> None:
-        """Raises ArchiveError when the file is not gzip."""
+        """Check the header. Raises ArchiveError if the file isn't in gzip format."""
         self._file = file
         self._input = file.read(_READ_BYTES)
-        self._whole = False  # between two members; a gzip file may have several
+        self._whole = False  # true between gzip members, since a file can have several
         self._stream = zlib.decompressobj(_GZIP)
         if not self._input:
             raise ArchiveError("failed to decompress snapshot: EOF")
@@ -35,7 +35,7 @@ class Gunzip:
             raise ArchiveError(f"failed to decompress snapshot: {UNEXPECTED_EOF}")
 
     def read(self, size: int) -> bytes:
-        """The next `size` bytes, fewer only at the end. Raises Damaged."""
+        """Return the next `size` bytes, or fewer at the end of the data. Raises Damaged."""
         pieces = []
         missing = size
         while missing and (piece := self._some(missing)):
@@ -44,7 +44,7 @@ class Gunzip:
         return b"".join(pieces)
 
     def _some(self, most: int) -> bytes:
-        """Between 1 and `most` bytes; none at the end."""
+        """Return between 1 and `max_bytes` bytes, or b"" at the end of the data."""
         while True:
             if not self._input:
                 self._input = self._file.read(_READ_BYTES)

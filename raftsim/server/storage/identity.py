@@ -1,4 +1,4 @@
-"""The file identity.json, which records the server and cluster that own the data. No other server may use it (B44)."""
+"""The identity.json file, which records the server and cluster that own the data so no other server uses it (B44)."""
 
 from __future__ import annotations
 
@@ -17,7 +17,10 @@ FILE: Final = "identity.json"
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """`incarnation` is the random number of this data directory (raft/disk_incarnation.py); 0 if it has none."""
+    """The owner of a data directory.
+
+    `incarnation` is the directory's random number (raft/disk_incarnation.py), or 0 if it doesn't have one.
+    """
 
     cluster_id: str
     server_id: str
@@ -25,7 +28,7 @@ class Identity:
 
 
 def read_identity(directory: Directory) -> Identity | None:
-    """The identity in `directory`, or None without the file. Raises StorageError, OSError."""
+    """Return the identity in `directory`, or None if the file doesn't exist. Raises StorageError or OSError."""
     if FILE not in directory.names():
         return None
     path = f"{directory.path}/{FILE}"
@@ -54,7 +57,7 @@ def write_identity(directory: Directory, identity: Identity) -> None:
 
 
 def check_identity(directory: Directory, stored: Identity, expected: Identity) -> None:
-    """Raise StorageError, with both values, unless cluster and server are the same."""
+    """Raise a StorageError that reports both values if the cluster ID or server ID doesn't match."""
     if stored.cluster_id != expected.cluster_id:
         raise StorageError(
             f"{directory.path}: holds the data of cluster {stored.cluster_id!r}, this is cluster "

@@ -1,7 +1,7 @@
-"""Inspects a data directory, even while its server is running. It takes no lock and changes nothing.
+"""Read-only inspection of a data directory. It takes no lock, so it works while the server is running.
 
-A running server may write a frame or remove a segment or a snapshot at the same time. That looks like damage, so an
-error counts only if it persists over several attempts.
+A running server may concurrently write a frame or remove a segment or snapshot. That looks like corruption, so an error
+is reported only if it persists over several attempts.
 """
 
 from __future__ import annotations
@@ -24,20 +24,20 @@ ATTEMPTS: Final = 5
 
 @dataclass(frozen=True, slots=True)
 class Inspection:
-    """The state that a start would find now, and its `notes`."""
+    """The state that the server would find if it started now, along with the `notes` that it would log."""
 
-    path: str  # the directory of the log
+    path: str  # the log directory
     identity: Identity | None
     restored: Restored
-    first_index: int  # the first entry; 0 without entries
-    last_index: int  # the last entry, or the index of the snapshot; 0 without both
+    first_index: int  # index of the first entry, or 0 if there are no entries
+    last_index: int  # index of the last entry, falling back to the snapshot's index and then to 0
     segments: int
     snapshots: list[tuple[SnapshotMeta, int]]  # oldest first, each with the size of its state
     notes: list[str]
 
 
 def inspect(path: Path) -> Inspection:
-    """Read the data directory `path` (as for `DataDir.open`). Raises StorageError like a start."""
+    """Read the data directory `path` (see `DataDir.open`). Raises the same StorageError that startup would."""
     for _ in range(ATTEMPTS - 1):
         with suppress(StorageError):
             return _inspect(path / "raft")

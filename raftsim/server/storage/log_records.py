@@ -1,9 +1,11 @@
-"""The payload of a log frame (frames.py): the writes of one group commit, as MessagePack.
+"""The payload of a log frame (frames.py), which holds the writes of one group commit as MessagePack.
 
-A write is (vote record or nil, first index, entries, base term or nil). Entries replace the log from the first index
-on. Cutting and appending are one record, so a crash cannot separate them (B45), nor a term from its entries (B41). A
-base term means that the log restarts: a snapshot covers everything before the first index, its last entry has that
-term, and earlier entries in the file no longer belong to the log (B47).
+Each write is (vote record or nil, first index, entries, base term or nil). The entries replace the log starting at the
+first index. Truncation and appending are a single record, so a crash can't separate them (B45), and it can't separate a
+term from its entries either (B41).
+
+A base term means that the log restarts. In that case, a snapshot covers everything before the first index, the
+snapshot's last entry has that term, and earlier entries in the file are no longer part of the log (B47).
 """
 
 from __future__ import annotations
@@ -18,12 +20,12 @@ from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.log import HardState, Restored, SnapshotMeta
 from raftsim.raft.output import Write
 
-_WRITE_OVERHEAD = 64  # estimated size of a write without its entries, and of an entry without its data
+_WRITE_OVERHEAD = 64  # estimated size of a write without its entries; the next is for an entry without its data
 _ENTRY_OVERHEAD = 16
 
 
 class BadRecord(ValueError):
-    """The checksum is valid, but no server can have written this record."""
+    """A record has a valid checksum, but no server could have written it."""
 
 
 class NotCovered(Exception):
@@ -34,12 +36,13 @@ class NotCovered(Exception):
 class Position:
     """The end of the log between two writes.
 
-    `bases`: (index, term) of snapshots that were received, or found at the start. The log may restart after the last of
-    them, or after the one before it while the server does not know yet that the last is durable.
+    `bases` holds the (index, term) of snapshots that were received or found at startup. The log may restart after the
+    last of them. It may also restart after the second to last, for as long as the server doesn't know that the last one
+    is durable.
     """
 
-    index: int = 0  # of the last entry
-    term: int = 0  # of the last entry
+    index: int = 0  # index of the last entry
+    term: int = 0  # term of the last entry
     hard: HardState = field(default_factory=HardState)
     bases: tuple[tuple[int, int], ...] = field(default=(), compare=False)
 
@@ -50,18 +53,18 @@ class Position:
         return cls(restored.base_index + len(entries), term, restored.hard)
 
     def copy(self) -> Position:
-        """As `copy.copy`, which takes several times as long, for every write."""
+        """Return a copy. This runs for every write, and `copy.copy` is several times slower."""
         return Position(self.index, self.term, self.hard, self.bases)
 
     def offer(self, snapshot: SnapshotMeta) -> None:
-        """From now on the log may restart after `snapshot`."""
+        """Allow the log to restart after `snapshot`."""
         self.bases = (*self.bases[-1:], (snapshot.index, snapshot.term))
 
     def advance(self, write: Write) -> int | None:
-        """Move to the end of `write`. Returns its base term if it restarts the log, otherwise None.
+        """Advance to the end of `write`. Return its base term if it restarts the log, or None otherwise.
 
-        A write right after a base restarts the log, unless the log ends at that base. This asserts, before the write,
-        that the write continues the log; `replay` checks it again.
+        A write that directly follows a base restarts the log, unless the log already ends at that base. This method
+        asserts that the write continues the log before it's written, and `replay` checks that again when it's read.
         """
         base_term = None
         if write.entries:
@@ -80,7 +83,7 @@ class Position:
 
 
 def split(writes: Sequence[Write], max_bytes: int) -> Iterator[Sequence[Write]]:
-    """Split `writes` into groups of about `max_bytes`, in order, at least one write each. A chunk ends its group."""
+    """Split `writes` into ordered, non-empty groups of about `max_bytes`. A write with a chunk ends its group."""
     start = total = 0
     for count, write in enumerate(writes):
         size = _size(write)
@@ -93,7 +96,7 @@ def split(writes: Sequence[Write], max_bytes: int) -> Iterator[Sequence[Write]]:
 
 
 def encode(writes: Sequence[Write], position: Position) -> bytes | None:
-    """The payload of a frame; None if the writes have only chunks. Moves `position` to its end."""
+    """Return a frame payload, or None if the writes contain only chunks. This advances `position` past the writes."""
     plain = []
     for write in writes:
         base_term = position.advance(write)
@@ -104,7 +107,7 @@ def encode(writes: Sequence[Write], position: Position) -> bytes | None:
 
 
 def replay(payload: memoryview, restored: Restored) -> None:
-    """Apply the writes in `payload` to `restored`. After a BadRecord or NotCovered, `restored` is unusable."""
+    """Apply the writes in `payload` to `restored`. If this raises BadRecord or NotCovered, `restored` is unusable."""
     try:
         for hard, first_index, entries, base_term in msgpack.unpackb(payload, use_list=False):
             if hard is not None:
@@ -129,7 +132,7 @@ def _extend(restored: Restored, first_index: int, plains: tuple[object, ...]) ->
     last = restored.base_index + len(restored.entries)
     if not 1 <= first_index <= last + 1:
         raise BadRecord(f"a hole in the log: index {first_index} after {last}")
-    if first_index <= restored.base_index:  # the entries before it were in a removed segment
+    if first_index <= restored.base_index:  # the preceding entries were in a segment that has been removed
         begin_anew(restored, first_index, entry_from_plain(plains[0]).term)
         first_index, plains = first_index + 1, plains[1:]
     log = restored.entries

@@ -1,27 +1,32 @@
-"""Reads the log at the start, and tells a torn write at its end from damage in the middle (B42).
+"""Log recovery at startup, which distinguishes a torn write at the end of the log from corruption within it (B42).
 
-Every group commit is one frame, written after the sync of the frame before it. So a crash can leave only the last frame
-incomplete. A place without a valid frame therefore means one of these:
+Every group commit is one frame, and it's written only after the previous frame has been synced. A crash can therefore
+leave only the last frame incomplete. An offset without a valid frame falls into one of these cases:
 
-- a frame header after it, a later segment, or a noted end of the log (durable_end.py) that is later: this frame was
-  durable once. The start is refused, nothing is cut off;
-- only zeros up to the end of the file: the end of the log in this segment;
-- in the last segment, other bytes than zeros: a torn write. It was never acknowledged: it is cut off, noted;
-- a frame with valid checksums that no server can have written: it is not torn, so the start is refused as well.
+- It's followed by a frame header, a later segment, or the recorded end of the log (durable_end.py). The frame was once
+  durable, so startup fails and nothing is truncated.
+- It's followed only by zeros up to the end of the file. This is the end of the log in this segment.
+- It's in the last segment and is followed by nonzero bytes. This is a torn write. It was never acknowledged, so it's
+  truncated and reported.
+- It holds a frame that has valid checksums but that no server could have written. The frame isn't torn, so startup
+  fails here as well.
 
-Segments are allocated whole, so a shorter one is refused, too. Losses after the noted end cannot be detected: after a
-power cut it may be older than the last frames, and logs of 0.1.0 have none. A disk is expected to write a sector (512
-bytes) completely or not at all, and to leave the bytes beside it unchanged.
+Segments are preallocated in full, so a short segment also makes startup fail. Data lost after the recorded end can't be
+detected. After power loss, the recorded end may be older than the last frames, and logs written by 0.1.0 don't have
+one. Recovery assumes that a disk writes a sector (512 bytes) either completely or not at all, and leaves neighboring
+bytes unchanged.
 
-Snapshots are used by these rules, from the data alone:
+Snapshots are handled by the following rules, which rely only on the data on disk:
 
-1. The newest valid snapshot is used. The log need not have the entries that it covers.
-2. The segments are replayed. Where segments are missing, or a record restarts the log, the base of the log moves up to
-   that index. This is allowed only up to the snapshot's index: entries after it were promised and are lost.
-3. If the log has the snapshot's last entry (index and term), all entries are kept, also those before it. Otherwise none
-   of them can be trusted (B47): the server has only the snapshot, and the log begins after it.
-4. For each newer, damaged snapshot the log must have its last entry, known from the file name. A received snapshot was
-   acknowledged though the log never had its entries; without it that promise would be broken.
+1. The newest valid snapshot is used. The log doesn't need to contain the entries that it covers.
+2. The segments are replayed. Where segments are missing or a record restarts the log, the base of the log moves up to
+   that index. This is allowed only up to the snapshot's index, because any entries after that were promised and have
+   been lost.
+3. If the log contains the snapshot's last entry (same index and term), all entries are kept, including earlier ones.
+   Otherwise, none of them can be trusted (B47), so the server keeps only the snapshot and the log starts after it.
+4. For each newer snapshot that is corrupt, the log must contain that snapshot's last entry, which is known from the
+   filename. A received snapshot was acknowledged even though its entries were never in the log, so continuing without
+   it would break that promise.
 """
 
 from __future__ import annotations
@@ -42,24 +47,24 @@ from raftsim.server.storage.snapshots import Snapshots
 
 @dataclass(slots=True)
 class DiskContent:
-    """The content of a disk. `image` is the last segment, or None in an empty directory."""
+    """The state read from disk. `image` is the last segment, or None if the directory is empty."""
 
     restored: Restored
-    position: Position = field(default_factory=Position)  # the end of the log, without the snapshot
-    begins: list[tuple[int, int]] = field(default_factory=list)  # of each segment: number, last index before it
+    position: Position = field(default_factory=Position)  # the end of the log, ignoring the snapshot
+    begins: list[tuple[int, int]] = field(default_factory=list)  # (number, preceding log index) for each segment
     image: Image | None = None
     notes: list[str] = field(default_factory=list)
-    torn: bool = False  # the last segment ends with an unfinished write
+    torn: bool = False  # whether the last segment ends with an unfinished write
 
 
 def look(directory: Directory, snapshots: Snapshots, segment_bytes: int = SEGMENT_BYTES) -> DiskContent:
-    """Read all segments without changing them. Raises StorageError by the rules above, and OSError.
+    """Read all segments without modifying them. Raises StorageError according to the rules above, or OSError.
 
-    `segment_bytes`: the least size of a segment if the log has no noted end, as in releases before it was noted.
+    `segment_bytes` is the minimum size of a segment if the log has no recorded end, as in logs from older releases.
     """
     restored = Restored(snapshot=snapshots.newest)
     content = DiskContent(restored)
-    end = durable_end.read(directory)  # first, because a running server may append meanwhile
+    end = durable_end.read(directory)  # read this first, because a running server may append concurrently
     try:
         with collector_paused():
             _read_segments(directory, content)
@@ -80,11 +85,11 @@ def look(directory: Directory, snapshots: Snapshots, segment_bytes: int = SEGMEN
 
 
 def settle(directory: Directory, content: DiskContent) -> Segment | None:
-    """Make the log durable as it was read, and cut off the rest. Returns the segment to continue. Raises OSError.
+    """Make the recovered log durable and truncate the rest. Return the segment to append to. Raises OSError.
 
-    The last frame may be only in the page cache, because its writer was killed before the sync or the sync failed.
-    After a failed sync the kernel may mark a page as clean, so that another sync would do nothing. Therefore the frame
-    is written again.
+    The last frame may exist only in the page cache, if its writer was killed before the sync or the sync failed. After
+    a failed sync, the kernel may mark the page as clean, in which case another sync would do nothing. That's why the
+    frame is rewritten.
     """
     for name in directory.names():
         if name.endswith(TEMPORARY) and name != durable_end.FILE:
@@ -106,7 +111,7 @@ def settle(directory: Directory, content: DiskContent) -> Segment | None:
 
 
 def segment_numbers(directory: Directory) -> list[int]:
-    """The numbers of all segments, ascending. Raises StorageError for a foreign file."""
+    """Return all segment numbers in ascending order. Raises StorageError if there's an unrecognized file."""
     numbers = []
     for name in directory.names():
         number = number_of(name)
@@ -138,7 +143,7 @@ def _read_segments(directory: Directory, content: DiskContent) -> None:
 
 
 def _check_end(directory: Directory, last: Image | None, end: End, segment_bytes: int) -> None:
-    """Refuse a log that ends before the place up to which it was durable."""
+    """Reject a log that ends before its recorded durable end."""
     if end.refusal:
         raise LogRefused(directory.path, end.refusal)
     if end.number > (last.number if last else 0):
@@ -153,7 +158,7 @@ def _check_end(directory: Directory, last: Image | None, end: End, segment_bytes
 
 
 def _leap(directory: Directory, expected: int, image: Image, restored: Restored) -> None:
-    """Segments before this one are missing: removed because a snapshot covers them, or lost."""
+    """Skip over missing segments, which were either removed because a snapshot covers them or lost."""
     try:
         begin_anew(restored, image.position.index, image.position.term)
     except NotCovered as error:
@@ -189,5 +194,5 @@ def _stand_on_snapshot(restored: Restored) -> None:
         restored.entries = []
         restored.base_index, restored.base_term = snapshot.index, snapshot.term
     if restored.hard.term < snapshot.term:
-        # This server's snapshot was saved before the write of its term. No vote in that term can have been sent.
+        # This server's snapshot was saved before its term was written. No vote can have been sent in that term.
         restored.hard = replace(restored.hard, term=snapshot.term, vote=None)

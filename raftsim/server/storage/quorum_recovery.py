@@ -1,27 +1,29 @@
-"""Recovery from the permanent loss of a quorum (peers.json): replaces the membership in a stopped server's data.
+"""Recovery from permanent quorum loss (peers.json), which replaces the membership in a stopped server's data.
 
-This writes a new log from the old one, in which every configuration, and that of the snapshot, is the new one.
-Entries, their places, their terms and the vote stay the same. The operator's file gives the server its vote, as a
-founder has (raft/disk_incarnation.py). If every survivor gets the same members:
+Recovery writes a new log based on the old one, replacing every configuration, including the snapshot's, with the new
+configuration. The entries, their indexes, their terms, and the vote are otherwise unchanged. The operator's file makes
+the server a voter in the same way as an initial server (raft/disk_incarnation.py). If every survivor is given the same
+members, then:
 
-- Equal (index, term) still means equal entries (Log Matching): equal entries were replaced by equal ones, and nothing
-  was added, so no two servers can have added different entries at one place.
-- The new members are in force in every part of the log that a survivor, or a server that joins later, has or
+- Equal (index, term) still implies equal entries (Log Matching). Equal entries were replaced with equal entries, and
+  nothing was added, so no two servers can have added different entries at the same index.
+- The new membership is in effect in every part of the log that a survivor, or a server that joins later, has or
   receives.
-- Logs compare as before, so the best log of a majority of the new voters wins, by the ordinary rules. A single new
-  voter elects itself at once, and everything on its disk is committed, even entries that were not committed before.
+- Logs compare as they did before, so under the ordinary rules the best log among a majority of the new voters wins. A
+  single new voter elects itself immediately and commits everything on its disk, including entries that weren't
+  committed before.
 
-Acknowledged entries are lost if none of the voters in that election has them. If the server with the best log is not
-among them, its extra entries are lost, and if they were compacted into its snapshot, that server's state differs from
-then on. So make the survivor with the best log (the highest last term, then the highest last index) the only voter,
-and the others non-voters until they have caught up. This code cannot check whether the removed servers are really
-stopped: if a majority of them runs on, there are two clusters.
+Acknowledged entries are lost if none of the voters in that election has them. If the server with the best log isn't one
+of those voters, its extra entries are lost. If those entries were already compacted into its snapshot, that server's
+state diverges from then on. To avoid this, make the survivor with the best log (highest last term, then highest last
+index) the only voter, and keep the others as non-voters until they have caught up. This code can't check that the
+removed servers are really stopped. If a majority of them keeps running, there will be two clusters.
 
-The old state is moved to a directory of its own. The new one is complete before any directory is renamed, so a crash
-leaves the old state, or an exchange that the next start completes:
+The old state is moved to a separate directory. The new state is complete before any directory is renamed, so a crash
+leaves either the old state or a partial swap that the next startup completes:
 
-    raft/recovering.tmp/    incomplete; removed at the next start
-    raft/recovering/        complete and durable: moved into place, piece by piece
+    raft/recovering.tmp/    incomplete, and removed on the next startup
+    raft/recovering/        complete and durable, and moved into place piece by piece
 """
 
 from __future__ import annotations
@@ -50,13 +52,16 @@ from raftsim.server.storage.wal import Wal
 
 _READY: Final = "recovering"
 _DRAFT: Final = _READY + files.TEMPORARY
-_ASIDE: Final = "aside"  # a file with the name of the directory for the old state
+_ASIDE: Final = "aside"  # a file that holds the name of the backup directory for the old state
 _BATCH: Final = 1024  # entries per write
 
 
 @dataclass(frozen=True, slots=True)
 class Replaced:
-    """`last_index`, `last_term`: the end of the log. `notes`: messages of the recovery of the old state."""
+    """The result of a membership replacement.
+
+    `last_index` and `last_term` describe the end of the log. `notes` are the messages from recovering the old state.
+    """
 
     last_index: int
     last_term: int
@@ -65,11 +70,12 @@ class Replaced:
 
 
 def replace_members(path: Path, members: Config, *, whose: Identity, order: str, aside: str) -> Replaced:
-    """Put `members` in force in the data directory `path`, and move the old state to `<path>/<aside>/raft`.
+    """Install `members` in the data directory `path`, and move the old state to `<path>/<aside>/raft`.
 
-    `order` is the file in `<path>/raft` with the members; it is moved, too. Raises StorageError if the data is in use,
-    of another server, damaged or missing, and for errors of the operating system. Then nothing has changed, or
-    `complete` does the rest.
+    `peers_file` is the file in `<path>/raft` that lists the members, and is moved along with the old state.
+
+    Raises StorageError if the data is in use, belongs to another server, is corrupt, or is missing, and on operating
+    system errors. In that case, either nothing has changed or `complete_replacement` finishes the job.
     """
     with _locked(path) as raft:
         _remove_draft(raft)
@@ -81,9 +87,9 @@ def replace_members(path: Path, members: Config, *, whose: Identity, order: str,
 
 
 def complete_replacement(path: Path, order: str) -> Path | None:
-    """Complete a replacement that a crash interrupted. Returns the directory of the old state, None if there was none.
+    """Complete a replacement that was interrupted by a crash.
 
-    Raises StorageError.
+    Return the directory that holds the old state, or None if there was nothing to complete. Raises StorageError.
     """
     if not any((path / "raft" / name).is_dir() for name in (_READY, _DRAFT)):
         return None
@@ -132,7 +138,7 @@ def _make(raft: Path, restored: Restored, members: Config, aside: str) -> None:
         base = snapshot.index
     entries = [_with(members, entry) for entry in restored.entries[base - restored.base_index :]]
     with closing(Wal.open(OsDirectory(draft / WAL), Snapshots(snapshots))) as wal:
-        # The operator decided that this server has a vote, whatever its incarnation.
+        # The operator has decided that this server is a voter, regardless of its incarnation.
         wal.append([Write(0, replace(restored.hard, founder=True))])
         for start in range(0, len(entries), _BATCH):
             wal.append([Write(0, None, base + 1 + start, entries[start : start + _BATCH])])
@@ -146,7 +152,7 @@ def _with(members: Config, entry: Entry) -> Entry:
 
 
 def _exchange(path: Path, order: str) -> Path:
-    """Move the old state out and the new one in. After a crash at any step this can be called again."""
+    """Move the old state out and the new state in. It's safe to call this again after a crash at any step."""
     raft = path / "raft"
     ready = raft / _READY
     aside = path / (ready / _ASIDE).read_text()
@@ -167,5 +173,5 @@ def _exchange(path: Path, order: str) -> Path:
 
 def _move(source: Path, target: Path) -> None:
     os.rename(source, target)
-    for directory in (target.parent, source.parent):  # the new name must be durable before the old one is gone
+    for directory in (target.parent, source.parent):  # the new name must be durable before the old one is removed
         OsDirectory(directory).sync()

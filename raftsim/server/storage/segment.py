@@ -1,9 +1,11 @@
-"""One file of the log: eight bytes of magic and format version, a header frame, the frames, then zeros to the end.
+"""A log segment file.
 
-The eight bytes are outside any frame, so that every later version can identify the file. The header frame has the end
-of the log when the segment was created: the segment is checked against the one before it, and is usable without it,
-with a snapshot, after that one was removed. A segment gets its name when it is complete, so a crash never leaves one
-without a header.
+A segment consists of eight bytes of magic and format version, a header frame, the data frames, and then zeros up to the
+end of the file. The first eight bytes are outside any frame, so that every future version can identify the file.
+
+The header frame records where the log ended when the segment was created. This allows the segment to be checked against
+its predecessor, and to be used with a snapshot after the predecessor has been removed. A segment gets its final name
+only once it's complete, so a crash never leaves a segment without a header.
 """
 
 from __future__ import annotations
@@ -40,7 +42,7 @@ def number_of(name: str) -> int | None:
 
 
 class Segment:
-    """The segment that is being written. `offset` is the place of its next frame."""
+    """The segment that is currently being written. `offset` is where its next frame goes."""
 
     def __init__(self, file: File, path: str, number: int, offset: int, size: int) -> None:
         self.path = path
@@ -51,7 +53,8 @@ class Segment:
 
     @classmethod
     def create(cls, directory: Directory, number: int, position: Position, *, size: int, room: int) -> Segment:
-        """Create segment `number` with `size` bytes, or more if a frame of `room` bytes needs them. Durable."""
+        """Durably create segment `number` with `size` bytes, or more if that's needed to fit a frame of `room` bytes.
+        """
         header = (number, CHECKSUM, position.index, position.term, hard_to_plain(position.hard))
         content = _PREFIX + frames.encode_frame(msgpack.packb(header), number, len(_PREFIX))
         size = max(size, len(content) + room)
@@ -61,14 +64,14 @@ class Segment:
 
     @property
     def end(self) -> End:
-        """The place behind the last frame, which is durable."""
+        """The position just past the last frame, which is durable."""
         return End(self.number, self._offset, self._size)
 
     def fits(self, frame_bytes: int) -> bool:
         return self._offset + frame_bytes <= self._size
 
     def append(self, payload: bytes) -> None:
-        """Write one frame; durable on return."""
+        """Write one frame and make it durable."""
         frame = frames.encode_frame(payload, self.number, self._offset)
         self._file.pwrite(frame, self._offset)
         self._file.sync()
@@ -80,18 +83,18 @@ class Segment:
 
 @dataclass(slots=True)
 class Image:
-    """The content of a segment when a server starts, read frame by frame."""
+    """A segment's contents, loaded at startup and read frame by frame."""
 
     path: str
     number: int
     data: bytes
     position: Position  # the end of the log before this segment
     offset: int  # offset of the next frame to read
-    last: int = 0  # offset of the frame that was read last; the header counts
+    last: int = 0  # offset of the most recently read frame, which may be the header
 
     @classmethod
     def read(cls, directory: Directory, number: int) -> Image:
-        """Raises StorageError for a foreign file, a newer format or a damaged header."""
+        """Load a segment. Raises StorageError for an unrecognized file, a newer format, or a corrupt header."""
         path = f"{directory.path}/{name_of(number)}"
         data = read_file(directory, name_of(number))
         _check_prefix(data, path)
@@ -106,7 +109,7 @@ class Image:
         return image
 
     def next_payload(self) -> memoryview | None:
-        """The payload of the next frame, or None after the last valid one."""
+        """Return the next frame's payload, or None after the last valid frame."""
         payload = frames.decode_frame(self.data, self.number, self.offset)
         if payload is not None:
             self.last = self.offset
@@ -114,16 +117,16 @@ class Image:
         return payload
 
     def rest(self) -> int:
-        """The number of bytes after the valid frames, without the zeros at the end."""
+        """Return the number of bytes after the valid frames, excluding trailing zeros."""
         return len(self.data[self.offset :].rstrip(b"\0"))
 
     def frame_begun_later(self) -> bool:
-        """Whether there is a frame header after the end of the valid frames."""
+        """Return whether there's a frame header beyond the end of the valid frames."""
         start, end = self.offset + frames.ALIGNMENT, self.offset + self.rest()
         return frames.begun_between(self.data, self.number, start, end)
 
     def damaged(self, reason: str, offset: int | None = None) -> StorageError:
-        """The error for data that was durable once and is corrupt now."""
+        """Return the error for data that was once durable but is now corrupt."""
         at = self.offset if offset is None else offset
         return StorageError(f"{self.path}: damaged at offset {at}: {reason}. {REMEDY}")
 

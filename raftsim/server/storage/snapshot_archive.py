@@ -1,17 +1,17 @@
-"""Reads and writes archives of a server's state, in the format of `nomad operator snapshot save`.
+"""Reading and writing of state archives, in the format of `nomad operator snapshot save`.
 
-A reader first checks the whole archive, then yields its state.
+A reader validates the entire archive before yielding its state. The contents are untrusted, so names, sizes, and order
+can be anything. Memory use is bounded. The decompressed size is also bounded, because a small gzip file can expand to
+more than any disk can hold.
 
-The content is not trusted: names, sizes and order may be anything. Memory is bounded, and so is the decompressed
-size, because a small gzip file can expand to more than any disk holds.
+A writer works in slices. The metadata includes the size of the state, so the state is written to a temporary file
+first.
 
-A writer works in slices. The metadata needs the size of the state, so the state goes to a temporary file first.
+Nomad's CLI reads the start of `state.bin` as a header, which is a MessagePack map whose unknown keys are skipped. The
+header is followed by pairs of a one-byte type and a value. Nomad's `inspect` counts an unknown type, whereas its
+`redact` fails on one. Without an unknown type, `redact` would treat the state as empty and delete it.
 
-Nomad's command reads the beginning of `state.bin` as a MessagePack map, its header, and skips unknown keys. After it
-come pairs of a type, one byte, and a value. `inspect` counts an unknown type, while `redact` fails at it. Without one
-it would take the state for an empty one, and delete it.
-
-In archives of release 0.2.0 and before the state stood there alone.
+In archives from release 0.2.0 and earlier, `state.bin` contains only the state.
 
 Source: https://developer.hashicorp.com/nomad/api-docs/operator/snapshot, and archives written by Nomad.
 """
@@ -36,19 +36,19 @@ SUMS: Final = "SHA256SUMS"
 PIECE_BYTES: Final = 1 << 20
 MAX_META_BYTES: Final = 1 << 20
 MAX_SUMS_BYTES: Final = 4 << 10
-MAX_TRAILING_BYTES: Final = 64 << 20  # limit for counting unexpected bytes at the end
+MAX_TRAILING_BYTES: Final = 64 << 20  # stop counting unexpected trailing bytes after this many
 _FAILED: Final = "failed to read snapshot file: "
 _PLAIN_FILES: Final = (b"0", NUL)
 
 _KEY: Final = b"\x81\xa7Raftsim\xc0\xff\xc6"  # the header, the type, and the first byte of a value of up to 4 GiB
 _BEGIN_BYTES: Final = len(_KEY) + 4
-_LEVEL: Final = 3  # the compression level: fast
+_LEVEL: Final = 3  # a fast compression level
 
 
 def check_archive(file: BinaryIO, max_state_bytes: int) -> Generator[None, None, tuple[Meta, int]]:
-    """Check the archive in `file` from its beginning, in slices. Raises ArchiveError, OSError.
+    """Validate the archive in `file` from the beginning, in slices. Raises ArchiveError or OSError.
 
-    Returns the description of the state, and its actual size: see `Meta.check`.
+    Return the state's metadata and its actual size (see `Meta.check`).
     """
     sums = {name: sha256() for name in (META, STATE)}
     meta = b""
@@ -80,7 +80,7 @@ def check_archive(file: BinaryIO, max_state_bytes: int) -> Generator[None, None,
 
 
 def archived_state(file: BinaryIO) -> Iterator[bytes]:
-    """The state in a checked archive, in pieces of up to a megabyte."""
+    """Yield the state from a validated archive, in pieces of up to a megabyte."""
     packed = _opened(file)
     for name, size in _members(packed):
         pieces = _content(packed, size)
@@ -104,7 +104,7 @@ def _most(name: str, max_state_bytes: int) -> int:
 
 
 def _members(packed: Gunzip) -> Iterator[tuple[str, int]]:
-    """Name and size of each file. The caller must read its content before the next one. Raises Damaged."""
+    """Yield each file's name and size. The caller must read each file before advancing. Raises Damaged."""
     seen: set[str] = set()
     while block := packed.read(BLOCKSIZE):
         if len(block) < BLOCKSIZE:
@@ -126,7 +126,7 @@ def _members(packed: Gunzip) -> Iterator[tuple[str, int]]:
 
 
 def _content(packed: Gunzip, size: int) -> Iterator[bytes]:
-    """The `size` bytes of a file. Skips the padding of its last block. Raises Damaged."""
+    """Yield the `size` bytes of a file, then skip the padding in its last block. Raises Damaged."""
     left = size
     while left:
         piece = packed.read(min(left, PIECE_BYTES))
@@ -158,7 +158,7 @@ def _unsound(why: str) -> ArchiveError:
 
 
 def _conclude(packed: Gunzip) -> Iterator[None]:
-    """Refuse trailing data. Reading to the end also verifies gzip's own checksum."""
+    """Reject trailing data. Reading to the end also verifies gzip's own checksum."""
     count = 0
     while count < MAX_TRAILING_BYTES and (piece := packed.read(PIECE_BYTES)):
         count += len(piece)
@@ -170,16 +170,17 @@ def _conclude(packed: Gunzip) -> Iterator[None]:
 def write_archive(
     file: BinaryIO, snapshot: SnapshotMeta, state: Iterator[bytes], wall_ns: int
 ) -> Generator[None, None, bytes]:
-    """Write the archive of `state`, the state in `snapshot`, like `write_described`."""
+    """Write an archive of `state`, which belongs to `snapshot`. See `write_described`."""
     return write_described(file, lambda size: describe(snapshot, size, wall_ns), state, wall_ns)
 
 
 def write_described(
     file: BinaryIO, describe: Callable[[int], bytes], state: Iterator[bytes], wall_ns: int
 ) -> Generator[None, None, bytes]:
-    """Write the archive of `state` to `file`, about a megabyte in each slice. Returns the SHA-256 of the file.
+    """Write an archive of `state` to `file`, about a megabyte per slice, and return the file's SHA-256.
 
-    `describe` returns `meta.json` for a state of this size; `wall_ns` is the time, since 1970. Raises OSError.
+    `describe` returns the `meta.json` for a state of the given size. `wall_ns` is the current Unix time in nanoseconds.
+    Raises OSError.
     """
     with TemporaryFile() as aside:
         aside.write(bytes(_BEGIN_BYTES))
@@ -222,7 +223,7 @@ def _padding(size: int) -> bytes:
 
 
 class _Summing:
-    """A file that also computes the SHA-256 of everything written to it."""
+    """A file wrapper that computes the SHA-256 of everything written to it."""
 
     def __init__(self, file: BinaryIO) -> None:
         self._file = file

@@ -1,12 +1,12 @@
-"""The format of a snapshot file, with its reader and writer.
+"""The snapshot file format, with its reader and writer.
 
     8 bytes  magic and format version
-    frame    the snapshot's metadata, the name of the checksum, and the size of a block
-    frames   the state in blocks of that size; the last may be shorter
-    frame    the length of the state, and the CRC-32 of everything before this frame; the file ends here
+    frame    the snapshot's metadata, the checksum algorithm, and the block size
+    frames   the state, in blocks of that size (the last may be shorter)
+    frame    the trailer, with the length of the state and the CRC-32 of everything before this frame
 
-All blocks but the last have one size, so the place of any part of the state can be computed. The last frame is at the
-very end, so a truncated file is detected at once.
+Every block except the last has the same size, so the position of any part of the state can be computed. The trailer is
+at the very end of the file, so truncation is detected immediately.
 """
 
 from __future__ import annotations
@@ -42,20 +42,20 @@ def name_of(term: int, index: int) -> str:
 
 
 def place_of(name: str) -> tuple[int, int] | None:
-    """The (term, index) in a snapshot's file name, or None for another file name."""
+    """Return the (term, index) in a snapshot's filename, or None for any other filename."""
     match = _NAME.fullmatch(name)
     return (int(match[1]), int(match[2])) if match else None
 
 
 class Writer:
-    """Writes a snapshot to the file `name`. Every method may raise OSError."""
+    """Writes a snapshot to the file `name`. All methods can raise OSError."""
 
     def __init__(self, directory: Directory, name: str, meta: SnapshotMeta, block_bytes: int = BLOCK_BYTES) -> None:
         self.name = name
         self.meta = meta
         self.length = 0  # size of the state so far
         self._block_bytes = block_bytes
-        self._rest = bytearray()  # the end of the state, less than a block
+        self._rest = bytearray()  # buffered state that doesn't fill a block yet
         self._crc = crc32(_PREFIX)
         self._offset = len(_PREFIX)
         self._unsynced = 0
@@ -68,7 +68,7 @@ class Writer:
             raise
 
     def write(self, data: bytes) -> None:
-        """Append `data` to the state. It is durable only after `finish`."""
+        """Append `data` to the state. It isn't durable until `finish` is called."""
         self.length += len(data)
         self._rest += data
         whole = len(self._rest) - len(self._rest) % self._block_bytes
@@ -77,14 +77,14 @@ class Writer:
         del self._rest[:whole]
 
     def finish(self) -> None:
-        """Complete the file. It is durable on return, under its present name."""
+        """Complete the file and make it durable under its current name."""
         if self._rest:
             self._put(bytes(self._rest))
         self._put(_CLOSING.pack(self.length, self._crc))
         self._file.sync()
 
     def close(self) -> None:
-        """Close the file. Before `finish` it stays incomplete."""
+        """Close the file. It remains incomplete unless `finish` was called."""
         self._file.close()
 
     def _put(self, payload: bytes) -> None:
@@ -93,15 +93,15 @@ class Writer:
         self._offset += len(frame)
         self._crc = crc32(frame, self._crc)
         self._unsynced += len(frame)
-        if self._unsynced >= SYNC_BYTES:  # so that a concurrent sync of the log never waits for many dirty pages
+        if self._unsynced >= SYNC_BYTES:  # so that a concurrent log sync never waits for many dirty pages
             self._file.sync()
             self._unsynced = 0
 
 
 class Reader:
-    """Reads a snapshot file; verifies the checksum of every block before returning it.
+    """Reads a snapshot file, verifying each block's checksum before returning it.
 
-    Raises DamagedSnapshot for a corrupt file, StorageError for another format, and OSError.
+    Raises DamagedSnapshot for a corrupt file, StorageError for an unsupported format, and OSError on I/O errors.
     """
 
     def __init__(self, directory: Directory, term: int, index: int) -> None:
@@ -118,7 +118,7 @@ class Reader:
             raise
 
     def read(self, offset: int, max_bytes: int) -> bytes:
-        """Up to `max_bytes` of the state from `offset` on."""
+        """Return up to `max_bytes` of the state, starting at `offset`."""
         first = offset // self._block_bytes
         end = min(offset + max_bytes, self.length)
         end_block = -(-end // self._block_bytes)  # rounded up
@@ -127,7 +127,7 @@ class Reader:
         return blocks[start : start + max(0, end - offset)]
 
     def blocks(self) -> Iterator[bytes]:
-        """The whole state. At the end the checksum of the whole file is verified, too."""
+        """Yield the entire state, then verify the checksum of the whole file."""
         crc = crc32(self._file.pread(self._blocks_from, 0))
         for number in range(-(-self.length // self._block_bytes)):
             frame, block = self._block(number)
@@ -178,7 +178,7 @@ class Reader:
         return frame, payload
 
     def _frame(self, offset: int, index: int, otherwise: str) -> tuple[bytes, memoryview]:
-        """The frame at `offset`, and its payload."""
+        """Return the frame at `offset` and its payload."""
         if offset > 0:
             length = frames.announced(self._file.pread(frames.HEAD_BYTES, offset), index, offset)
             frame = self._file.pread(frames.frame_size(length), offset) if length else b""

@@ -1,8 +1,8 @@
-"""The snapshots of a server. The newest two are kept, in files named after their term and index.
+"""A server's snapshots. The two newest are kept, in files named after their term and index.
 
-A snapshot gets its name when it is complete and durable, so a crash never leaves a part of one under such a name. One
-thread saves this server's snapshots, another one appends to the log and receives snapshots from the leader; a lock
-guards the shared data.
+A snapshot gets its final name only once it's complete and durable, so a crash never leaves a partial snapshot under
+such a name. One thread saves local snapshots, while another appends to the log and receives snapshots from the leader.
+A lock guards the data that they share.
 """
 
 from __future__ import annotations
@@ -23,10 +23,11 @@ RECEIVING: Final = ".receiving"
 
 
 class Snapshots:
-    """The snapshots in `directory`. Reading them changes nothing; call `clean` before writing.
+    """The snapshots in `directory`.
 
-    `newest` is the newest valid one. `damaged` has the newer, corrupt ones as ((term, index), error), newest first.
-    Methods raise OSError and StorageError.
+    Reading doesn't modify anything. Call `clean` before writing. `newest` is the newest valid snapshot, and `damaged`
+    lists any newer, corrupt snapshots as ((term, index), error), newest first. Methods can raise OSError or
+    StorageError.
     """
 
     def __init__(self, directory: Directory, block_bytes: int = BLOCK_BYTES) -> None:
@@ -46,24 +47,24 @@ class Snapshots:
         self._kept = self._kept[-KEPT:]
 
     def clean(self) -> list[str]:
-        """Remove incomplete files that a crash left, and make the names durable. Returns messages for the operator."""
+        """Remove incomplete files left by a crash and make the filenames durable. Return messages for the operator."""
         notes = []
         for name in self._directory.names():
             if place_of(name) is None:
                 self._directory.remove(name)
                 if name.endswith(RECEIVING):
                     notes.append(f"{self.path}/{name}: removed, this snapshot had not been received as a whole")
-        self._directory.sync()  # the name of a snapshot may be only in the page cache
+        self._directory.sync()  # a snapshot's filename may exist only in the page cache
         return notes
 
     @property
     def covered(self) -> int:
-        """The index up to which the log is not needed, even if the newest snapshot turns out to be damaged."""
+        """The index up to which the log isn't needed, even if the newest snapshot turns out to be corrupt."""
         with self._lock:
             return self._kept[0][1] if len(self._kept) == KEPT else 0
 
     def facts(self) -> list[tuple[SnapshotMeta, int]]:
-        """The kept snapshots, oldest first, each with the size of its state."""
+        """Return the retained snapshots, oldest first, each with the size of its state."""
         snapshots = []
         for term, index in self._kept:
             with suppress(DamagedSnapshot):
@@ -72,10 +73,10 @@ class Snapshots:
                 reader.close()
         return snapshots
 
-    # writing
+    # Writing
 
     def save(self, meta: SnapshotMeta, state: Iterable[bytes]) -> None:
-        """Save a snapshot of this server; durable on return. After a failure nothing of it is left."""
+        """Durably save a local snapshot. A failure leaves nothing behind."""
         name = name_of(meta.term, meta.index) + TEMPORARY
         try:
             with closing(Writer(self._directory, name, meta, self._block_bytes)) as writer:
@@ -89,7 +90,10 @@ class Snapshots:
             raise
 
     def receive(self, chunk: Chunk) -> bool:
-        """Append a chunk of the leader's snapshot; offset 0 starts again. True: the snapshot is complete."""
+        """Append a chunk of the leader's snapshot, and return whether the snapshot is complete.
+
+        A chunk at offset 0 restarts the transfer.
+        """
         if chunk.offset == 0:
             self._abandon()
             name = name_of(chunk.meta.term, chunk.meta.index) + RECEIVING
@@ -105,7 +109,7 @@ class Snapshots:
         return chunk.last
 
     def close(self) -> None:
-        """Close the file of a snapshot that is being received."""
+        """Close the file of any snapshot that is being received."""
         if self._receiving is not None:
             self._receiving.close()
             self._receiving = None
@@ -128,30 +132,30 @@ class Snapshots:
                 if place is not None and place not in self._kept:
                     directory.remove(name)
 
-    # reading
+    # Reading
 
     def read_chunk(self, index: int, offset: int, max_bytes: int) -> tuple[bytes, bool] | None:
-        """Bytes of the state from `offset` on, and whether they are the last. None: that snapshot no longer exists."""
+        """Return state data starting at `offset` and whether it reaches the end, or None if the snapshot is gone."""
         with self._lock:
             place = next((place for place in self._kept if place[1] == index), None)
         if place is None:
             return None
         try:
             reader = Reader(self._directory, *place)
-        except FileNotFoundError:  # newer ones have just replaced it
+        except FileNotFoundError:  # newer snapshots have just replaced it
             return None
         with closing(reader):
             data = reader.read(offset, max_bytes)
             return data, offset + len(data) >= reader.length
 
     def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
-        """The state in the snapshot `meta`."""
+        """Yield the state stored in the snapshot `meta`."""
         with closing(Reader(self._directory, meta.term, meta.index)) as reader:
             yield from reader.blocks()
 
 
 def _stored(directory: Directory) -> list[tuple[int, int]]:
-    """The (term, index) of all snapshot files, oldest first."""
+    """Return the (term, index) of every snapshot file, oldest first."""
     places = []
     for name in directory.names():
         place = place_of(name)
