@@ -48,8 +48,7 @@ class RestoreBuffer:
         self._refused: str | None = None  # the result of a finished step: "" or an error message
 
     def holds(self, index: int) -> bool:
-        """Return whether a restore is in progress once `index` is applied. Restores expire after MAX_ENTRIES entries.
-        """
+        """Return whether a restore is in progress once `index` is applied. Restores expire after MAX_ENTRIES entries."""
         if self._began and index >= self._began + MAX_ENTRIES:
             self.forget()
         return self._began > 0 or self._replacing is not None
@@ -100,13 +99,13 @@ class RestoreBuffer:
             self._began = index
             return ""
         if not self.holds(index) or restore != self._began:
-            return "another restore has begun, or this one took too long"
+            return "another restore has started, or this one took too long"
         if kind == _PART:
             return self._take(number, data[13:])
         parts = self._parts
         self.forget()
         if kind != _END or number != len(parts):
-            return "a part is missing"
+            return "part of the state is missing"
         self._replacing = self._machine.replace(index, parts)
         return None
 
@@ -114,7 +113,7 @@ class RestoreBuffer:
         if number < len(self._parts):
             return ""  # a duplicate
         if number > len(self._parts):
-            return "a part is missing"
+            return "part of the state is missing"
         if self._size + len(part) > MAX_BYTES:
             self.forget()
             return f"the state is larger than {MAX_BYTES} bytes"
@@ -129,7 +128,7 @@ class RestoreBuffer:
             self.replaced = index
             refused = ""
         except ValueError as error:
-            refused = f"not a state of this machine: {error}"
+            refused = f"invalid state for this state machine: {error}"
         else:
             return None
         self._replacing = None

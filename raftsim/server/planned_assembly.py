@@ -66,7 +66,9 @@ class PlannedAssembly(Assembly):
                 "and restart this server"
             )
         elif not missing and self._coordinator() != self._mine.address:
-            parts.append(f"waiting for {self._coordinator()} to generate the cluster ID. If this lasts, check its logs")
+            parts.append(
+                f"waiting for {self._coordinator()} to generate the cluster ID. If this persists, check its logs"
+            )
         return "; ".join(parts)
 
     def _obstacle(self, view: View, asked: str) -> str:

@@ -98,13 +98,13 @@ def _uncommitted(raft: RaftState) -> UncommittedStatus | None:
 def _change_waits(raft: RaftState) -> str | None:
     """Return why a membership change can't start, or None if it can."""
     if raft.transfer_target is not None:
-        return f"leadership is being handed to {raft.transfer_target}"
+        return f"leadership is being transferred to {raft.transfer_target}"
     if not raft.ready:
-        return f"no entry of term {raft.term} is committed yet"
+        return f"no entry has been committed in term {raft.term} yet"
     if raft.config_index > raft.commit:
-        return f"the configuration at index {raft.config_index} is not committed yet"
+        return f"the configuration at index {raft.config_index} isn't committed yet"
     if raft.config.joint:
-        return f"the joint configuration at index {raft.config_index} is not left yet"
+        return f"the cluster is still in the joint configuration at index {raft.config_index}"
     return None
 
 
@@ -114,15 +114,16 @@ def _cannot_lead(raft: RaftState, now: float) -> dict[str, str]:
     for id, progress in raft.progress.items():
         silent_s = now - progress.contact
         if progress.lost_disk or id in raft.config.returning:
-            reasons[id] = "it came back without its data, and has no vote until it has caught up"
+            reasons[id] = "it lost its data and can't vote until it has caught up"
         elif not raft.config.is_voter(id):
-            reasons[id] = "it has no vote"
+            reasons[id] = "it's a non-voter"
         elif silent_s > raft.settings.election_timeout_max_s:
-            reasons[id] = f"it was last heard {silent_s:.1f} s ago"
+            reasons[id] = f"it was last heard from {silent_s:.1f} s ago"
         elif not progress.match:
-            reasons[id] = "it has not answered this leader yet"
+            reasons[id] = "it hasn't responded to this leader yet"
         elif progress.match < raft.commit:
-            reasons[id] = f"its log lacks {raft.commit - progress.match} committed entries"
+            behind = raft.commit - progress.match
+            reasons[id] = f"its log is missing {behind} committed {'entry' if behind == 1 else 'entries'}"
     return reasons
 
 

@@ -85,5 +85,5 @@ def region_conflict(info: PeerInfo, region: str, own: str) -> str:
     if not own or region in ("", own):
         return ""
     name = info.name.removesuffix(f".{region}")
-    text = f"{name or info.id} is in region {region}, this server in {own}"
+    text = f"{name or info.id} is in region {region}, but this server is in {own}"
     return text if text.isprintable() else repr(text)

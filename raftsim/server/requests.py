@@ -275,7 +275,7 @@ def join_failure(outcome: Outcome) -> str:
     """Return an error message for the outcome of a `Join`, or "" if it succeeded."""
     if outcome.kind == UNKNOWN:
         return f"the outcome is unknown, so the server may have been added: {outcome.reason}"
-    return "" if outcome.kind == OK else f"nothing was done: {outcome.reason}"
+    return "" if outcome.kind == OK else f"nothing was changed: {outcome.reason}"
 
 
 def rollback_of(outcome: Outcome) -> dict[str, Any] | None:

@@ -103,4 +103,6 @@ class OldProtocolMachine:
 
     def _demand(self, needed: int, what: str) -> None:
         if needed > self._speaks:
-            raise NewerState(f"{what} is of peer protocol {needed}, and this server speaks {self._speaks}: upgrade it")
+            raise NewerState(
+                f"{what} requires peer protocol {needed}, but this server speaks {self._speaks}. Upgrade the server"
+            )

@@ -94,8 +94,7 @@ class SecretFilter:
         return packed
 
     def _opaque(self, data: bytes, start: bytes = b"") -> str:
-        """Return a hash with the same length as `data`. A leading zero byte keeps readers from parsing it as a command.
-        """
+        """Return a hash with the same length as `data`. A leading zero byte keeps readers from parsing it as a command."""
         code = start + b"\0" + self._code(data.hex()).encode()
         return code[: len(data)].ljust(len(data), b"\0").hex()
 

@@ -51,7 +51,7 @@ def health(
     last_term = raft.log.term_at(match) or 0
     trouble = _trouble(raft, config, contact_s, last_term, match, new_leader=new_leader)
     if not alive:
-        trouble = f"it was last heard {contact_s:.1f} s ago"
+        trouble = f"it was last heard from {contact_s:.1f} s ago"
     return Health(
         id=id,
         voter=id in raft.config.voters,
@@ -69,13 +69,16 @@ def _trouble(
     threshold_s = config.last_contact_threshold_ns / 1e9
     behind = raft.log.last_index - match
     if contact_s > threshold_s:
-        return f"it was last heard {contact_s:.3f} s ago, and LastContactThreshold is {threshold_s:g} s"
+        return f"it was last heard from {contact_s:.3f} s ago, but LastContactThreshold is {threshold_s:g} s"
     if new_leader:
         return ""
     if last_term != raft.log.last_term:
-        return f"its log ends in term {last_term}, and the leader's in term {raft.log.last_term}"
+        return f"its log ends in term {last_term}, but the leader's ends in term {raft.log.last_term}"
     if behind > config.max_trailing_logs:
-        return f"it is {behind} entries behind, and MaxTrailingLogs is {config.max_trailing_logs}"
+        return (
+            f"it's {behind} {'entry' if behind == 1 else 'entries'} behind, but MaxTrailingLogs is "
+            f"{config.max_trailing_logs}"
+        )
     return ""
 
 

@@ -39,7 +39,7 @@ class SnapshotRestore:
             self.meta = self._slices = None
             return True
         except ValueError as error:
-            why = f"the snapshot at index {self.meta.index} is no state of this machine: {error}"
+            why = f"the snapshot at index {self.meta.index} isn't valid for this state machine: {error}"
             raise UnreadableState(why) from None
         return False
 

@@ -96,7 +96,7 @@ def parse_meta(text: bytes) -> Meta:
     numbers = {name: document.get(name, 0) for name in _NUMBERS}
     for name, value in numbers.items():
         if type(value) is not int or not 0 <= value <= MAX_UINT64:
-            raise _undecodable(f"{name} is not a whole number")
+            raise _undecodable(f"{name} is not an unsigned integer")
     id = document.get("ID", "")
     if not isinstance(id, str):
         raise _undecodable("ID is not a string")

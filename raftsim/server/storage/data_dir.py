@@ -146,12 +146,12 @@ def open_wal(
     if stored is not None:
         check_identity(raft, stored, whose)
         if not segment_numbers(wal):
-            raise StorageError(f"{wal.path}: the log is gone, and its votes with it. {errors.REMEDY}")
+            raise StorageError(f"{wal.path}: the log is missing, along with the votes recorded in it. {errors.REMEDY}")
     log = Wal.open(wal, Snapshots(snapshots, block_bytes), settings)
     if stored is None:
         try:
             if log.restored != Restored():
-                raise StorageError(f"{raft.path}/{FILE}: missing, though there is a log beside it")
+                raise StorageError(f"{raft.path}/{FILE}: missing, although the directory contains a log")
             write_identity(raft, whose)
         except BaseException:
             log.close()

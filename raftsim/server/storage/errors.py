@@ -8,8 +8,8 @@ from contextlib import contextmanager
 from typing import Final
 
 REMEDY: Final = (
-    "What this server had promised to keep is lost, so it must not go on with what is left: move its data directory "
-    "away and start it again. It comes back without a vote, and gets it back when the others have brought it up to date"
+    "This server has lost data that it promised to keep, so it can't safely continue. Move its data directory aside "
+    "and restart it. It will rejoin as a non-voter and regain its vote once it has caught up"
 )
 
 
@@ -38,7 +38,7 @@ class DamagedSnapshot(StorageError):
     """A snapshot is corrupt. An older snapshot plus the log may be able to replace it."""
 
     def __init__(self, path: str, offset: int, reason: str) -> None:
-        super().__init__(f"{path}: damaged at offset {offset}: {reason}")
+        super().__init__(f"{path}: corrupt at offset {offset}: {reason}")
 
 
 @contextmanager

@@ -30,7 +30,7 @@ def frame_size(payload_bytes: int) -> int:
 
 def encode_frame(payload: bytes, number: int, offset: int) -> bytes:
     """Encode `payload` as the frame at `offset` in file `number`."""
-    assert payload, "an empty frame would look like the end"
+    assert payload, "an empty frame would look like the end of the data"
     length, crc = len(payload), crc32(payload)
     head = _HEAD.pack(length, crc, crc32(_BOUND.pack(number, offset, length, crc)))
     return (head + payload).ljust(frame_size(length), b"\0")

@@ -35,16 +35,16 @@ def read_identity(directory: Directory) -> Identity | None:
     try:
         document = json.loads(files.read_file(directory, FILE))
     except ValueError:
-        raise StorageError(f"{path}: not valid JSON") from None
+        raise StorageError(f"{path}: invalid JSON") from None
     match document:
         case {"format": int(number)} if number != FORMAT:
-            raise StorageError(f"{path}: format {number}; this program reads format {FORMAT} only")
+            raise StorageError(f"{path}: unsupported format {number}; this release reads only format {FORMAT}")
         case {"format": int(), "cluster_id": str(cluster_id), "server_id": str(server_id)}:
             incarnation = document.get("incarnation", 0)
             if type(incarnation) is int and 0 <= incarnation <= INCARNATIONS:
                 return Identity(cluster_id, server_id, incarnation)
     raise StorageError(
-        f"{path}: not an identity: it needs format, cluster_id, server_id and an incarnation that is a number"
+        f"{path}: invalid identity file: expected format, cluster_id, server_id, and a numeric incarnation"
     )
 
 
@@ -60,11 +60,12 @@ def check_identity(directory: Directory, stored: Identity, expected: Identity) -
     """Raise a StorageError that reports both values if the cluster ID or server ID doesn't match."""
     if stored.cluster_id != expected.cluster_id:
         raise StorageError(
-            f"{directory.path}: holds the data of cluster {stored.cluster_id!r}, this is cluster "
-            f"{expected.cluster_id!r}. If the data is left from an earlier cluster, move this directory away and start "
-            "the server again. Otherwise, correct raftsim.cluster_id"
+            f"{directory.path}: contains data for cluster {stored.cluster_id!r}, but this is cluster "
+            f"{expected.cluster_id!r}. If the data is left over from an earlier cluster, move this directory aside "
+            "and restart the server. Otherwise, correct raftsim.cluster_id"
         )
     if stored.server_id != expected.server_id:
         raise StorageError(
-            f"{directory.path}: holds the data of server {stored.server_id!r}, this is server {expected.server_id!r}"
+            f"{directory.path}: contains data for server {stored.server_id!r}, but this is server "
+            f"{expected.server_id!r}"
         )

@@ -46,7 +46,7 @@ def inspect(path: Path) -> Inspection:
 
 def _inspect(raft: Path) -> Inspection:
     if not (raft / WAL).is_dir():
-        raise StorageError(f"{raft / WAL}: there is no log")
+        raise StorageError(f"{raft / WAL}: no log found")
     directory = OsDirectory(raft / WAL, make=False)
     with explained(directory.path):
         whose = read_identity(OsDirectory(raft, make=False))

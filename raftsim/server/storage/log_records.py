@@ -20,8 +20,8 @@ from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.log import HardState, Restored, SnapshotMeta
 from raftsim.raft.output import Write
 
-_WRITE_OVERHEAD = 64  # estimated size of a write without its entries; the next is for an entry without its data
-_ENTRY_OVERHEAD = 16
+_WRITE_OVERHEAD = 64  # estimated size of a write without its entries
+_ENTRY_OVERHEAD = 16  # estimated size of an entry without its data
 
 
 class BadRecord(ValueError):
@@ -73,8 +73,8 @@ class Position:
                 if first == base[0] + 1 and base != (self.index, self.term):
                     self.index, self.term = base
                     base_term = self.term
-            assert 1 <= first <= self.index + 1, f"a hole: {first} after {self.index}"
-            assert first <= self.index or write.entries[0].term >= self.term, f"the term falls at {first}"
+            assert 1 <= first <= self.index + 1, f"gap in the log: index {first} follows {self.index}"
+            assert first <= self.index or write.entries[0].term >= self.term, f"the term decreases at index {first}"
             self.index = first + len(write.entries) - 1
             self.term = write.entries[-1].term
         if write.hard is not None:
@@ -123,7 +123,7 @@ def replay(payload: memoryview, restored: Restored) -> None:
 def begin_anew(restored: Restored, index: int, term: int) -> None:
     """Restart the log after `index`. Raises NotCovered unless the snapshot reaches that index."""
     if restored.snapshot is None or restored.snapshot.index < index:
-        raise NotCovered(f"no sound snapshot stands for the log up to index {index}")
+        raise NotCovered(f"no valid snapshot covers the log up to index {index}")
     restored.entries.clear()
     restored.base_index, restored.base_term = index, term
 
@@ -131,7 +131,7 @@ def begin_anew(restored: Restored, index: int, term: int) -> None:
 def _extend(restored: Restored, first_index: int, plains: tuple[object, ...]) -> None:
     last = restored.base_index + len(restored.entries)
     if not 1 <= first_index <= last + 1:
-        raise BadRecord(f"a hole in the log: index {first_index} after {last}")
+        raise BadRecord(f"gap in the log: index {first_index} follows {last}")
     if first_index <= restored.base_index:  # the preceding entries were in a segment that has been removed
         begin_anew(restored, first_index, entry_from_plain(plains[0]).term)
         first_index, plains = first_index + 1, plains[1:]
@@ -141,7 +141,9 @@ def _extend(restored: Restored, first_index: int, plains: tuple[object, ...]) ->
     for plain in plains:
         entry = entry_from_plain(plain)
         if entry.term < term:
-            raise BadRecord(f"the term falls from {term} to {entry.term} at index {restored.base_index + len(log) + 1}")
+            raise BadRecord(
+                f"the term decreases from {term} to {entry.term} at index {restored.base_index + len(log) + 1}"
+            )
         term = entry.term
         log.append(entry)
 

@@ -74,12 +74,12 @@ def look(directory: Directory, snapshots: Snapshots, segment_bytes: int = SEGMEN
             content.position.offer(snapshots.newest)
         for (term, index), _ in snapshots.damaged:
             if _term_at(restored, index) != term:
-                raise NotCovered(f"the log does not hold all that {snapshot_name(term, index)} stood for")
+                raise NotCovered(f"the log doesn't contain everything that {snapshot_name(term, index)} covered")
     except NotCovered as error:
         reasons = [str(damage) for _, damage in snapshots.damaged] + [str(error)]
         raise StorageError(f"{'; '.join(reasons)}. {REMEDY}") from None
     for _, damage in snapshots.damaged:
-        content.notes.append(f"{damage}; not used, an older state and the log stand in for it")
+        content.notes.append(f"{damage}; recovering from older data and the log instead")
     _stand_on_snapshot(restored)
     return content
 
@@ -118,7 +118,7 @@ def segment_numbers(directory: Directory) -> list[int]:
         if number is not None:
             numbers.append(number)
         elif not name.endswith(TEMPORARY):
-            raise StorageError(f"{directory.path}/{name}: not part of the log; move it away")
+            raise StorageError(f"{directory.path}/{name}: not part of the log; move it out of this directory")
     return numbers
 
 
@@ -135,11 +135,11 @@ def _read_segments(directory: Directory, content: DiskContent) -> None:
         if not image.rest():
             continue
         if number != numbers[-1]:
-            raise image.damaged("no valid frame, and this is not the last segment")
+            raise image.damaged("invalid frame in a segment that isn't the last")
         if image.frame_begun_later():
-            raise image.damaged("no valid frame, but a later one follows")
+            raise image.damaged("invalid frame followed by a later frame")
         content.torn = True
-        content.notes.append(f"{image.path}: cut an unfinished write, never acknowledged, at {image.offset}")
+        content.notes.append(f"{image.path}: truncated an unfinished, unacknowledged write at offset {image.offset}")
 
 
 def _check_end(directory: Directory, last: Image | None, end: End, segment_bytes: int) -> None:
@@ -147,14 +147,16 @@ def _check_end(directory: Directory, last: Image | None, end: End, segment_bytes
     if end.refusal:
         raise LogRefused(directory.path, end.refusal)
     if end.number > (last.number if last else 0):
-        raise StorageError(f"{directory.path}/{name_of(end.number)}: missing, though the log went on there. {REMEDY}")
+        raise StorageError(
+            f"{directory.path}/{name_of(end.number)}: missing, although the log continued in this file. {REMEDY}"
+        )
     if last is None:
         return
     size = end.size if end.number else segment_bytes
     if len(last.data) < size and end.number in (0, last.number):
         raise last.damaged(f"the file ends here, but it was allocated with {size} bytes", len(last.data))
     if (last.number, last.offset) < end[:2]:
-        raise last.damaged(f"no valid frame, but the log was durable up to offset {end.offset}")
+        raise last.damaged(f"no valid frame here, but the log was durable up to offset {end.offset}")
 
 
 def _leap(directory: Directory, expected: int, image: Image, restored: Restored) -> None:
@@ -163,20 +165,20 @@ def _leap(directory: Directory, expected: int, image: Image, restored: Restored)
         begin_anew(restored, image.position.index, image.position.term)
     except NotCovered as error:
         missing = f"{directory.path}/{name_of(expected)}"
-        raise NotCovered(f"{missing}: missing, though {name_of(image.number)} is there, and {error}") from None
+        raise NotCovered(f"{missing}: missing, although {name_of(image.number)} exists, and {error}") from None
     restored.hard = image.position.hard
 
 
 def _replay(image: Image, restored: Restored) -> None:
     if image.position != Position.after(restored):
-        raise image.damaged("the log before this segment does not end where the segment begins", 0)
+        raise image.damaged("this segment doesn't start where the preceding log ends", 0)
     while (payload := image.next_payload()) is not None:
         try:
             replay(payload, restored)
         except BadRecord as error:
             raise image.damaged(str(error), image.last) from None
         except NotCovered as error:
-            raise NotCovered(f"{image.path}: the log begins anew at offset {image.last}, but {error}") from None
+            raise NotCovered(f"{image.path}: the log restarts at offset {image.last}, but {error}") from None
 
 
 def _term_at(restored: Restored, index: int) -> int | None:

@@ -119,11 +119,11 @@ def _read(raft: Path, whose: Identity) -> DiskContent:
     known = read_identity(directory)
     wal = OsDirectory(raft / WAL)
     if known is None or not segment_numbers(wal):
-        raise StorageError(f"{raft}: there is no Raft state here to recover")
+        raise StorageError(f"{raft}: no Raft state to recover")
     check_identity(directory, known, whose)
     content = look(wal, Snapshots(OsDirectory(raft / SNAPSHOTS)))
     if content.restored.snapshot is None and not content.restored.entries:
-        raise StorageError(f"{raft}: there is no Raft state here to recover")
+        raise StorageError(f"{raft}: no Raft state to recover")
     return content
 
 

@@ -53,8 +53,7 @@ class Segment:
 
     @classmethod
     def create(cls, directory: Directory, number: int, position: Position, *, size: int, room: int) -> Segment:
-        """Durably create segment `number` with `size` bytes, or more if that's needed to fit a frame of `room` bytes.
-        """
+        """Durably create segment `number` with `size` bytes, or more if that's needed to fit a frame of `room` bytes."""
         header = (number, CHECKSUM, position.index, position.term, hard_to_plain(position.hard))
         content = _PREFIX + frames.encode_frame(msgpack.packb(header), number, len(_PREFIX))
         size = max(size, len(content) + room)
@@ -101,11 +100,11 @@ class Image:
         image = cls(path, number, data, Position(), len(_PREFIX))
         header = image.next_payload()
         if header is None:
-            raise image.damaged("its header is not valid")
+            raise image.damaged("invalid header")
         try:
             image.position = _parse_header(header, number)
         except (ValueError, ProtocolViolation) as error:
-            raise image.damaged(f"its header is not valid: {error}", image.last) from None
+            raise image.damaged(f"invalid header: {error}", image.last) from None
         return image
 
     def next_payload(self) -> memoryview | None:
@@ -128,18 +127,18 @@ class Image:
     def damaged(self, reason: str, offset: int | None = None) -> StorageError:
         """Return the error for data that was once durable but is now corrupt."""
         at = self.offset if offset is None else offset
-        return StorageError(f"{self.path}: damaged at offset {at}: {reason}. {REMEDY}")
+        return StorageError(f"{self.path}: corrupt at offset {at}: {reason}. {REMEDY}")
 
 
 def _parse_header(payload: memoryview, number: int) -> Position:
     match msgpack.unpackb(payload, use_list=False):
         case (int(claimed), str(checksum), int(index), int(term), hard) if claimed == number and checksum == CHECKSUM:
             return Position(index, term, hard_from_plain(hard))
-    raise ValueError(f"it needs the number {number}, the checksum {CHECKSUM!r}, and where the log stood")
+    raise ValueError(f"expected segment number {number}, checksum {CHECKSUM!r}, and a log position")
 
 
 def _check_prefix(data: bytes, path: str) -> None:
     if data[: len(_MAGIC)] != _MAGIC or len(data) < len(_PREFIX):
-        raise StorageError(f"{path}: not a raftsim log segment; move it away if it does not belong here")
+        raise StorageError(f"{path}: not a raftsim log segment; move it elsewhere if it doesn't belong here")
     if data[len(_MAGIC)] != FORMAT:
-        raise StorageError(f"{path}: format {data[len(_MAGIC)]}; this program reads format {FORMAT} only")
+        raise StorageError(f"{path}: unsupported format {data[len(_MAGIC)]}; this release reads only format {FORMAT}")

@@ -134,7 +134,7 @@ class Reader:
             crc = crc32(frame, crc)
             yield bytes(block)
         if crc != self._crc:
-            raise DamagedSnapshot(self.path, self._size - _CLOSING_SIZE, "the checksum of the whole does not hold")
+            raise DamagedSnapshot(self.path, self._size - _CLOSING_SIZE, "file checksum mismatch")
 
     def close(self) -> None:
         self._file.close()
@@ -142,13 +142,13 @@ class Reader:
     def _check_prefix(self) -> None:
         prefix = self._file.pread(len(_PREFIX), 0)
         if prefix[:-1] != _MAGIC:
-            raise DamagedSnapshot(self.path, 0, "it does not begin as a snapshot does")
+            raise DamagedSnapshot(self.path, 0, "invalid magic number")
         if prefix != _PREFIX:
-            raise StorageError(f"{self.path}: format {prefix[-1]}; this program reads format {FORMAT} only")
+            raise StorageError(f"{self.path}: unsupported format {prefix[-1]}; this release reads only format {FORMAT}")
 
     def _header(self, term: int, index: int) -> tuple[int, SnapshotMeta, int]:
         offset = len(_PREFIX)
-        frame, payload = self._frame(offset, index, "its header is not valid")
+        frame, payload = self._frame(offset, index, "invalid header")
         try:
             match msgpack.unpackb(payload, use_list=False):
                 case (plain, str(checksum), int(block_bytes)) if checksum == CHECKSUM and block_bytes > 0:
@@ -156,25 +156,25 @@ class Reader:
                     if (meta.term, meta.index) == (term, index):
                         return offset + len(frame), meta, block_bytes
         except (ValueError, ProtocolViolation) as error:
-            raise DamagedSnapshot(self.path, offset, f"its header is not valid: {error}") from None
-        raise DamagedSnapshot(self.path, offset, "its header is not that of a snapshot of this name")
+            raise DamagedSnapshot(self.path, offset, f"invalid header: {error}") from None
+        raise DamagedSnapshot(self.path, offset, "the header doesn't describe the snapshot in the filename")
 
     def _closing(self, index: int) -> tuple[int, int]:
         offset = self._size - _CLOSING_SIZE
-        _, payload = self._frame(offset, index, "it does not end as a snapshot does")
+        _, payload = self._frame(offset, index, "invalid trailer")
         if len(payload) == _CLOSING.size:
             length, crc = _CLOSING.unpack(payload)
             whole, rest = divmod(length, self._block_bytes)
             blocks = whole * frames.frame_size(self._block_bytes) + (frames.frame_size(rest) if rest else 0)
             if self._blocks_from + blocks == offset:
                 return length, crc
-        raise DamagedSnapshot(self.path, offset, "it does not end as a snapshot of its size does")
+        raise DamagedSnapshot(self.path, offset, "the trailer doesn't match the file size")
 
     def _block(self, number: int) -> tuple[bytes, memoryview]:
         offset = self._blocks_from + number * frames.frame_size(self._block_bytes)
-        frame, payload = self._frame(offset, self.meta.index, "not a sound block of the state")
+        frame, payload = self._frame(offset, self.meta.index, "invalid data block")
         if len(payload) != min(self._block_bytes, self.length - number * self._block_bytes):
-            raise DamagedSnapshot(self.path, offset, "a block of another length")
+            raise DamagedSnapshot(self.path, offset, "a data block has the wrong length")
         return frame, payload
 
     def _frame(self, offset: int, index: int, otherwise: str) -> tuple[bytes, memoryview]:

@@ -53,7 +53,7 @@ class Snapshots:
             if place_of(name) is None:
                 self._directory.remove(name)
                 if name.endswith(RECEIVING):
-                    notes.append(f"{self.path}/{name}: removed, this snapshot had not been received as a whole")
+                    notes.append(f"{self.path}/{name}: removed a partially received snapshot")
         self._directory.sync()  # a snapshot's filename may exist only in the page cache
         return notes
 
@@ -100,7 +100,7 @@ class Snapshots:
             self._receiving = Writer(self._directory, name, chunk.meta, self._block_bytes)
         writer = self._receiving
         assert writer is not None, "no snapshot is being received"
-        assert (writer.meta, writer.length) == (chunk.meta, chunk.offset), "a chunk that does not follow (B51)"
+        assert (writer.meta, writer.length) == (chunk.meta, chunk.offset), "chunk out of sequence (B51)"
         writer.write(chunk.data)
         if chunk.last:
             writer.finish()
@@ -162,7 +162,7 @@ def _stored(directory: Directory) -> list[tuple[int, int]]:
         if place is not None:
             places.append(place)
         elif not name.endswith((TEMPORARY, RECEIVING)):
-            raise StorageError(f"{directory.path}/{name}: not a snapshot; move it away")
+            raise StorageError(f"{directory.path}/{name}: not a snapshot; move it out of this directory")
     return places
 
 
