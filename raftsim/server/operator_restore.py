@@ -85,20 +85,20 @@ class RestoreBuffer:
         """
         while not self.go_on(index, step):
             pass
-        refused = self._refused
+        refusal = self._refused
         self._refused = None
-        return {"index": index, "refused": refused}
+        return {"index": index, "refused": refusal}
 
     def _apply(self, index: int, data: bytes) -> str | None:
         """Return the step's result ("" or an error message), or None if the state is still being replaced."""
         kind = data[0] if data else -1
-        restore = int.from_bytes(data[1:9], "big")
+        restore_id = int.from_bytes(data[1:9], "big")
         number = int.from_bytes(data[9:13], "big")
         if kind == _BEGIN:
             self.forget()
             self._began = index
             return ""
-        if not self.holds(index) or restore != self._began:
+        if not self.holds(index) or restore_id != self._began:
             return "another restore has started, or this one took too long"
         if kind == _PART:
             return self._take(number, data[13:])
@@ -126,13 +126,13 @@ class RestoreBuffer:
             next(slices)
         except StopIteration:
             self.replaced = index
-            refused = ""
+            refusal = ""
         except ValueError as error:
-            refused = f"invalid state for this state machine: {error}"
+            refusal = f"invalid state for this state machine: {error}"
         else:
             return None
         self._replacing = None
-        return refused
+        return refusal
 
 
 def restore_steps(state: Iterable[bytes]) -> Generator[RestoreStep, Outcome, Outcome]:
@@ -145,21 +145,25 @@ def restore_steps(state: Iterable[bytes]) -> Generator[RestoreStep, Outcome, Out
     - `refused`, in which case nothing has changed. The reason is INVALID if `state` isn't a valid state.
     - `unknown`
     """
-    begun = yield from _insist(_step(_BEGIN))
-    if begun.kind != OK:
-        return _nothing_happened(begun)
-    restore = begun.value["index"]
+    begin_outcome = yield from _insist(_step(_BEGIN))
+    if begin_outcome.kind != OK:
+        return _nothing_happened(begin_outcome)
+    restore_id = begin_outcome.value["index"]
     count = 0
     for part in _cut(state):
-        taken = yield from _insist(_step(_PART, restore, count, part))
-        if taken.kind != OK or taken.value["refused"]:
-            return _nothing_happened(taken)
+        part_outcome = yield from _insist(_step(_PART, restore_id, count, part))
+        if part_outcome.kind != OK or part_outcome.value["refused"]:
+            return _nothing_happened(part_outcome)
         count += 1
     # Don't retry, because a retry couldn't tell whether the first attempt took effect.
-    ended = yield _step(_END, restore, count)
-    if ended.kind != OK:
-        return ended
-    return _nothing_happened(ended) if ended.value["refused"] else Outcome(OK, {"index": ended.value["index"]})
+    end_outcome = yield _step(_END, restore_id, count)
+    if end_outcome.kind != OK:
+        return end_outcome
+    return (
+        _nothing_happened(end_outcome)
+        if end_outcome.value["refused"]
+        else Outcome(OK, {"index": end_outcome.value["index"]})
+    )
 
 
 def _insist(step: RestoreStep) -> Generator[RestoreStep, Outcome, Outcome]:
@@ -178,8 +182,8 @@ def _nothing_happened(outcome: Outcome) -> Outcome:
     return Outcome(REFUSED, reason=outcome.reason, detail=outcome.detail)
 
 
-def _step(kind: int, restore: int = 0, number: int = 0, part: bytes = b"") -> RestoreStep:
-    return RestoreStep(bytes([kind]) + restore.to_bytes(8, "big") + number.to_bytes(4, "big") + part)
+def _step(kind: int, restore_id: int = 0, number: int = 0, part: bytes = b"") -> RestoreStep:
+    return RestoreStep(bytes([kind]) + restore_id.to_bytes(8, "big") + number.to_bytes(4, "big") + part)
 
 
 def _cut(state: Iterable[bytes]) -> Iterator[bytes]:

@@ -24,8 +24,8 @@ class PeerLinks:
             return  # the configuration is unchanged, and no removed server is still linked
         self._made_for = config
         links = {server.id: server.address for server in config.servers if server.id != raft.id}
-        for leaving in sorted(raft.progress.keys() & self.addresses.keys() - links.keys()):
-            links[leaving] = self.addresses[leaving]
+        for removed_id in sorted(raft.progress.keys() & self.addresses.keys() - links.keys()):
+            links[removed_id] = self.addresses[removed_id]
         if links != self.addresses:
             self.addresses = links
             self._network.set_peers(links)

@@ -56,9 +56,9 @@ class PlannedAssembly(Assembly):
     def _progress(self) -> str:
         met_ids = {view.info.id for view in self._planned_views()} | {self._mine.id}
         missing = [server.address for server in self._plan.servers if server.id not in met_ids]
-        late = [address for address in missing if address not in self.unresolved]
+        awaited = [address for address in missing if address not in self.unresolved]
         rejections = [f"{address}: {self.rejections[address]}" for address in missing if address in self.rejections]
-        parts = [have_met(len(met_ids), len(self._planned), late), *rejections]
+        parts = [have_met(len(met_ids), len(self._planned), awaited), *rejections]
         if unanswered := sorted(self._unanswered_members.difference(missing)):
             parts.append(
                 f"waiting for a response from {', '.join(unanswered)}, which contacted this server from an existing "

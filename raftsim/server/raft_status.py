@@ -20,8 +20,8 @@ from raftsim.server.status_types import (
 
 def status(raft: RaftState, now: float) -> RaftStatus:
     """Return the role, term, indexes, configuration, and followers. Times are in seconds ago, or None for never."""
-    leading = raft.role == LEADER
-    contact = 0.0 if leading else now - raft.leader_contact
+    is_leader = raft.role == LEADER
+    contact = 0.0 if is_leader else now - raft.leader_contact
     return {
         "id": raft.id,
         "role": raft.role,
@@ -62,12 +62,12 @@ def configuration(raft: RaftState) -> ConfigurationStatus:
 
 def reasons(raft: RaftState, now: float) -> RaftReasons:
     """Collect the results of the functions below. Those that only a leader can compute are empty on other servers."""
-    leading = raft.role == LEADER
+    is_leader = raft.role == LEADER
     return {
         "last_election": _last_election(raft),
-        "uncommitted": _uncommitted(raft) if leading else None,
-        "change_waits": _change_waits(raft) if leading else None,
-        "cannot_lead": _cannot_lead(raft, now) if leading else {},
+        "uncommitted": _uncommitted(raft) if is_leader else None,
+        "change_waits": _change_waits(raft) if is_leader else None,
+        "cannot_lead": _cannot_lead(raft, now) if is_leader else {},
         "memory": _memory(raft),
     }
 
@@ -88,10 +88,10 @@ def _uncommitted(raft: RaftState) -> UncommittedStatus | None:
     """Return the range of uncommitted entries, and the voters that lack a durable copy of the first one."""
     if raft.log.last_index == raft.commit:
         return None
-    copies = {id: progress.match for id, progress in voting_followers(raft.progress).items()}
-    copies[raft.id] = raft.durable.index
+    durable_indexes = {id: progress.match for id, progress in voting_followers(raft.progress).items()}
+    durable_indexes[raft.id] = raft.durable.index
     voters = sorted({*raft.config.voters, *raft.config.outgoing})
-    missing = [id for id in voters if copies.get(id, 0) <= raft.commit]
+    missing = [id for id in voters if durable_indexes.get(id, 0) <= raft.commit]
     return {"first": raft.commit + 1, "last": raft.log.last_index, "missing": missing}
 
 

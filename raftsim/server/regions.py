@@ -55,12 +55,12 @@ class Regions:
         This server's own address is skipped, because others may still list it under the region that it had before a
         restart.
         """
-        elsewhere = server.region != self.mine.region and server.address != self.mine.address
-        if elsewhere and len(self._heard) < MAX_SERVERS:
+        is_remote = server.region != self.mine.region and server.address != self.mine.address
+        if is_remote and len(self._heard) < MAX_SERVERS:
             self._heard[server.address] = server, now
 
     def alive(self, now: float) -> list[RegionServer]:
-        return [server for server, last in self._heard.values() if now - last <= SILENCE_S]
+        return [server for server, last_contact in self._heard.values() if now - last_contact <= SILENCE_S]
 
     def told(self, now: float) -> tuple[RegionServer, ...]:
         """Return the servers to list in a discovery message, starting with this one."""
@@ -69,21 +69,23 @@ class Regions:
     def addresses(self, now: float) -> list[str]:
         """Return the addresses of the servers to check for liveness."""
         self._heard = {
-            address: (server, last) for address, (server, last) in self._heard.items() if now - last <= FORGET_S
+            address: (server, last_contact)
+            for address, (server, last_contact) in self._heard.items()
+            if now - last_contact <= FORGET_S
         }
         return list(self._heard)
 
 
-def region_conflict(info: PeerInfo, region: str, own: str) -> str:
+def region_conflict(info: PeerInfo, region: str, own_region: str) -> str:
     """Return why a server in `region` can't join a cluster in `own_region`, or "" if it can.
 
     `region` is "" if the server's release doesn't send it. In that case, the region is taken from the end of the member
     name.
     """
-    if not region and not info.name.endswith(f".{own}"):
+    if not region and not info.name.endswith(f".{own_region}"):
         region = info.name.partition(".")[2]
-    if not own or region in ("", own):
+    if not own_region or region in ("", own_region):
         return ""
     name = info.name.removesuffix(f".{region}")
-    text = f"{name or info.id} is in region {region}, but this server is in {own}"
-    return text if text.isprintable() else repr(text)
+    message = f"{name or info.id} is in region {region}, but this server is in {own_region}"
+    return message if message.isprintable() else repr(message)

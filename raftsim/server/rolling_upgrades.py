@@ -77,10 +77,10 @@ class NewerState(UnreadableState):
 class OldProtocolMachine:
     """The `Machine` of a server that speaks an older peer protocol. Newer commands and states raise NewerState."""
 
-    def __init__(self, machine: Machine, leasing: Leasing | None, speaks: int) -> None:
+    def __init__(self, machine: Machine, leasing: Leasing | None, peer_protocol: int) -> None:
         self._machine = machine
         self._leasing = leasing
-        self._speaks = speaks
+        self._speaks = peer_protocol
         self.check_command = machine.check_command
         self.query = machine.query
         self.snapshot = machine.snapshot
@@ -101,8 +101,8 @@ class OldProtocolMachine:
         if self._leasing is not None and self._leasing.leases():
             self._demand(LOCKS_SINCE, "the state in the snapshot")
 
-    def _demand(self, needed: int, what: str) -> None:
+    def _demand(self, needed: int, subject: str) -> None:
         if needed > self._speaks:
             raise NewerState(
-                f"{what} requires peer protocol {needed}, but this server speaks {self._speaks}. Upgrade the server"
+                f"{subject} requires peer protocol {needed}, but this server speaks {self._speaks}. Upgrade the server"
             )

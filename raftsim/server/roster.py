@@ -34,13 +34,13 @@ class Roster:
     `known` maps server IDs to records. The roster also keeps `seen` up to date, which maps addresses to server info.
     """
 
-    def __init__(self, mine: PeerInfo, seen: dict[str, PeerInfo]) -> None:
+    def __init__(self, own_info: PeerInfo, seen: dict[str, PeerInfo]) -> None:
         self.known: dict[str, Known] = {}
-        self._mine = mine
+        self._mine = own_info
         self._seen = seen
         self._version = 0
         self._sent_versions: dict[str, int] = {}  # the last version sent to each peer
-        self._put(Known(mine), direct=True)
+        self._put(Known(own_info), direct=True)
 
     def met(self, info: PeerInfo, *, is_member: bool = False) -> None:
         """Record that a link to the given server has opened. This proves that it's alive, so any mark is cleared.
@@ -52,11 +52,11 @@ class Roster:
         self._sent_versions.pop(info.id, None)
         if not is_member:
             self._prune_others_at(info)
-        before = self.known.get(info.id)
-        if before is None:
+        previous = self.known.get(info.id)
+        if previous is None:
             self._put(Known(info), direct=True)
-        elif before.info != info or before.mark:
-            self._put(Known(info, "", before.stamp + 1), direct=True)
+        elif previous.info != info or previous.mark:
+            self._put(Known(info, "", previous.stamp + 1), direct=True)
 
     def _prune_others_at(self, info: PeerInfo) -> None:
         """Mark every other server at the given server's address as PRUNED."""
@@ -77,37 +77,41 @@ class Roster:
     def marked(self, id: str) -> str:
         return self.known[id].mark if id in self.known else ""
 
-    def merge(self, news: Iterable[Known]) -> None:
+    def merge(self, records: Iterable[Known]) -> None:
         """Merge records received from a peer."""
-        for record in news:
-            said = replace(record, info=as_read_by(self._mine, record.info))
-            known = self.known.get(said.info.id)
-            if known is None or _weight(said) > _weight(known):
-                self._put(self._contradicted(said) if said.info.id == self._mine.id else said)
+        for record in records:
+            received = replace(record, info=as_read_by(self._mine, record.info))
+            known = self.known.get(received.info.id)
+            if known is None or _weight(received) > _weight(known):
+                self._put(self._contradicted(received) if received.info.id == self._mine.id else received)
 
-    def _contradicted(self, said: Known) -> Known:
+    def _contradicted(self, received: Known) -> Known:
         """Return this server's own record, with a stamp that beats `received` if that record is wrong."""
         own = self.known[self._mine.id]
-        same = (said.info, said.mark) == (own.info, own.mark)
-        return replace(own, stamp=said.stamp if same else said.stamp + 1)
+        same = (received.info, received.mark) == (own.info, own.mark)
+        return replace(own, stamp=received.stamp if same else received.stamp + 1)
 
     def tell(self, network: Network, peers: Mapping[str, str]) -> None:
         """Send the roster to any of `peers` that don't have its current version."""
         self._sent_versions = {id: version for id, version in self._sent_versions.items() if id in peers}
-        everything = tuple(self.known.values())
+        records = tuple(self.known.values())
         for id in peers:
-            if self._sent_versions.get(id) != self._version and network.send(MemberInfo(self._mine.id, id, everything)):
+            if self._sent_versions.get(id) != self._version and network.send(MemberInfo(self._mine.id, id, records)):
                 self._sent_versions[id] = self._version
 
     def _put(self, known: Known, *, direct: bool = False) -> None:
         info = known.info
-        before = self.known.get(info.id)
-        if before is None and len(self.known) >= MAX_SEEN:
+        previous = self.known.get(info.id)
+        if previous is None and len(self.known) >= MAX_SEEN:
             return
         self.known[info.id] = known
         self._version += 1
-        if before is not None and before.info.address != info.address and self._is_at(before.info.address, info.id):
-            del self._seen[before.info.address]
+        if (
+            previous is not None
+            and previous.info.address != info.address
+            and self._is_at(previous.info.address, info.id)
+        ):
+            del self._seen[previous.info.address]
         if direct or info.address not in self._seen or self._is_at(info.address, info.id):
             self._seen[info.address] = info
 

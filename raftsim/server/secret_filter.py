@@ -58,8 +58,8 @@ class SecretFilter:
             for name, part in fields.items()
         }
 
-    def _code(self, *words: str) -> str:
-        return blake2b(repr(words).encode("utf-8", "surrogatepass"), key=self._key, digest_size=_CODE_BYTES).hexdigest()
+    def _code(self, *parts: str) -> str:
+        return blake2b(repr(parts).encode("utf-8", "surrogatepass"), key=self._key, digest_size=_CODE_BYTES).hexdigest()
 
     def _items(self, namespace: str, path: str, items: Mapping[str, str]) -> dict[str, str]:
         return {name: self._code(namespace, path, name, value) for name, value in items.items()}
@@ -93,28 +93,28 @@ class SecretFilter:
         packed: bytes = msgpack.packb(parts)
         return packed
 
-    def _opaque(self, data: bytes, start: bytes = b"") -> str:
+    def _opaque(self, data: bytes, prefix: bytes = b"") -> str:
         """Return a hash with the same length as `data`. A leading zero byte keeps readers from parsing it as a command."""
-        code = start + b"\0" + self._code(data.hex()).encode()
-        return code[: len(data)].ljust(len(data), b"\0").hex()
+        masked = prefix + b"\0" + self._code(data.hex()).encode()
+        return masked[: len(data)].ljust(len(data), b"\0").hex()
 
     def _result(self, value: Any) -> Any:
         """Return only the parts of a command or query result that a history needs."""
         if not isinstance(value, dict):
             return None
-        kept: dict[str, Any] = {name: value[name] for name in ("outcome", "result") if value.get(name) in _RESULTS}
+        filtered: dict[str, Any] = {name: value[name] for name in ("outcome", "result") if value.get(name) in _RESULTS}
         if isinstance(value.get("index"), int):
-            kept["index"] = value["index"]
+            filtered["index"] = value["index"]
         if "value" in value:  # a result wrapped by a session
-            kept["value"] = self._result(value["value"])
+            filtered["value"] = self._result(value["value"])
         if "variable" in value:
-            kept["variable"] = self._variable(value["variable"])
-        return kept
+            filtered["variable"] = self._variable(value["variable"])
+        return filtered
 
     def _variable(self, variable: Any) -> Any:
         if not isinstance(variable, dict) or not all(name in variable for name in _METADATA):
             return None
-        shown = {name: variable[name] for name in _METADATA}
+        filtered = {name: variable[name] for name in _METADATA}
         if "Items" in variable:
-            shown["Items"] = self._items(variable["Namespace"], variable["Path"], variable["Items"])
-        return shown
+            filtered["Items"] = self._items(variable["Namespace"], variable["Path"], variable["Items"])
+        return filtered

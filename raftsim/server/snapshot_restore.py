@@ -39,8 +39,8 @@ class SnapshotRestore:
             self.meta = self._slices = None
             return True
         except ValueError as error:
-            why = f"the snapshot at index {self.meta.index} isn't valid for this state machine: {error}"
-            raise UnreadableState(why) from None
+            message = f"the snapshot at index {self.meta.index} isn't valid for this state machine: {error}"
+            raise UnreadableState(message) from None
         return False
 
     def stop(self) -> None:

@@ -35,12 +35,12 @@ class TokenExpiry:
         if now < self._next_look:
             return
         self._next_look = now + LOOK_S
-        self._since = {life: self._since.get(life, now) for life in self._acl.lives()}
-        late_ns = self._clock.wall_ns() - LATE_S * 1e9
+        self._since = {token: self._since.get(token, now) for token in self._acl.lives()}
+        cutoff_ns = self._clock.wall_ns() - LATE_S * 1e9
         expired = [
             accessor
-            for (accessor, made_ns, expires_ns), since in self._since.items()
-            if expires_ns <= late_ns and since + (expires_ns - made_ns) / 1e9 + LATE_S <= now
+            for (accessor, created_ns, expires_ns), first_seen in self._since.items()
+            if expires_ns <= cutoff_ns and first_seen + (expires_ns - created_ns) / 1e9 + LATE_S <= now
         ]
         if expired:
             self._ask(Command(delete_command(expired[:TOKENS_AT_ONCE])), lambda _: None)

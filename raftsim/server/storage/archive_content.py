@@ -34,16 +34,16 @@ def stats(state: Iterable[bytes], size: int) -> list[Stat]:
     An unrecognized state is reported as a single UNKNOWN object.
     """
     try:
-        around, rest = opened(state)
+        outer, rest = opened(state)
         count = count_of(rest)
     except ValueError:
         return [Stat(UNKNOWN, 1, size)]
-    session_rows = [session.row(id) for id, session in around.sessions.items()]
+    session_rows = [session.row(id) for id, session in outer.sessions.items()]
     outer_stats = [
-        Stat("Access", len(around.access.tokens) + len(around.access.policies), _size(pack_access(around.access))),
-        Stat("Autopilot", 1, _size(AUTOPILOT.head(around.autopilot))),
-        Stat("Scheduler", 1, _size(SCHEDULER.head(around.scheduler))),
-        Stat("Sessions", len(around.sessions), _size(pack_table(session_rows))),
+        Stat("Access", len(outer.access.tokens) + len(outer.access.policies), _size(pack_access(outer.access))),
+        Stat("Autopilot", 1, _size(AUTOPILOT.head(outer.autopilot))),
+        Stat("Scheduler", 1, _size(SCHEDULER.head(outer.scheduler))),
+        Stat("Sessions", len(outer.sessions), _size(pack_table(session_rows))),
     ]
     stats = [Stat("Variables", count, size - sum(stat.size for stat in outer_stats)), *outer_stats]
     return sorted((stat for stat in stats if stat.size), key=lambda stat: (-stat.size, stat.name))
@@ -55,26 +55,26 @@ def document(state: Iterable[bytes], keep: Callable[[Mapping[str, Any]], bool] =
     `keep` filters the objects, and a configuration that it rejects becomes None. Raises ValueError if the state isn't
     in raftsim's format.
     """
-    around, rest = opened(state)
+    outer, rest = opened(state)
     _, variables = at_once(unpack_state(rest))
-    whole: dict[str, Any] = {
-        "Autopilot": _named(asdict(around.autopilot)),
-        "Policies": [_named(policy.view(), "hash") for policy in around.access.policies.values()],
-        "Scheduler": _named(asdict(around.scheduler)),
+    sections: dict[str, Any] = {
+        "Autopilot": _named(asdict(outer.autopilot)),
+        "Policies": [_named(policy.view(), "hash") for policy in outer.access.policies.values()],
+        "Scheduler": _named(asdict(outer.scheduler)),
         "Sessions": [
             {"ID": id, "Opened": session.opened_ns, "Used": session.used, "Last": session.last()}
-            for id, session in around.sessions.items()
+            for id, session in outer.sessions.items()
         ],
-        "Tokens": [_named(token.view(), "hash", "secret") for token in around.access.tokens.values()],
+        "Tokens": [_named(token.view(), "hash", "secret") for token in outer.access.tokens.values()],
         "Variables": [variable.full() for variable in variables],
     }
-    return {kind: _kept(things, keep) for kind, things in whole.items()}
+    return {kind: _kept(objects, keep) for kind, objects in sections.items()}
 
 
-def _kept(things: Any, keep: Callable[[Mapping[str, Any]], bool]) -> Any:
-    if isinstance(things, list):
-        return [thing for thing in things if keep(thing)]
-    return things if keep(things) else None
+def _kept(objects: Any, keep: Callable[[Mapping[str, Any]], bool]) -> Any:
+    if isinstance(objects, list):
+        return [item for item in objects if keep(item)]
+    return objects if keep(objects) else None
 
 
 class Around(NamedTuple):
@@ -95,16 +95,16 @@ def opened(state: Iterable[bytes]) -> tuple[Around, Iterable[bytes]]:
     autopilot, rest = AUTOPILOT.without_head(rest)
     scheduler, rest = SCHEDULER.without_head(rest)
     pieces = pieces_of(rest)
-    sessions, begun = at_once(unpack_table(pieces, Limits()))
-    return Around(access, autopilot, scheduler, sessions), chain([begun], pieces)
+    sessions, leftover = at_once(unpack_table(pieces, Limits()))
+    return Around(access, autopilot, scheduler, sessions), chain([leftover], pieces)
 
 
 def _size(pieces: Iterable[bytes]) -> int:
     return sum(map(len, pieces))
 
 
-def _named(plain: Mapping[str, Any], *without: str) -> dict[str, Any]:
-    return {_name(key): value for key, value in plain.items() if key not in without}
+def _named(plain: Mapping[str, Any], *excluded: str) -> dict[str, Any]:
+    return {_name(key): value for key, value in plain.items() if key not in excluded}
 
 
 def _name(key: str) -> str:

@@ -110,5 +110,5 @@ def parse_meta(text: bytes) -> Meta:
     )
 
 
-def _undecodable(why: str) -> ArchiveError:
-    return ArchiveError(f"failed to read snapshot file: failed to decode snapshot metadata: {why}")
+def _undecodable(reason: str) -> ArchiveError:
+    return ArchiveError(f"failed to read snapshot file: failed to decode snapshot metadata: {reason}")

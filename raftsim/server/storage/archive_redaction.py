@@ -24,13 +24,13 @@ def redacted(state: Iterable[bytes], new_secret: Callable[[], str]) -> Iterator[
     `new_secret` must return unguessable values, because a cluster that restores the state accepts these tokens.
     Sessions are removed, because they hold client responses. Raises ValueError if the state isn't in raftsim's format.
     """
-    around, rest = opened(state)
+    outer, rest = opened(state)
     index, variables = at_once(unpack_state(rest))
-    tokens = {accessor: replace(token, secret=new_secret()) for accessor, token in around.access.tokens.items()}
+    tokens = {accessor: replace(token, secret=new_secret()) for accessor, token in outer.access.tokens.items()}
     return chain(
-        pack_access(replace(around.access, tokens=tokens)),
-        AUTOPILOT.head(around.autopilot),
-        SCHEDULER.head(around.scheduler),
+        pack_access(replace(outer.access, tokens=tokens)),
+        AUTOPILOT.head(outer.autopilot),
+        SCHEDULER.head(outer.scheduler),
         pack_table([]),
         pack_state(index, len(variables), (_redacted(variable, new_secret) for variable in variables)),
     )

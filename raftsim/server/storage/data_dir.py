@@ -71,8 +71,8 @@ class DataDir:
             directory = directory_at(raft)
             lock = Lock(raft / "LOCK")
             try:
-                whose = Identity(cluster_id, server_id, incarnation)
-                wal = open_wal(directory, directory_at(raft / WAL), directory_at(raft / SNAPSHOTS), whose, settings)
+                identity = Identity(cluster_id, server_id, incarnation)
+                wal = open_wal(directory, directory_at(raft / WAL), directory_at(raft / SNAPSHOTS), identity, settings)
             except BaseException:
                 lock.release()
                 raise
@@ -137,14 +137,14 @@ def open_wal(
     raft: Directory,
     wal: Directory,
     snapshots: Directory,
-    whose: Identity,
+    identity: Identity,
     settings: WalSettings | None = None,
     block_bytes: int = BLOCK_BYTES,
 ) -> Wal:
     """Open or create the log in `wal`, and write the identity to `raft`. Raises StorageError or OSError."""
     stored = read_identity(raft)
     if stored is not None:
-        check_identity(raft, stored, whose)
+        check_identity(raft, stored, identity)
         if not segment_numbers(wal):
             raise StorageError(f"{wal.path}: the log is missing, along with the votes recorded in it. {errors.REMEDY}")
     log = Wal.open(wal, Snapshots(snapshots, block_bytes), settings)
@@ -152,9 +152,9 @@ def open_wal(
         try:
             if log.restored != Restored():
                 raise StorageError(f"{raft.path}/{FILE}: missing, although the directory contains a log")
-            write_identity(raft, whose)
+            write_identity(raft, identity)
         except BaseException:
             log.close()
             raise
-    log.restored.incarnation = (stored or whose).incarnation
+    log.restored.incarnation = (stored or identity).incarnation
     return log

@@ -135,10 +135,10 @@ class OsDirectory:
 
     def __init__(self, path: Path, *, make: bool = True) -> None:
         self._path = path
-        missing = [place for place in (path, *path.parents) if not place.exists()] if make else []
-        for place in reversed(missing):
-            place.mkdir(mode=0o700, exist_ok=True)
-            _sync_names(place.parent)
+        missing = [directory for directory in (path, *path.parents) if not directory.exists()] if make else []
+        for directory in reversed(missing):
+            directory.mkdir(mode=0o700, exist_ok=True)
+            _sync_names(directory.parent)
 
     @property
     def path(self) -> str:

@@ -45,8 +45,8 @@ def decode_frame(data: bytes, number: int, offset: int, start: int = 0) -> memor
     if head is None:
         return None
     length, crc = head
-    place = offset - start + _HEAD.size
-    payload = memoryview(data)[place : place + length]
+    payload_start = offset - start + _HEAD.size
+    payload = memoryview(data)[payload_start : payload_start + length]
     return payload if len(payload) == length and crc32(payload) == crc else None
 
 
@@ -64,7 +64,7 @@ def begun_between(data: bytes, number: int, start: int, end: int) -> bool:
 def _head(data: bytes, number: int, offset: int, start: int = 0) -> tuple[int, int] | None:
     if offset - start + _HEAD.size > len(data):
         return None
-    length, crc, bound = _HEAD.unpack_from(data, offset - start)
-    if length == 0 or bound != crc32(_BOUND.pack(number, offset, length, crc)):
+    length, crc, header_crc = _HEAD.unpack_from(data, offset - start)
+    if length == 0 or header_crc != crc32(_BOUND.pack(number, offset, length, crc)):
         return None
     return length, crc

@@ -37,13 +37,13 @@ class Gunzip:
     def read(self, size: int) -> bytes:
         """Return the next `size` bytes, or fewer at the end of the data. Raises Damaged."""
         pieces = []
-        missing = size
-        while missing and (piece := self._some(missing)):
+        remaining = size
+        while remaining and (piece := self._some(remaining)):
             pieces.append(piece)
-            missing -= len(piece)
+            remaining -= len(piece)
         return b"".join(pieces)
 
-    def _some(self, most: int) -> bytes:
+    def _some(self, max_bytes: int) -> bytes:
         """Return between 1 and `max_bytes` bytes, or b"" at the end of the data."""
         while True:
             if not self._input:
@@ -55,7 +55,7 @@ class Gunzip:
                 self._whole = False
             at_end = not self._input
             try:
-                piece = self._stream.decompress(self._input, most)
+                piece = self._stream.decompress(self._input, max_bytes)
             except zlib.error as error:
                 raise Damaged(_go_text(str(error))) from None
             self._whole = self._stream.eof

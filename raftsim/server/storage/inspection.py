@@ -49,20 +49,20 @@ def _inspect(raft: Path) -> Inspection:
         raise StorageError(f"{raft / WAL}: no log found")
     directory = OsDirectory(raft / WAL, make=False)
     with explained(directory.path):
-        whose = read_identity(OsDirectory(raft, make=False))
+        identity = read_identity(OsDirectory(raft, make=False))
         snapshots = Snapshots(OsDirectory(raft / SNAPSHOTS, make=False))
         content = look(directory, snapshots)
-        facts = snapshots.facts()
+        snapshot_sizes = snapshots.facts()
     restored = content.restored
     first = restored.base_index + 1 if restored.entries else 0
     last = restored.base_index + len(restored.entries)
     return Inspection(
         path=directory.path,
-        identity=whose,
+        identity=identity,
         restored=restored,
         first_index=first,
         last_index=last,
         segments=len(content.begins),
-        snapshots=facts,
+        snapshots=snapshot_sizes,
         notes=content.notes,
     )

@@ -97,13 +97,13 @@ def split(writes: Sequence[Write], max_bytes: int) -> Iterator[Sequence[Write]]:
 
 def encode(writes: Sequence[Write], position: Position) -> bytes | None:
     """Return a frame payload, or None if the writes contain only chunks. This advances `position` past the writes."""
-    plain = []
+    records = []
     for write in writes:
         base_term = position.advance(write)
         if write.hard is not None or write.entries:
             hard = None if write.hard is None else hard_to_plain(write.hard)
-            plain.append((hard, write.first_index, [entry_to_plain(entry) for entry in write.entries], base_term))
-    return msgpack.packb(plain) if plain else None
+            records.append((hard, write.first_index, [entry_to_plain(entry) for entry in write.entries], base_term))
+    return msgpack.packb(records) if records else None
 
 
 def replay(payload: memoryview, restored: Restored) -> None:
@@ -128,17 +128,17 @@ def begin_anew(restored: Restored, index: int, term: int) -> None:
     restored.base_index, restored.base_term = index, term
 
 
-def _extend(restored: Restored, first_index: int, plains: tuple[object, ...]) -> None:
+def _extend(restored: Restored, first_index: int, plain_entries: tuple[object, ...]) -> None:
     last = restored.base_index + len(restored.entries)
     if not 1 <= first_index <= last + 1:
         raise BadRecord(f"gap in the log: index {first_index} follows {last}")
     if first_index <= restored.base_index:  # the preceding entries were in a segment that has been removed
-        begin_anew(restored, first_index, entry_from_plain(plains[0]).term)
-        first_index, plains = first_index + 1, plains[1:]
+        begin_anew(restored, first_index, entry_from_plain(plain_entries[0]).term)
+        first_index, plain_entries = first_index + 1, plain_entries[1:]
     log = restored.entries
     del log[first_index - restored.base_index - 1 :]
     term = log[-1].term if log else restored.base_term
-    for plain in plains:
+    for plain in plain_entries:
         entry = entry_from_plain(plain)
         if entry.term < term:
             raise BadRecord(

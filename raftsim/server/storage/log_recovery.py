@@ -76,10 +76,10 @@ def look(directory: Directory, snapshots: Snapshots, segment_bytes: int = SEGMEN
             if _term_at(restored, index) != term:
                 raise NotCovered(f"the log doesn't contain everything that {snapshot_name(term, index)} covered")
     except NotCovered as error:
-        reasons = [str(damage) for _, damage in snapshots.damaged] + [str(error)]
+        reasons = [str(corruption) for _, corruption in snapshots.damaged] + [str(error)]
         raise StorageError(f"{'; '.join(reasons)}. {REMEDY}") from None
-    for _, damage in snapshots.damaged:
-        content.notes.append(f"{damage}; recovering from older data and the log instead")
+    for _, corruption in snapshots.damaged:
+        content.notes.append(f"{corruption}; recovering from older data and the log instead")
     _stand_on_snapshot(restored)
     return content
 
@@ -99,8 +99,8 @@ def settle(directory: Directory, content: DiskContent) -> Segment | None:
         return None
     file = directory.open(name_of(image.number), writable=True)
     try:
-        if rest := image.rest():
-            file.pwrite(bytes(rest), image.offset)
+        if trailing_bytes := image.rest():
+            file.pwrite(bytes(trailing_bytes), image.offset)
         file.pwrite(image.data[image.last : image.offset], image.last)
         file.sync()
         directory.sync()
@@ -182,10 +182,10 @@ def _replay(image: Image, restored: Restored) -> None:
 
 
 def _term_at(restored: Restored, index: int) -> int | None:
-    place = index - restored.base_index
-    if place == 0:
+    offset = index - restored.base_index
+    if offset == 0:
         return restored.base_term
-    return restored.entries[place - 1].term if 0 < place <= len(restored.entries) else None
+    return restored.entries[offset - 1].term if 0 < offset <= len(restored.entries) else None
 
 
 def _stand_on_snapshot(restored: Restored) -> None:

@@ -86,7 +86,7 @@ def replace_members(path: Path, members: Config, *, whose: Identity, order: str,
         return Replaced(last.index, last.term, path / aside, content.notes)
 
 
-def complete_replacement(path: Path, order: str) -> Path | None:
+def complete_replacement(path: Path, peers_file: str) -> Path | None:
     """Complete a replacement that was interrupted by a crash.
 
     Return the directory that holds the old state, or None if there was nothing to complete. Raises StorageError.
@@ -95,7 +95,7 @@ def complete_replacement(path: Path, order: str) -> Path | None:
         return None
     with _locked(path) as raft:
         _remove_draft(raft)
-        return _exchange(path, order) if (raft / _READY).is_dir() else None
+        return _exchange(path, peers_file) if (raft / _READY).is_dir() else None
 
 
 @contextmanager
@@ -114,13 +114,13 @@ def _remove_draft(raft: Path) -> None:
         shutil.rmtree(raft / _DRAFT)
 
 
-def _read(raft: Path, whose: Identity) -> DiskContent:
+def _read(raft: Path, identity: Identity) -> DiskContent:
     directory = OsDirectory(raft)
-    known = read_identity(directory)
+    stored = read_identity(directory)
     wal = OsDirectory(raft / WAL)
-    if known is None or not segment_numbers(wal):
+    if stored is None or not segment_numbers(wal):
         raise StorageError(f"{raft}: no Raft state to recover")
-    check_identity(directory, known, whose)
+    check_identity(directory, stored, identity)
     content = look(wal, Snapshots(OsDirectory(raft / SNAPSHOTS)))
     if content.restored.snapshot is None and not content.restored.entries:
         raise StorageError(f"{raft}: no Raft state to recover")
@@ -151,12 +151,12 @@ def _with(members: Config, entry: Entry) -> Entry:
     return Entry(entry.term, CONFIG, members) if entry.kind == CONFIG else entry
 
 
-def _exchange(path: Path, order: str) -> Path:
+def _exchange(path: Path, peers_file: str) -> Path:
     """Move the old state out and the new state in. It's safe to call this again after a crash at any step."""
     raft = path / "raft"
     ready = raft / _READY
-    aside = path / (ready / _ASIDE).read_text()
-    old = aside / "raft"
+    backup_dir = path / (ready / _ASIDE).read_text()
+    old = backup_dir / "raft"
     OsDirectory(old)
     for name in (WAL, SNAPSHOTS):
         if (ready / name).exists():
@@ -164,11 +164,11 @@ def _exchange(path: Path, order: str) -> Path:
                 _move(raft / name, old / name)
             _move(ready / name, raft / name)
     publish(OsDirectory(old), FILE, (raft / FILE).read_bytes())
-    if (raft / order).exists():
-        _move(raft / order, old / order)
+    if (raft / peers_file).exists():
+        _move(raft / peers_file, old / peers_file)
     _move(ready, raft / _DRAFT)
     shutil.rmtree(raft / _DRAFT)
-    return aside
+    return backup_dir
 
 
 def _move(source: Path, target: Path) -> None:

@@ -126,8 +126,8 @@ class Image:
 
     def damaged(self, reason: str, offset: int | None = None) -> StorageError:
         """Return the error for data that was once durable but is now corrupt."""
-        at = self.offset if offset is None else offset
-        return StorageError(f"{self.path}: corrupt at offset {at}: {reason}. {REMEDY}")
+        error_offset = self.offset if offset is None else offset
+        return StorageError(f"{self.path}: corrupt at offset {error_offset}: {reason}. {REMEDY}")
 
 
 def _parse_header(payload: memoryview, number: int) -> Position:

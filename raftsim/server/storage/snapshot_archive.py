@@ -52,38 +52,38 @@ def check_archive(file: BinaryIO, max_state_bytes: int) -> Generator[None, None,
     """
     sums = {name: sha256() for name in (META, STATE)}
     meta = b""
-    listed = b""
+    checksum_file = b""
     size = 0
     try:
-        packed = _opened(file)
-        for name, announced in _members(packed):
-            if announced > _most(name, max_state_bytes):
+        stream = _opened(file)
+        for name, member_size in _members(stream):
+            if member_size > _most(name, max_state_bytes):
                 raise Damaged(f"{name} is larger than {_most(name, max_state_bytes)} bytes")
-            for piece in _content(packed, announced):
+            for piece in _content(stream, member_size):
                 if name == META:
                     meta += piece
                 elif name == SUMS:
-                    listed += piece
+                    checksum_file += piece
                 if name in sums:
                     sums[name].update(piece)
                 yield
             if name == META:
                 parse_meta(meta)
             elif name == STATE:
-                size += announced
-        _compare(listed, {name: digest.hexdigest() for name, digest in sums.items()})
-        described = parse_meta(meta)
-        yield from _conclude(packed)
-    except Damaged as damaged:
-        raise ArchiveError(f"{_FAILED}failed reading snapshot: {damaged}") from None
-    return described, size
+                size += member_size
+        _compare(checksum_file, {name: digest.hexdigest() for name, digest in sums.items()})
+        parsed_meta = parse_meta(meta)
+        yield from _conclude(stream)
+    except Damaged as error:
+        raise ArchiveError(f"{_FAILED}failed reading snapshot: {error}") from None
+    return parsed_meta, size
 
 
 def archived_state(file: BinaryIO) -> Iterator[bytes]:
     """Yield the state from a validated archive, in pieces of up to a megabyte."""
-    packed = _opened(file)
-    for name, size in _members(packed):
-        pieces = _content(packed, size)
+    stream = _opened(file)
+    for name, size in _members(stream):
+        pieces = _content(stream, size)
         first = next(pieces, b"")
         if name == STATE:
             has_header = first.startswith(_KEY)
@@ -103,14 +103,14 @@ def _most(name: str, max_state_bytes: int) -> int:
     return {META: MAX_META_BYTES, SUMS: MAX_SUMS_BYTES}.get(name, max_state_bytes)
 
 
-def _members(packed: Gunzip) -> Iterator[tuple[str, int]]:
+def _members(stream: Gunzip) -> Iterator[tuple[str, int]]:
     """Yield each file's name and size. The caller must read each file before advancing. Raises Damaged."""
     seen: set[str] = set()
-    while block := packed.read(BLOCKSIZE):
+    while block := stream.read(BLOCKSIZE):
         if len(block) < BLOCKSIZE:
             raise Damaged(UNEXPECTED_EOF)
         if not block.strip(NUL):
-            second = packed.read(BLOCKSIZE)
+            second = stream.read(BLOCKSIZE)
             if second.strip(NUL):
                 raise Damaged("archive/tar: invalid tar header")
             return
@@ -125,23 +125,23 @@ def _members(packed: Gunzip) -> Iterator[tuple[str, int]]:
         yield name, member.size
 
 
-def _content(packed: Gunzip, size: int) -> Iterator[bytes]:
+def _content(stream: Gunzip, size: int) -> Iterator[bytes]:
     """Yield the `size` bytes of a file, then skip the padding in its last block. Raises Damaged."""
-    left = size
-    while left:
-        piece = packed.read(min(left, PIECE_BYTES))
+    remaining = size
+    while remaining:
+        piece = stream.read(min(remaining, PIECE_BYTES))
         if not piece:
             raise Damaged(UNEXPECTED_EOF)
-        left -= len(piece)
+        remaining -= len(piece)
         yield piece
     padding = -size % BLOCKSIZE
-    if len(packed.read(padding)) < padding:
+    if len(stream.read(padding)) < padding:
         raise Damaged(UNEXPECTED_EOF)
 
 
-def _compare(listed: bytes, digests: dict[str, str]) -> None:
+def _compare(checksum_file: bytes, digests: dict[str, str]) -> None:
     missing = dict(digests)
-    for line in listed.decode("utf-8", "replace").splitlines():
+    for line in checksum_file.decode("utf-8", "replace").splitlines():
         expected, _, name = line.partition(" ")
         name = name.strip()
         if name not in digests:
@@ -153,14 +153,14 @@ def _compare(listed: bytes, digests: dict[str, str]) -> None:
         raise _unsound(f'file missing for "{name}"')
 
 
-def _unsound(why: str) -> ArchiveError:
-    return ArchiveError(f"{_FAILED}failed checking integrity of snapshot: {why}")
+def _unsound(reason: str) -> ArchiveError:
+    return ArchiveError(f"{_FAILED}failed checking integrity of snapshot: {reason}")
 
 
-def _conclude(packed: Gunzip) -> Iterator[None]:
+def _conclude(stream: Gunzip) -> Iterator[None]:
     """Reject trailing data. Reading to the end also verifies gzip's own checksum."""
     count = 0
-    while count < MAX_TRAILING_BYTES and (piece := packed.read(PIECE_BYTES)):
+    while count < MAX_TRAILING_BYTES and (piece := stream.read(PIECE_BYTES)):
         count += len(piece)
         yield
     if count:
@@ -182,30 +182,30 @@ def write_described(
     `describe` returns the `meta.json` for a state of the given size. `wall_ns` is the current Unix time in nanoseconds.
     Raises OSError.
     """
-    with TemporaryFile() as aside:
-        aside.write(bytes(_BEGIN_BYTES))
+    with TemporaryFile() as spool:
+        spool.write(bytes(_BEGIN_BYTES))
         for part in state:
-            aside.write(part)
+            spool.write(part)
             yield
-        size = aside.tell()
-        aside.seek(0)
-        aside.write(_KEY + (size - _BEGIN_BYTES).to_bytes(4, "big"))
-        aside.seek(0)
+        size = spool.tell()
+        spool.seek(0)
+        spool.write(_KEY + (size - _BEGIN_BYTES).to_bytes(4, "big"))
+        spool.seek(0)
         meta = describe(size)
         state_sum = sha256()
         seconds = wall_ns // 10**9
         target = _Summing(file)
-        with gzip.GzipFile(fileobj=target, mode="wb", filename="", mtime=seconds, compresslevel=_LEVEL) as packed:
-            packed.write(_header(META, len(meta), seconds) + meta + _padding(len(meta)))
-            packed.write(_header(STATE, size, seconds))
-            while piece := aside.read(PIECE_BYTES):
-                packed.write(piece)
+        with gzip.GzipFile(fileobj=target, mode="wb", filename="", mtime=seconds, compresslevel=_LEVEL) as stream:
+            stream.write(_header(META, len(meta), seconds) + meta + _padding(len(meta)))
+            stream.write(_header(STATE, size, seconds))
+            while piece := spool.read(PIECE_BYTES):
+                stream.write(piece)
                 state_sum.update(piece)
                 yield
-            packed.write(_padding(size))
+            stream.write(_padding(size))
             sums = f"{sha256(meta).hexdigest()}  {META}\n{state_sum.hexdigest()}  {STATE}\n".encode()
-            packed.write(_header(SUMS, len(sums), seconds) + sums + _padding(len(sums)))
-            packed.write(NUL * BLOCKSIZE * 2)
+            stream.write(_header(SUMS, len(sums), seconds) + sums + _padding(len(sums)))
+            stream.write(NUL * BLOCKSIZE * 2)
         file.flush()
     return target.digest()
 

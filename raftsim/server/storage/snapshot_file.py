@@ -71,10 +71,10 @@ class Writer:
         """Append `data` to the state. It isn't durable until `finish` is called."""
         self.length += len(data)
         self._rest += data
-        whole = len(self._rest) - len(self._rest) % self._block_bytes
-        for start in range(0, whole, self._block_bytes):
+        full_bytes = len(self._rest) - len(self._rest) % self._block_bytes
+        for start in range(0, full_bytes, self._block_bytes):
             self._put(bytes(self._rest[start : start + self._block_bytes]))
-        del self._rest[:whole]
+        del self._rest[:full_bytes]
 
     def finish(self) -> None:
         """Complete the file and make it durable under its current name."""
@@ -164,9 +164,11 @@ class Reader:
         _, payload = self._frame(offset, index, "invalid trailer")
         if len(payload) == _CLOSING.size:
             length, crc = _CLOSING.unpack(payload)
-            whole, rest = divmod(length, self._block_bytes)
-            blocks = whole * frames.frame_size(self._block_bytes) + (frames.frame_size(rest) if rest else 0)
-            if self._blocks_from + blocks == offset:
+            full_blocks, remainder = divmod(length, self._block_bytes)
+            blocks_size = full_blocks * frames.frame_size(self._block_bytes) + (
+                frames.frame_size(remainder) if remainder else 0
+            )
+            if self._blocks_from + blocks_size == offset:
                 return length, crc
         raise DamagedSnapshot(self.path, offset, "the trailer doesn't match the file size")
 
@@ -177,7 +179,7 @@ class Reader:
             raise DamagedSnapshot(self.path, offset, "a data block has the wrong length")
         return frame, payload
 
-    def _frame(self, offset: int, index: int, otherwise: str) -> tuple[bytes, memoryview]:
+    def _frame(self, offset: int, index: int, error_reason: str) -> tuple[bytes, memoryview]:
         """Return the frame at `offset` and its payload."""
         if offset > 0:
             length = frames.announced(self._file.pread(frames.HEAD_BYTES, offset), index, offset)
@@ -185,4 +187,4 @@ class Reader:
             payload = frames.decode_frame(frame, index, offset, offset)
             if payload is not None:
                 return frame, payload
-        raise DamagedSnapshot(self.path, max(0, offset), otherwise)
+        raise DamagedSnapshot(self.path, max(0, offset), error_reason)

@@ -128,8 +128,8 @@ class Snapshots:
             directory.sync()
             self._kept = sorted({*self._kept, (meta.term, meta.index)})[-KEPT:]
             for name in directory.names():
-                place = place_of(name)
-                if place is not None and place not in self._kept:
+                position = place_of(name)
+                if position is not None and position not in self._kept:
                     directory.remove(name)
 
     # Reading
@@ -137,11 +137,11 @@ class Snapshots:
     def read_chunk(self, index: int, offset: int, max_bytes: int) -> tuple[bytes, bool] | None:
         """Return state data starting at `offset` and whether it reaches the end, or None if the snapshot is gone."""
         with self._lock:
-            place = next((place for place in self._kept if place[1] == index), None)
-        if place is None:
+            position = next((position for position in self._kept if position[1] == index), None)
+        if position is None:
             return None
         try:
-            reader = Reader(self._directory, *place)
+            reader = Reader(self._directory, *position)
         except FileNotFoundError:  # newer snapshots have just replaced it
             return None
         with closing(reader):
@@ -156,14 +156,14 @@ class Snapshots:
 
 def _stored(directory: Directory) -> list[tuple[int, int]]:
     """Return the (term, index) of every snapshot file, oldest first."""
-    places = []
+    positions = []
     for name in directory.names():
-        place = place_of(name)
-        if place is not None:
-            places.append(place)
+        position = place_of(name)
+        if position is not None:
+            positions.append(position)
         elif not name.endswith((TEMPORARY, RECEIVING)):
             raise StorageError(f"{directory.path}/{name}: not a snapshot; move it out of this directory")
-    return places
+    return positions
 
 
 def _verified(directory: Directory, term: int, index: int) -> SnapshotMeta:
