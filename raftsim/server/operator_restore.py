@@ -48,7 +48,7 @@ class RestoreBuffer:
         self._refused: str | None = None  # the result of a finished step: "" or an error message
 
     def holds(self, index: int) -> bool:
-        """Return whether a restore is in progress once `index` is applied. Restores expire after MAX_ENTRIES entries."""
+        """Return whether a restore is in progress once `index` is applied. It expires after MAX_ENTRIES entries."""
         if self._began and index >= self._began + MAX_ENTRIES:
             self.forget()
         return self._began > 0 or self._replacing is not None

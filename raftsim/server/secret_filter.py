@@ -94,7 +94,7 @@ class SecretFilter:
         return packed
 
     def _opaque(self, data: bytes, prefix: bytes = b"") -> str:
-        """Return a hash with the same length as `data`. A leading zero byte keeps readers from parsing it as a command."""
+        """Return a hash padded to the length of `data`. A leading zero keeps readers from parsing it as a command."""
         masked = prefix + b"\0" + self._code(data.hex()).encode()
         return masked[: len(data)].ljust(len(data), b"\0").hex()
 

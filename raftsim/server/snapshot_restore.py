@@ -1,5 +1,4 @@
-"""Restoration of the state machine from a snapshot, one slice per turn, so that heartbeats and clients are still
-served.
+"""Restores the state machine from a snapshot one slice per turn, so the server keeps handling heartbeats and clients.
 
 Restoring a 100 MB state in one go makes a server unresponsive for seconds. If another server is down at the time,
 that's enough for the leader to step down.

@@ -53,7 +53,7 @@ class Segment:
 
     @classmethod
     def create(cls, directory: Directory, number: int, position: Position, *, size: int, room: int) -> Segment:
-        """Durably create segment `number` with `size` bytes, or more if that's needed to fit a frame of `room` bytes."""
+        """Durably create segment `number` with `size` bytes, or more if needed to fit a frame of `room` bytes."""
         header = (number, CHECKSUM, position.index, position.term, hard_to_plain(position.hard))
         content = _PREFIX + frames.encode_frame(msgpack.packb(header), number, len(_PREFIX))
         size = max(size, len(content) + room)
