@@ -29,8 +29,8 @@ from raftsim.raft.roles import LEADER
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock, Observer
-from raftsim.server.requests import OK, Ask, ChangeMembership, Command, Outcome, rollback_of
-from raftsim.server.server_health import Health, health, tolerance
+from raftsim.server.requests import OK, ChangeMembership, Command, Outcome, Submit, rollback_of
+from raftsim.server.server_health import Health, failure_tolerance, health
 from raftsim.server.status_types import AutopilotStatus, ServerHealthStatus
 from raftsim.trace.events import AUTOPILOT_CHANGE
 
@@ -51,7 +51,7 @@ class Autopilot:
         clock: Clock,
         seen: Mapping[str, PeerInfo],
         settings: NodeSettings,
-        ask: Ask,
+        submit: Submit,
         observe: Observer,
     ) -> None:
         self._raft = raft
@@ -59,14 +59,14 @@ class Autopilot:
         self._clock = clock
         self._seen = seen
         self._settings = settings
-        self._ask = ask
+        self._submit = submit
         self._observe = observe
         self._term = -1  # the term in which the state below was collected
-        self._judges_from = 0.0  # server logs aren't checked before this time (see `new_leader` in `health`)
-        self._next = 0.0
+        self._check_logs_from = 0.0  # server logs aren't checked before this time (see `new_leader` in `health`)
+        self._next_check = 0.0
         self._servers: dict[str, Health] = {}  # by ID, in configuration order
-        self._wishes: list[Wish] = []
-        self._doing: Wish | None = None
+        self._planned: list[Wish] = []
+        self._in_progress: Wish | None = None
 
     def tick(self, now: float) -> None:
         """Run a check if one is due.
@@ -74,40 +74,40 @@ class Autopilot:
         Call this in every turn while the server is a ready leader. Heartbeats trigger turns often enough.
         """
         if self._term != self._raft.term:
-            self._forget()
-            self._judges_from = now + self._machine.config.last_contact_threshold_ns / 1e9
-            self._tell_first()
-        elif now < self._next:
+            self._reset()
+            self._check_logs_from = now + self._machine.config.last_contact_threshold_ns / 1e9
+            self._write_initial_config()
+        elif now < self._next_check:
             return
-        was_suspended = self._next > 0 and now > self._next + self._settings.dead_after_s / 2
-        self._next = now + EVERY_S
+        was_suspended = self._next_check > 0 and now > self._next_check + self._settings.dead_after_s / 2
+        self._next_check = now + EVERY_S
         if was_suspended:
             return  # This process was suspended and received nothing, so the other servers may still be alive.
         config = self._machine.config
-        self._servers = self._healths(config, now)
-        self._wishes = wishes(self._raft.config, config, self._servers, now)
-        if self._settings.autopilot and self._doing is None and self._raft.open_to_change:
-            self._act()
+        self._servers = self._check_health(config, now)
+        self._planned = plan_changes(self._raft.config, config, self._servers, now)
+        if self._settings.autopilot and self._in_progress is None and self._raft.open_to_change:
+            self._start_next_change()
 
-    def _forget(self) -> None:
+    def _reset(self) -> None:
         self._term = self._raft.term
         self._servers = {}
-        self._wishes = []
-        self._doing = None
-        self._next = 0.0
+        self._planned = []
+        self._in_progress = None
+        self._next_check = 0.0
 
-    def _tell_first(self) -> None:
+    def _write_initial_config(self) -> None:
         """Write the cluster's initial autopilot configuration if the default is still in effect."""
         initial_config = self._settings.first_autopilot
         if self._machine.config == AUTOPILOT.default and initial_config != AUTOPILOT.default:
-            self._ask(Command(set_command(initial_config, AUTOPILOT.default.modify_index)), lambda _: None)
+            self._submit(Command(set_command(initial_config, AUTOPILOT.default.modify_index)), lambda _: None)
 
-    def _healths(self, config: AutopilotConfig, now: float) -> dict[str, Health]:
+    def _check_health(self, config: AutopilotConfig, now: float) -> dict[str, Health]:
         """Return the current health of every member, carrying over timestamps from the last check in this term."""
         healths = {}
         checked_this_term = self._term == self._raft.term
         dead_after_s = self._settings.dead_after_s
-        new_leader = not checked_this_term or now < self._judges_from
+        new_leader = not checked_this_term or now < self._check_logs_from
         for id in self._raft.config.members():
             current = health(self._raft, id, config, dead_after_s, now, new_leader=new_leader)
             previous = self._servers.get(id) if checked_this_term else None
@@ -120,24 +120,24 @@ class Autopilot:
             healths[id] = current
         return healths
 
-    def _act(self) -> None:
+    def _start_next_change(self) -> None:
         """Request the first change that isn't held back and that the protocol doesn't reject immediately."""
-        for wish in self._wishes:
-            if not wish.held_back:
-                self._doing = wish
-                self._ask(ChangeMembership(((wish.op, wish.id, ""),)), partial(self._done, wish))
-            if self._doing is not None:
+        for change in self._planned:
+            if not change.held_back:
+                self._in_progress = change
+                self._submit(ChangeMembership(((change.op, change.id, ""),)), partial(self._on_outcome, change))
+            if self._in_progress is not None:
                 return
 
-    def _done(self, wish: Wish, outcome: Outcome) -> None:
+    def _on_outcome(self, change: Wish, outcome: Outcome) -> None:
         if outcome.kind == OK:
-            self._observe(AUTOPILOT_CHANGE, wish)
+            self._observe(AUTOPILOT_CHANGE, change)
         elif rollback_of(outcome) is not None:
-            wish.held_back = "the change didn't reach a quorum and was rolled back"
+            change.held_back = "the change didn't reach a quorum and was rolled back"
         else:
-            wish.held_back = str(outcome.detail or outcome.reason)
-        if self._doing is wish:
-            self._doing = None
+            change.held_back = str(outcome.detail or outcome.reason)
+        if self._in_progress is change:
+            self._in_progress = None
 
     def view(self) -> AutopilotStatus | None:
         """Return the autopilot status, or None if this server isn't the leader.
@@ -146,18 +146,18 @@ class Autopilot:
         """
         if self._raft.role != LEADER:
             return None
-        servers = list(self._healths(self._machine.config, self._clock.now()).values()) if self._raft.ready else []
+        servers = list(self._check_health(self._machine.config, self._clock.now()).values()) if self._raft.ready else []
         voters = sorted((server for server in servers if server.voter), key=self._trust_rank)
-        current_wishes = self._wishes if self._term == self._raft.term else []
+        planned = self._planned if self._term == self._raft.term else []
         return {
             "acts": self._settings.autopilot,
             "healthy": bool(servers) and not any(server.trouble for server in servers),
-            "failure_tolerance": tolerance(servers),
+            "failure_tolerance": failure_tolerance(servers),
             "voters": [server.id for server in voters],
-            "servers": [self._server(server) for server in servers],
+            "servers": [self._server_status(server) for server in servers],
             "wishes": [
-                {"id": wish.id, "does": "promote" if wish.op == VOTER else "remove", "held_back": wish.held_back}
-                for wish in current_wishes
+                {"id": change.id, "does": "promote" if change.op == VOTER else "remove", "held_back": change.held_back}
+                for change in planned
             ],
         }
 
@@ -165,7 +165,7 @@ class Autopilot:
         """Return a sort key: the leader first, then healthy servers, then those that have been stable the longest."""
         return server.id != self._raft.id, bool(server.trouble), server.since_ns, server.id
 
-    def _server(self, server: Health) -> ServerHealthStatus:
+    def _server_status(self, server: Health) -> ServerHealthStatus:
         address = self._raft.config.address(server.id) or ""
         return {
             "id": server.id,
@@ -197,7 +197,7 @@ class Wish:
     held_back: str
 
 
-def wishes(members: Config, config: AutopilotConfig, servers: Mapping[str, Health], now: float) -> list[Wish]:
+def plan_changes(members: Config, config: AutopilotConfig, servers: Mapping[str, Health], now: float) -> list[Wish]:
     """Return the planned changes in order: promote live servers, remove dead non-voters, then remove dead voters."""
     learners = [server for server in servers.values() if server.id in members.learners]
     dead = [server for server in learners if not server.alive]
@@ -205,14 +205,19 @@ def wishes(members: Config, config: AutopilotConfig, servers: Mapping[str, Healt
     # Skip servers that lost their disk. The protocol promotes them itself once they have caught up.
     promotable = [server for server in learners if server.alive and server.id not in members.returning]
     promotions = [
-        Wish(server.id, VOTER, f"it has been healthy for {now - server.since:.1f} s", _not_stable(server, config, now))
+        Wish(
+            server.id,
+            VOTER,
+            f"it has been healthy for {now - server.since:.1f} s",
+            _promotion_blocker(server, config, now),
+        )
         for server in promotable
     ]
-    removals = [Wish(server.id, REMOVE, server.trouble, _still_needed(server, config, servers)) for server in dead]
+    removals = [Wish(server.id, REMOVE, server.trouble, _removal_blocker(server, config, servers)) for server in dead]
     return promotions + removals
 
 
-def _not_stable(server: Health, config: AutopilotConfig, now: float) -> str:
+def _promotion_blocker(server: Health, config: AutopilotConfig, now: float) -> str:
     required_s = config.server_stabilization_time_ns / 1e9
     healthy_s = now - server.since
     if server.trouble:
@@ -222,7 +227,7 @@ def _not_stable(server: Health, config: AutopilotConfig, now: float) -> str:
     return ""
 
 
-def _still_needed(server: Health, config: AutopilotConfig, servers: Mapping[str, Health]) -> str:
+def _removal_blocker(server: Health, config: AutopilotConfig, servers: Mapping[str, Health]) -> str:
     """Return why a dead server must remain a member, or "" if it can be removed."""
     voters = [other for other in servers.values() if other.voter]
     remaining = len(voters if server.voter else servers) - 1

@@ -21,7 +21,7 @@ ANY: Final = "*"
 # catching up.
 MAX_BATCHES: Final = 4096
 AT_ONCE: Final = 128  # batches that a subscriber reads before yielding to other tasks
-_NOTHING: Final[frozenset[str]] = frozenset()
+_NO_KEYS: Final[frozenset[str]] = frozenset()
 
 
 class Gap(Exception):
@@ -46,11 +46,11 @@ class Wanted:
     topics: Mapping[str, frozenset[str]]
     namespace: str
 
-    def takes(self, change: Change) -> bool:
+    def matches(self, change: Change) -> bool:
         if change.namespace and self.namespace not in (ANY, change.namespace):
             return False
         keys = {ANY, change.key, *change.filter_keys}
-        return any(not keys.isdisjoint(self.topics.get(topic, _NOTHING)) for topic in (ANY, change.topic))
+        return any(not keys.isdisjoint(self.topics.get(topic, _NO_KEYS)) for topic in (ANY, change.topic))
 
 
 class Events:
@@ -59,7 +59,7 @@ class Events:
     def __init__(self) -> None:
         self._ring: deque[Batch] = deque(maxlen=MAX_BATCHES)
         self._end = 0  # Sequence number of the next batch. The oldest batch in the ring is number `_end - len(_ring)`.
-        self._wakes: set[Callable[[], None]] = set()
+        self._wake_callbacks: set[Callable[[], None]] = set()
 
     def changed(self, change: Change) -> None:
         if not self._ring or self._ring[-1].index != change.index:
@@ -73,16 +73,16 @@ class Events:
         self._end += 1  # so that even up-to-date subscribers get a Gap
         self._wake()
 
-    def follow(self, wanted: Wanted, index: int, wake: Callable[[], None]) -> Follower:
+    def follow(self, wanted: Wanted, index: int, wake: Callable[[], None]) -> Subscriber:
         """Subscribe, starting at the first batch at or after `index`, or at the newest batch if there is none.
 
-        An `index` of 0 starts at the oldest batch. Until `Follower.leave` is called, `wake` is called whenever new
+        An `index` of 0 starts at the oldest batch. Until `Subscriber.leave` is called, `wake` is called whenever new
         batches may be available, possibly in the middle of a turn.
         """
         oldest = self._end - len(self._ring)
         older = sum(batch.index < index for batch in self._ring)
-        self._wakes.add(wake)
-        return Follower(self, wanted, oldest + min(older, max(len(self._ring) - 1, 0)), wake)
+        self._wake_callbacks.add(wake)
+        return Subscriber(self, wanted, oldest + min(older, max(len(self._ring) - 1, 0)), wake)
 
     def batch(self, number: int) -> Batch | None:
         """Return the batch with this number, or None if it doesn't exist yet. Raises Gap if it has been dropped."""
@@ -92,19 +92,19 @@ class Events:
         return self._ring[position] if position < len(self._ring) else None
 
     def leave(self, wake: Callable[[], None]) -> None:
-        self._wakes.discard(wake)
+        self._wake_callbacks.discard(wake)
 
     def _wake(self) -> None:
-        for wake in self._wakes:
+        for wake in self._wake_callbacks:
             wake()
 
 
-class Follower:
+class Subscriber:
     """A subscriber's position in the ring buffer, along with its filter."""
 
     def __init__(self, events: Events, wanted: Wanted, number: int, wake: Callable[[], None]) -> None:
         self._events = events
-        self._wanted = wanted
+        self._filter = wanted
         self._number = number
         self._wake = wake
 
@@ -117,7 +117,7 @@ class Follower:
         batches: list[Batch] = []
         while len(batches) < AT_ONCE and (batch := self._events.batch(self._number)) is not None:
             self._number += 1
-            matching = [change for change in batch.changes if self._wanted.takes(change)]
+            matching = [change for change in batch.changes if self._filter.matches(change)]
             if len(matching) == len(batch.changes):
                 batches.append(batch)
             elif matching:

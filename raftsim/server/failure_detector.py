@@ -32,18 +32,18 @@ class FailureDetector:
 
     def __init__(self, own_info: PeerInfo, raft: Raft, roster: Roster) -> None:
         self.roster = roster
-        self._mine = own_info
+        self._own_info = own_info
         self._raft = raft
         self.heard: dict[str, float] = {}  # arrival time of the last message of any kind, by server ID
-        self._ejected: dict[str, str] = {}  # marks that aren't shared with other servers, by server ID
+        self._local_marks: dict[str, str] = {}  # marks that aren't shared with other servers, by server ID
         self._rejected: dict[str, tuple[str, float]] = {}  # reason and time of the last rejection, by member ID
 
     def link_opened(self, info: PeerInfo, now: float) -> None:
         """Record that a link to the given server has opened."""
         if not self.is_alive(info.id, now):
-            self._ejected.pop(info.id, None)
+            self._local_marks.pop(info.id, None)
         self._rejected.pop(info.id, None)
-        self.roster.met(info, is_member=info.id in self._raft.config.members())
+        self.roster.link_opened(info, is_member=info.id in self._raft.config.members())
         self.heard[info.id] = now
 
     def process_died(self, id: str) -> None:
@@ -63,8 +63,8 @@ class FailureDetector:
         """Ping `peers`, which maps IDs to addresses, and forget contacts older than SILENCE_S."""
         self.heard = {id: last for id, last in self.heard.items() if now - last <= SILENCE_S}
         for id in peers:
-            network.send(Ping(self._mine.id, id))
-        self.roster.tell(network, peers)
+            network.send(Ping(self._own_info.id, id))
+        self.roster.send_updates(network, peers)
 
     def force_leave(self, request: ForceLeave, now: float) -> Outcome:
         """Mark the named servers as gone at an operator's request.
@@ -72,26 +72,26 @@ class FailureDetector:
         A live server refutes the mark, and this server ignores a mark for itself. As in Nomad, a target that is the
         only other live server isn't notified, so it doesn't refute the mark until it comes back.
         """
-        others = {id for id in self.roster.known if id != self._mine.id and self.is_alive(id, now)}
-        for id in self.roster.named(request.name):
+        others = {id for id in self.roster.known if id != self._own_info.id and self.is_alive(id, now)}
+        for id in self.roster.ids_with_name(request.name):
             mark = PRUNED if request.prune else LEAVING
             if others == {id}:
-                self._ejected[id] = mark
-            elif id != self._mine.id:
+                self._local_marks[id] = mark
+            elif id != self._own_info.id:
                 self.roster.mark(id, mark)
         return Outcome(OK)
 
-    def depart(self, _: requests.AnnounceLeave) -> Outcome:
+    def announce_leave(self, _: requests.AnnounceLeave) -> Outcome:
         """Mark this server as leaving."""
-        self.roster.mark(self._mine.id, LEAVING)
+        self.roster.mark(self._own_info.id, LEAVING)
         return Outcome(OK)
 
     def has_left(self, id: str, now: float) -> bool:
         """Return whether the server is unresponsive and marked as leaving or pruned."""
-        return bool(self._marked(id)) and not self.is_alive(id, now)
+        return bool(self._current_mark(id)) and not self.is_alive(id, now)
 
-    def _marked(self, id: str) -> str:
-        return self._ejected.get(id) or self.roster.marked(id)
+    def _current_mark(self, id: str) -> str:
+        return self._local_marks.get(id) or self.roster.get_mark(id)
 
     def moved_to(self, server: Server, now: float) -> str | None:
         """Return a live member's new address, or None if the configuration is up to date."""
@@ -106,7 +106,7 @@ class FailureDetector:
 
     def is_alive(self, id: str, now: float) -> bool:
         """Return whether a message from the server arrived within the last SILENCE_S."""
-        return id == self._mine.id or now - self.last_heard(id) <= SILENCE_S
+        return id == self._own_info.id or now - self.last_heard(id) <= SILENCE_S
 
     def members(self, now: float) -> list[dict[str, Any]]:
         """Return all members, known former members, and this server, sorted by name and address.
@@ -128,7 +128,7 @@ class FailureDetector:
                 addresses[id] = other.info.address
         members = []
         for id, address in addresses.items():
-            if self._ejected.get(id) == PRUNED:
+            if self._local_marks.get(id) == PRUNED:
                 continue
             info = known[id].info if id in known else None
             members.append(
@@ -147,7 +147,7 @@ class FailureDetector:
 
     def _status(self, id: str, now: float) -> str:
         alive = self.is_alive(id, now)
-        mark = self._marked(id)
+        mark = self._current_mark(id)
         if alive:
             return LEAVING if mark else ALIVE
         return FAILED if id in self._raft.config.members() and not mark else LEFT

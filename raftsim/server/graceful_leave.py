@@ -9,7 +9,7 @@ from raftsim.raft.roles import LEADER
 from raftsim.server import requests
 from raftsim.server.requests import Outcome, RemovePeer, Request
 
-_TRIES: Final = 3  # attempts at a removal that is refused because a leadership transfer is in progress
+_ATTEMPTS: Final = 3  # attempts at a removal that is refused because a leadership transfer is in progress
 
 
 def leave_steps(id: str) -> Generator[Request, Outcome, Outcome]:
@@ -22,7 +22,7 @@ def leave_steps(id: str) -> Generator[Request, Outcome, Outcome]:
     status = (yield requests.ReadStatus()).value
     if status["role"] == LEADER:
         yield requests.TransferLeadership()  # if no other server can become leader, the removal is also refused
-    for _ in range(_TRIES):
+    for _ in range(_ATTEMPTS):
         outcome = yield RemovePeer(id=id)
         if outcome.reason != requests.TRANSFERRING:
             break

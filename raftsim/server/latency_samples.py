@@ -25,11 +25,11 @@ class LatencySamples:
         self._syncs_s: deque[float] = deque(maxlen=SAMPLES)
         self._trips: dict[str, _Trips] = {}
 
-    def syncing_ends(self, now: float) -> None:
+    def record_sync(self, now: float) -> None:
         """Record a sync. Call this when a write becomes durable, before notifying the protocol."""
         self._syncs_s.append(self._raft.durable.stalled(now))
 
-    def answered(self, follower: str, now: float) -> None:
+    def record_reply(self, follower: str, now: float) -> None:
         """Record a round trip. Call this after the protocol has processed a reply from `follower`.
 
         Only the first reply in each heartbeat round is counted.

@@ -27,7 +27,7 @@ class LeaderForwarding:
         """Forward the job's request. Return False if no leader is currently reachable."""
         return self._raft.term != job.refused_term and self._send(job.request, [job])
 
-    def ask_index(self, job: Job) -> None:
+    def queue_read(self, job: Job) -> None:
         """Queue the job for the read index request at the end of this turn."""
         self.readers.append(job)
 
@@ -56,7 +56,7 @@ class LeaderForwarding:
         self._sent[number] = jobs
         return True
 
-    def answered(self, reply: RelayReply) -> list[Job]:
+    def pop_waiting_jobs(self, reply: RelayReply) -> list[Job]:
         """Return the jobs that are waiting for this reply, meaning those that are pending and haven't been resent."""
         if reply.id not in self._sent or self._sent[reply.id][0].leader != reply.src:
             return []

@@ -10,28 +10,28 @@ from __future__ import annotations
 from raftsim.raft.change_ops import MOVE
 from raftsim.raft.raft import Raft
 from raftsim.server.failure_detector import FailureDetector
-from raftsim.server.requests import Ask, ChangeMembership, Outcome, RemovePeer, Request
+from raftsim.server.requests import ChangeMembership, Outcome, RemovePeer, Request, Submit
 
 
 class MembershipCleanup:
     """Requests removals and address updates. `submit` sends a request to the local node."""
 
-    def __init__(self, raft: Raft, failure_detector: FailureDetector, ask: Ask) -> None:
+    def __init__(self, raft: Raft, failure_detector: FailureDetector, submit: Submit) -> None:
         self._raft = raft
         self._failure_detector = failure_detector
-        self._ask = ask
-        self._asked = False
+        self._submit = submit
+        self._in_progress = False
 
     def tick(self, now: float) -> None:
         """Request the next change, if there is one. Call this periodically."""
-        if self._asked or not self._raft.open_to_change:
+        if self._in_progress or not self._raft.open_to_change:
             return
-        request = self._wish(now)
+        request = self._next_change(now)
         if request is not None:
-            self._asked = True
-            self._ask(request, self._done)
+            self._in_progress = True
+            self._submit(request, self._on_outcome)
 
-    def _wish(self, now: float) -> Request | None:
+    def _next_change(self, now: float) -> Request | None:
         for server in self._raft.config.servers:
             if self._failure_detector.has_left(server.id, now):
                 return RemovePeer(id=server.id)
@@ -40,5 +40,5 @@ class MembershipCleanup:
                 return ChangeMembership(((MOVE, server.id, address),))
         return None
 
-    def _done(self, _: Outcome) -> None:
-        self._asked = False
+    def _on_outcome(self, _: Outcome) -> None:
+        self._in_progress = False

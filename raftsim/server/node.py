@@ -38,7 +38,7 @@ from raftsim.server.peer_links import PeerLinks
 from raftsim.server.peer_messages import MemberInfo, PeerInfo, PeerMessage, Ping
 from raftsim.server.pending_requests import PendingRequests
 from raftsim.server.ports import Clock, Disk, Network, Observer
-from raftsim.server.read_requests import AtOnce
+from raftsim.server.read_requests import LocalHandlers
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.requests import OK, REFUSED, Outcome, Relay, RelayReply, Request
 from raftsim.server.rolling_upgrades import OldProtocolMachine, UpgradeGate
@@ -107,12 +107,12 @@ class Node:
         seen: dict[str, PeerInfo] = {}
         self.failure_detector = FailureDetector(info, self.raft, Roster(info, seen))
         self.view = NodeView(self)
-        local_handlers: AtOnce = {
+        local_handlers: LocalHandlers = {
             requests.ReadStatus: self._read_status,
             requests.SetCompaction: self.compaction.set_policy,
             requests.RenewLock: self._renew,
             requests.ForceLeave: self._force_leave,
-            requests.AnnounceLeave: self.failure_detector.depart,
+            requests.AnnounceLeave: self.failure_detector.announce_leave,
             requests.ContactServers: self._refuse_contact,
         }
         gate = UpgradeGate(self.raft, machine, locks, self.failure_detector.roster.known)
@@ -123,7 +123,7 @@ class Node:
             network=network,
             jobs=jobs,
             seen=seen,
-            at_once=local_handlers,
+            local_handlers=local_handlers,
             gate=gate,
             detector=self.failure_detector,
         )
@@ -133,7 +133,7 @@ class Node:
             clock=clock,
             seen=seen,
             settings=node_settings,
-            ask=self.router.take,
+            submit=self.router.take,
             observe=self._observe,
         )
         self.lock_expiry = LockExpiry(self.raft, locks, machine, clock, self.router.take)
@@ -156,7 +156,7 @@ class Node:
             return
         self.raft.receive(message, now)
         if type(message) is AppendReply:
-            self.latencies.answered(message.src, now)
+            self.latencies.record_reply(message.src, now)
         elif type(message) is VoteReply:
             self.clock.schedule_turn()  # a rejected vote may move the next election earlier
         self._turn_if_due()
@@ -165,10 +165,10 @@ class Node:
         if isinstance(message, MemberInfo):
             self.failure_detector.roster.merge(message.known)
         elif isinstance(message, Relay):
-            self.router.take_relay(message)
+            self.router.receive_relay(message)
             self.clock.schedule_turn()
         elif isinstance(message, RelayReply):
-            self.router.take_reply(message)
+            self.router.receive_reply(message)
             self.clock.schedule_turn()
 
     def synced(self, seq: int) -> None:
@@ -176,7 +176,7 @@ class Node:
         self._observe(SYNCED, seq)
         self.durable_seq = seq
         now = self.clock.now()
-        self.latencies.syncing_ends(now)
+        self.latencies.record_sync(now)
         self.raft.persisted(seq, now)
         while self.messages_after_sync and self.messages_after_sync[0][0] <= seq:
             self._send(self.messages_after_sync.popleft()[1])
@@ -192,7 +192,7 @@ class Node:
 
         Their requests may still take effect.
         """
-        self.router.gone(callbacks)
+        self.router.clients_gone(callbacks)
 
     def peer_seen(self, info: PeerInfo) -> None:
         """Record that a link to this peer has opened."""
@@ -259,12 +259,12 @@ class Node:
             self.lock_expiry.tick(now)
             self.token_expiry.tick(now)
         if self.applied_index < self.apply_to and raft.restore is None:
-            self._go_on()  # continue the last turn's work, unless a new snapshot supersedes it
+            self._advance()  # continue the last turn's work, unless a new snapshot supersedes it
         # Read the clock again. A client that just got a response may have sent a new read, and the lease check for that
         # read must use a later time.
         output = raft.drain(clock.now())
         while True:
-            interrupted = output is not None and self._act(output)
+            interrupted = output is not None and self._execute(output)
             has_new_work = router.end_turn(self.applied_index, now)
             if not (has_new_work or interrupted):
                 break  # this turn gave the protocol no new work, and new inputs schedule their own turn
@@ -276,7 +276,7 @@ class Node:
             deadline = router.jobs.next_deadline
         clock.wake_at(deadline)
 
-    def _act(self, output: Output) -> bool:
+    def _execute(self, output: Output) -> bool:
         """Execute the protocol's output.
 
         Return whether requests were interrupted, in which case clients may have sent new ones.
@@ -299,7 +299,7 @@ class Node:
         for chunk_request in output.chunks:
             self.compaction.read(chunk_request)
         if output.restore is not None:
-            self._begin_to_restore(output.restore)
+            self._start_restore(output.restore)
         if output.apply is not None:
             self.apply_to = output.apply[1]
             if self.snapshot_restore.meta is None:
@@ -321,7 +321,7 @@ class Node:
             self.links.update()
         return interrupted
 
-    def _go_on(self) -> None:
+    def _advance(self) -> None:
         """Restore or apply the next slice."""
         if self.snapshot_restore.meta is not None:
             self._restore(self.snapshot_restore.meta)
@@ -336,7 +336,7 @@ class Node:
         lo = self.applied_index
         for offset, entry in enumerate(self.raft.log.slice(lo, hi)):
             index = lo + offset + 1
-            if entry.kind == RESTORE_STEP and not self.restore_buffer.go_on(index, entry):
+            if entry.kind == RESTORE_STEP and not self.restore_buffer.advance(index, entry):
                 hi = index - 1  # the step continues in later turns
                 break
             if self.observer is not None:
@@ -363,7 +363,7 @@ class Node:
         self.applied_index += count
         self.compaction.applied_bytes += sum(map(len, commands[:count]))
 
-    def _begin_to_restore(self, meta: SnapshotMeta) -> None:
+    def _start_restore(self, meta: SnapshotMeta) -> None:
         self.apply_to = max(self.apply_to, meta.index)
         self.restore_buffer.forget()
         self.snapshot_restore.begin(meta)
@@ -371,7 +371,7 @@ class Node:
 
     def _restore(self, meta: SnapshotMeta) -> None:
         self.clock.schedule_turn()
-        if self.snapshot_restore.go_on():
+        if self.snapshot_restore.advance():
             self._observe(RESTORE, meta)
             self.compaction.restored(meta)
             self.applied_index = meta.index

@@ -15,7 +15,7 @@ from raftsim.raft.output import Committed, ConfigChanged, RoleChanged
 from raftsim.raft.raft import Raft
 from raftsim.server.autopilot import Autopilot
 from raftsim.server.compaction import Compaction
-from raftsim.server.discovery import have_met, unresolved
+from raftsim.server.discovery import describe_found_servers, unresolved
 from raftsim.server.failure_detector import FailureDetector
 from raftsim.server.latency_samples import LatencySamples
 from raftsim.server.peer_messages import PeerInfo
@@ -30,7 +30,7 @@ from raftsim.server.status_types import (
 )
 from raftsim.trace.events import APPLY, COMMIT, CONFIG, ROLE, START, SYNCED
 
-RECENT: Final = 100  # maximum number of log entries in the START event
+START_EVENT_ENTRIES: Final = 100  # maximum number of log entries in the START event
 
 
 class NodeView:
@@ -125,7 +125,12 @@ class NodeView:
         missing = [server for server in servers if server["id"] in memory["not_met"] or not server["alive"]]
         names = [(server["name"] or "").rpartition(".")[0] or server["address"] for server in missing]
         awaited = [name for name in names if name not in self.unresolved]
-        return "; ".join([have_met(len(servers) - len(missing), len(servers), awaited), *unresolved(self.unresolved)])
+        return "; ".join(
+            [
+                describe_found_servers(len(servers) - len(missing), len(servers), awaited),
+                *unresolved(self.unresolved),
+            ]
+        )
 
 
 class NodeParts(Protocol):
@@ -146,7 +151,7 @@ class NodeParts(Protocol):
 def state_as_events(raft: Raft, durable_seq: int, applied_index: int) -> Iterator[tuple[str, object]]:
     """Yield the current state as (kind, subject) pairs, in the form that an observer receives."""
     log = raft.log
-    base = max(log.base_index, log.last_index - RECENT)
+    base = max(log.base_index, log.last_index - START_EVENT_ENTRIES)
     yield START, Restored(raft.hard, log.slice(base, log.last_index), base, log.term_at(base) or 0, raft.snapshot)
     yield SYNCED, durable_seq
     index, config = raft.configs[-1]

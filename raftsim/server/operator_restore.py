@@ -25,7 +25,7 @@ PART_BYTES: Final = 1 << 20
 # These two limits affect how servers apply the log, so they must never change between versions.
 MAX_BYTES: Final = 256 << 20  # maximum size of a restored state
 MAX_ENTRIES: Final = 1 << 18  # maximum span from the first step to the last, counting all entries in between
-_TRIES: Final = 3
+_ATTEMPTS: Final = 3
 
 _BEGIN: Final = 0
 _PART: Final = 1
@@ -41,52 +41,52 @@ class RestoreBuffer:
     def __init__(self, machine: Machine) -> None:
         self.replaced = 0
         self._machine = machine
-        self._began = 0  # index of the first step, which identifies the restore; 0 if there's no restore
+        self._restore_id = 0  # index of the first step, which identifies the restore; 0 if there's no restore
         self._parts: list[bytes] = []
         self._size = 0
         self._replacing: Slices[None] | None = None  # set while the last step is being applied
-        self._refused: str | None = None  # the result of a finished step: "" or an error message
+        self._refusal: str | None = None  # the result of a finished step: "" or an error message
 
-    def holds(self, index: int) -> bool:
+    def in_progress(self, index: int) -> bool:
         """Return whether a restore is in progress once `index` is applied. It expires after MAX_ENTRIES entries."""
-        if self._began and index >= self._began + MAX_ENTRIES:
+        if self._restore_id and index >= self._restore_id + MAX_ENTRIES:
             self.forget()
-        return self._began > 0 or self._replacing is not None
+        return self._restore_id > 0 or self._replacing is not None
 
     def forget(self) -> None:
         """Discard the restore because it has completed, been abandoned, or been superseded by a snapshot.
 
         Snapshots are never taken during a restore, so no snapshot falls in the middle of one.
         """
-        self._began = 0
+        self._restore_id = 0
         self._parts = []
         self._size = 0
         if self._replacing is not None:
             self._replacing.close()
-        self._replacing = self._refused = None
+        self._replacing = self._refusal = None
 
-    def go_on(self, index: int, step: Entry) -> bool:
+    def advance(self, index: int, step: Entry) -> bool:
         """Apply one slice of the committed step at `index`, and return whether it was the last slice.
 
         After the last slice, call `apply` to get the result. Until then, the state machine keeps its old state and no
         other entry may be applied.
         """
         if self._replacing is not None:
-            self._refused = self._replace(index, self._replacing)
-        elif self._refused is None:
+            self._refusal = self._replace(index, self._replacing)
+        elif self._refusal is None:
             assert isinstance(step.data, bytes)
-            self._refused = self._apply(index, step.data)
-        return self._refused is not None
+            self._refusal = self._apply(index, step.data)
+        return self._refusal is not None
 
     def apply(self, index: int, step: Entry) -> dict[str, Any]:
         """Apply the rest of the step and return {"index": index, "refused": reason}.
 
         The reason explains why the step had no effect, and is "" if the step succeeded.
         """
-        while not self.go_on(index, step):
+        while not self.advance(index, step):
             pass
-        refusal = self._refused
-        self._refused = None
+        refusal = self._refusal
+        self._refusal = None
         return {"index": index, "refused": refusal}
 
     def _apply(self, index: int, data: bytes) -> str | None:
@@ -96,12 +96,12 @@ class RestoreBuffer:
         number = int.from_bytes(data[9:13], "big")
         if kind == _BEGIN:
             self.forget()
-            self._began = index
+            self._restore_id = index
             return ""
-        if not self.holds(index) or restore_id != self._began:
+        if not self.in_progress(index) or restore_id != self._restore_id:
             return "another restore has started, or this one took too long"
         if kind == _PART:
-            return self._take(number, data[13:])
+            return self._add_part(number, data[13:])
         parts = self._parts
         self.forget()
         if kind != _END or number != len(parts):
@@ -109,7 +109,7 @@ class RestoreBuffer:
         self._replacing = self._machine.replace(index, parts)
         return None
 
-    def _take(self, number: int, part: bytes) -> str:
+    def _add_part(self, number: int, part: bytes) -> str:
         if number < len(self._parts):
             return ""  # a duplicate
         if number > len(self._parts):
@@ -145,37 +145,37 @@ def restore_steps(state: Iterable[bytes]) -> Generator[RestoreStep, Outcome, Out
     - `refused`, in which case nothing has changed. The reason is INVALID if `state` isn't a valid state.
     - `unknown`
     """
-    begin_outcome = yield from _insist(_step(_BEGIN))
+    begin_outcome = yield from _retry_until_known(_step(_BEGIN))
     if begin_outcome.kind != OK:
-        return _nothing_happened(begin_outcome)
+        return _refused_outcome(begin_outcome)
     restore_id = begin_outcome.value["index"]
     count = 0
-    for part in _cut(state):
-        part_outcome = yield from _insist(_step(_PART, restore_id, count, part))
+    for part in _split_into_parts(state):
+        part_outcome = yield from _retry_until_known(_step(_PART, restore_id, count, part))
         if part_outcome.kind != OK or part_outcome.value["refused"]:
-            return _nothing_happened(part_outcome)
+            return _refused_outcome(part_outcome)
         count += 1
     # Don't retry, because a retry couldn't tell whether the first attempt took effect.
     end_outcome = yield _step(_END, restore_id, count)
     if end_outcome.kind != OK:
         return end_outcome
     return (
-        _nothing_happened(end_outcome)
+        _refused_outcome(end_outcome)
         if end_outcome.value["refused"]
         else Outcome(OK, {"index": end_outcome.value["index"]})
     )
 
 
-def _insist(step: RestoreStep) -> Generator[RestoreStep, Outcome, Outcome]:
+def _retry_until_known(step: RestoreStep) -> Generator[RestoreStep, Outcome, Outcome]:
     """Retry a step while its outcome is unknown. This is safe because repeating a step has no effect."""
-    for _ in range(_TRIES):
+    for _ in range(_ATTEMPTS):
         outcome = yield step
         if outcome.kind != UNKNOWN:
             break
     return outcome
 
 
-def _nothing_happened(outcome: Outcome) -> Outcome:
+def _refused_outcome(outcome: Outcome) -> Outcome:
     """Return the outcome of a restore whose last step was refused or never proposed."""
     if outcome.kind == OK:
         return Outcome(REFUSED, reason=INVALID, detail=outcome.value["refused"])
@@ -186,7 +186,7 @@ def _step(kind: int, restore_id: int = 0, number: int = 0, part: bytes = b"") ->
     return RestoreStep(bytes([kind]) + restore_id.to_bytes(8, "big") + number.to_bytes(4, "big") + part)
 
 
-def _cut(state: Iterable[bytes]) -> Iterator[bytes]:
+def _split_into_parts(state: Iterable[bytes]) -> Iterator[bytes]:
     """Split the state into non-empty parts of at most PART_BYTES."""
     for piece in state:
         for start in range(0, len(piece), PART_BYTES):

@@ -14,15 +14,15 @@ class PeerLinks:
         self._raft = raft
         self._network = network
         self.addresses: dict[str, str] = {}
-        self._made_for: Config | None = None
+        self._last_config: Config | None = None
 
     def update(self) -> None:
         """Notify the network if the peers have changed. This is called after every protocol event."""
         raft = self._raft
         config = self._raft.config
-        if config is self._made_for and len(self.addresses) < len(config.servers):
+        if config is self._last_config and len(self.addresses) < len(config.servers):
             return  # the configuration is unchanged, and no removed server is still linked
-        self._made_for = config
+        self._last_config = config
         links = {server.id: server.address for server in config.servers if server.id != raft.id}
         for removed_id in sorted(raft.progress.keys() & self.addresses.keys() - links.keys()):
             links[removed_id] = self.addresses[removed_id]

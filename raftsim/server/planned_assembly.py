@@ -7,7 +7,7 @@ from math import inf
 
 from raftsim.raft.config import Config
 from raftsim.server.cluster_id import legacy_cluster_id, new_cluster_id
-from raftsim.server.discovery import Assembly, Decision, View, have_met
+from raftsim.server.discovery import Assembly, Decision, View, describe_found_servers
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.regions import RegionServer
 
@@ -21,10 +21,10 @@ class PlannedAssembly(Assembly):
     """
 
     def __init__(
-        self, mine: PeerInfo, plan: Config, regional: tuple[RegionServer, ...] = (), process: str = ""
+        self, own_info: PeerInfo, plan: Config, regional: tuple[RegionServer, ...] = (), process: str = ""
     ) -> None:
-        other_addresses = [server.address for server in plan.servers if server.id != mine.id]
-        super().__init__(mine, len(plan.servers), other_addresses, regional, process)
+        other_addresses = [server.address for server in plan.servers if server.id != own_info.id]
+        super().__init__(own_info, len(plan.servers), other_addresses, regional, process)
         self._plan = plan
         self._planned = tuple((server.id, server.address) for server in plan.servers)
         self._has_contact = False
@@ -37,7 +37,7 @@ class PlannedAssembly(Assembly):
     @property
     def others(self) -> list[str]:
         """The addresses to query in every round. This includes missing servers, because all of them are required."""
-        return sorted((self._views.keys() | self._listed) - {self._mine.address})
+        return sorted((self._views.keys() | self._listed) - {self._own_info.address})
 
     @property
     def grace_s(self) -> float:
@@ -53,30 +53,30 @@ class PlannedAssembly(Assembly):
         self._has_contact = True
         super().hear(view, asked)
 
-    def _progress(self) -> str:
-        met_ids = {view.info.id for view in self._planned_views()} | {self._mine.id}
+    def _describe_progress(self) -> str:
+        met_ids = {view.info.id for view in self._planned_views()} | {self._own_info.id}
         missing = [server.address for server in self._plan.servers if server.id not in met_ids]
         awaited = [address for address in missing if address not in self.unresolved]
         rejections = [f"{address}: {self.rejections[address]}" for address in missing if address in self.rejections]
-        parts = [have_met(len(met_ids), len(self._planned), awaited), *rejections]
+        parts = [describe_found_servers(len(met_ids), len(self._planned), awaited), *rejections]
         if unanswered := sorted(self._unanswered_members.difference(missing)):
             parts.append(
                 f"waiting for a response from {', '.join(unanswered)}, which contacted this server from an existing "
                 "cluster. To rejoin that cluster, make its servers reachable. To bootstrap a new cluster, stop them "
                 "and restart this server"
             )
-        elif not missing and self._coordinator() != self._mine.address:
+        elif not missing and self._coordinator() != self._own_info.address:
             parts.append(
                 f"waiting for {self._coordinator()} to generate the cluster ID. If this persists, check its logs"
             )
         return "; ".join(parts)
 
-    def _obstacle(self, view: View, asked: str) -> str:
+    def _ineligible_reason(self, view: View, asked: str) -> str:
         if view.first and sorted(view.first) != sorted(self._planned):
             addresses = ", ".join(address for _, address in view.first)
             return f"{view.info.name} has different initial servers: {addresses}"
-        if obstacle := super()._obstacle(view, asked):
-            return obstacle
+        if reason := super()._ineligible_reason(view, asked):
+            return reason
         # Without `has_term`, a compacted log looks like the empty log of a server that joins during the bootstrap.
         if view.cluster_id and not view.has_term and not self._confirms_plan(view):
             return (
@@ -90,20 +90,20 @@ class PlannedAssembly(Assembly):
         return sorted(view.first) == sorted(self._planned) or view.cluster_id == legacy_cluster_id(self._plan.servers)
 
     def _adopt(self, view: View) -> Decision:
-        # If the plan isn't confirmed, the cluster has a term (see `_obstacle`). Its bootstrap is therefore complete and
-        # doesn't depend on this server.
+        # If the plan isn't confirmed, the cluster has a term (see `_ineligible_reason`). Its bootstrap is therefore
+        # complete and doesn't depend on this server.
         first = self._plan if self._confirms_plan(view) else None
         return Decision(view.cluster_id, first, view.shows_running_cluster)
 
-    def _agree(self) -> None:
+    def _try_bootstrap(self) -> None:
         views = self._planned_views()
         if len({view.info.id for view in views}) < len(self._planned) - 1 or self._unanswered_members:
             return
-        if self._coordinator() == self._mine.address:
+        if self._coordinator() == self._own_info.address:
             self.decision = Decision(new_cluster_id(self._plan.servers, self._process), self._plan)
 
     def _coordinator(self) -> str:
-        return min([self._mine.address, *(view.info.address for view in self._planned_views() if view.first)])
+        return min([self._own_info.address, *(view.info.address for view in self._planned_views() if view.first)])
 
     def _planned_views(self) -> list[View]:
         return [view for view in self._views.values() if self._plan.is_voter(view.info.id)]

@@ -268,7 +268,7 @@ class Outcome:
     forwarded: bool = False
 
 
-Ask = Callable[[Request, Callable[[Outcome], None]], None]  # submits a request, with a callback for its outcome
+Submit = Callable[[Request, Callable[[Outcome], None]], None]  # submits a request, with a callback for its outcome
 
 
 def join_failure(outcome: Outcome) -> str:

@@ -47,7 +47,7 @@ class UpgradeGate:
         older = [id for id in members if id not in known or known[id].info.peer_protocol < PEER_PROTOCOL]
         if not older:
             return None  # the common case, which costs only one loop
-        needed = self._needed(request)
+        needed = self._required_protocol(request)
         if needed <= LOCKS_SINCE and raft.role == LEADER and self._leasing is not None and self._leasing.leases():
             # A held lock means that the state is already in the new format, and the holder must be able to release the
             # lock.
@@ -59,7 +59,7 @@ class UpgradeGate:
             return None
         return Outcome(REFUSED, reason=requests.TOO_OLD, detail={"needed": needed, "servers": names})
 
-    def _needed(self, request: Request) -> int:
+    def _required_protocol(self, request: Request) -> int:
         if isinstance(request, Command):
             return self._machine.check_command(request.data) or 0
         return LOCKS_SINCE  # a restored state may also contain locks
@@ -80,29 +80,30 @@ class OldProtocolMachine:
     def __init__(self, machine: Machine, leasing: Leasing | None, peer_protocol: int) -> None:
         self._machine = machine
         self._leasing = leasing
-        self._speaks = peer_protocol
+        self._peer_protocol = peer_protocol
         self.check_command = machine.check_command
         self.query = machine.query
         self.snapshot = machine.snapshot
 
     def apply(self, index: int, data: bytes) -> Any:
-        self._demand(self._machine.check_command(data) or 0, f"the entry at index {index}")
+        self._require(self._machine.check_command(data) or 0, f"the entry at index {index}")
         return self._machine.apply(index, data)
 
     def restore(self, state: Iterable[bytes]) -> Slices[None]:
         yield from self._machine.restore(state)
-        self._look()
+        self._check_state()
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
         yield from self._machine.replace(index, state)
-        self._look()
+        self._check_state()
 
-    def _look(self) -> None:
+    def _check_state(self) -> None:
         if self._leasing is not None and self._leasing.leases():
-            self._demand(LOCKS_SINCE, "the state in the snapshot")
+            self._require(LOCKS_SINCE, "the state in the snapshot")
 
-    def _demand(self, needed: int, subject: str) -> None:
-        if needed > self._speaks:
+    def _require(self, needed: int, subject: str) -> None:
+        if needed > self._peer_protocol:
             raise NewerState(
-                f"{subject} requires peer protocol {needed}, but this server speaks {self._speaks}. Upgrade the server"
+                f"{subject} requires peer protocol {needed}, but this server speaks {self._peer_protocol}. Upgrade "
+                "the server"
             )

@@ -36,19 +36,19 @@ class Roster:
 
     def __init__(self, own_info: PeerInfo, seen: dict[str, PeerInfo]) -> None:
         self.known: dict[str, Known] = {}
-        self._mine = own_info
+        self._own_info = own_info
         self._seen = seen
         self._version = 0
         self._sent_versions: dict[str, int] = {}  # the last version sent to each peer
         self._put(Known(own_info), direct=True)
 
-    def met(self, info: PeerInfo, *, is_member: bool = False) -> None:
+    def link_opened(self, info: PeerInfo, *, is_member: bool = False) -> None:
         """Record that a link to the given server has opened. This proves that it's alive, so any mark is cleared.
 
         A new server replaces other servers at its address. A member that has moved to the address doesn't, because the
         others may come back elsewhere.
         """
-        info = as_read_by(self._mine, info)
+        info = as_read_by(self._own_info, info)
         self._sent_versions.pop(info.id, None)
         if not is_member:
             self._prune_others_at(info)
@@ -70,33 +70,35 @@ class Roster:
         if known is not None and known.mark != mark:
             self._put(replace(known, mark=mark, stamp=known.stamp + 1))
 
-    def named(self, name: str) -> list[str]:
+    def ids_with_name(self, name: str) -> list[str]:
         """Return the IDs of all servers with this member name, such as `n1.global`."""
         return [known.info.id for known in self.known.values() if known.info.name == name]
 
-    def marked(self, id: str) -> str:
+    def get_mark(self, id: str) -> str:
         return self.known[id].mark if id in self.known else ""
 
     def merge(self, records: Iterable[Known]) -> None:
         """Merge records received from a peer."""
         for record in records:
-            received = replace(record, info=as_read_by(self._mine, record.info))
+            received = replace(record, info=as_read_by(self._own_info, record.info))
             known = self.known.get(received.info.id)
-            if known is None or _weight(received) > _weight(known):
-                self._put(self._contradicted(received) if received.info.id == self._mine.id else received)
+            if known is None or _precedence(received) > _precedence(known):
+                self._put(self._refute(received) if received.info.id == self._own_info.id else received)
 
-    def _contradicted(self, received: Known) -> Known:
+    def _refute(self, received: Known) -> Known:
         """Return this server's own record, with a stamp that beats `received` if that record is wrong."""
-        own = self.known[self._mine.id]
+        own = self.known[self._own_info.id]
         same = (received.info, received.mark) == (own.info, own.mark)
         return replace(own, stamp=received.stamp if same else received.stamp + 1)
 
-    def tell(self, network: Network, peers: Mapping[str, str]) -> None:
+    def send_updates(self, network: Network, peers: Mapping[str, str]) -> None:
         """Send the roster to any of `peers` that don't have its current version."""
         self._sent_versions = {id: version for id, version in self._sent_versions.items() if id in peers}
         records = tuple(self.known.values())
         for id in peers:
-            if self._sent_versions.get(id) != self._version and network.send(MemberInfo(self._mine.id, id, records)):
+            if self._sent_versions.get(id) != self._version and network.send(
+                MemberInfo(self._own_info.id, id, records)
+            ):
                 self._sent_versions[id] = self._version
 
     def _put(self, known: Known, *, direct: bool = False) -> None:
@@ -119,5 +121,5 @@ class Roster:
         return address in self._seen and self._seen[address].id == id
 
 
-def _weight(known: Known) -> tuple[Any, ...]:
+def _precedence(known: Known) -> tuple[Any, ...]:
     return known.stamp, known.mark, astuple(known.info)

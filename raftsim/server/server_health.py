@@ -82,7 +82,7 @@ def _trouble(
     return ""
 
 
-def tolerance(servers: list[Health]) -> int:
+def failure_tolerance(servers: list[Health]) -> int:
     """Return how many healthy voters can fail before the remaining ones no longer form a majority."""
     voters = [server for server in servers if server.voter]
     healthy = sum(1 for server in voters if not server.trouble)

@@ -28,7 +28,7 @@ class SnapshotRestore:
         self._slices = self._machine.restore(self._disk.load_snapshot(meta))
         self.meta = meta
 
-    def go_on(self) -> bool:
+    def advance(self) -> bool:
         """Restore one slice and return whether it was the last. Raises UnreadableState if the snapshot is invalid."""
         assert self.meta is not None
         assert self._slices is not None

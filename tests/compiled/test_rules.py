@@ -20,8 +20,8 @@ from raftsim.sim.host import Host
 IDENTITY = {
     "first is entry": Entry,
     "raft.hard is not raft.durable.written": HardState,
-    "self._doing is wish": Wish,
-    "trips.of is not progress": Progress,
+    "self._in_progress is change": Wish,
+    "trips.progress is not progress": Progress,
     "config is self._made_for": Config,
     "dst is not src": Host,
     "judged is not history": History,

@@ -10,9 +10,9 @@ import pytest
 from raftsim.machine.autopilot_config import AutopilotConfig
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.config import Config, Server
-from raftsim.server.autopilot import EVERY_S, wishes
+from raftsim.server.autopilot import EVERY_S, plan_changes
 from raftsim.server.requests import ChangeMembership, Command
-from raftsim.server.server_health import Health, health, tolerance
+from raftsim.server.server_health import Health, failure_tolerance, health
 from raftsim.trace.events import AUTOPILOT_CHANGE
 from tests.server.harness import Station, acknowledge, leader_of_three
 
@@ -83,7 +83,7 @@ def wanted(*servers: Health, now: float = STABLE_S, returning: tuple[str, ...] =
         servers=tuple(Server(server.id, server.id) for server in servers),
         returning=returning,
     )
-    found = wishes(members, AutopilotConfig(**fields), {server.id: server for server in servers}, now)
+    found = plan_changes(members, AutopilotConfig(**fields), {server.id: server for server in servers}, now)
     verbs = {VOTER: "promote", REMOVE: "remove"}
     return [f"{verbs[wish.op]} {wish.id}" + (f": {wish.held_back}" if wish.held_back else "") for wish in found]
 
@@ -161,8 +161,12 @@ def test_a_server_that_lost_its_disk_is_left_to_the_core() -> None:
 
 def test_failure_tolerance() -> None:
     learner = server("n", voter=False)
-    assert [tolerance([A, B, C, learner]), tolerance([A, B, *dead("c")]), tolerance([A, *dead("b", "c")])] == [1, 0, 0]
-    assert tolerance([A, B, C, D, E]) == 2
+    assert [
+        failure_tolerance([A, B, C, learner]),
+        failure_tolerance([A, B, *dead("c")]),
+        failure_tolerance([A, *dead("b", "c")]),
+    ] == [1, 0, 0]
+    assert failure_tolerance([A, B, C, D, E]) == 2
 
 
 # requested changes

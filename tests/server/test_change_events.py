@@ -13,7 +13,7 @@ from raftsim.machine.standard import standard_machine
 from raftsim.machine.variable_commands import acquire_command, delete_command, put_command
 from raftsim.raft.log import COMMAND, CONFIG_SIZE, NOOP, Entry
 from raftsim.raft.messages import Append
-from raftsim.server.change_events import ANY, AT_ONCE, MAX_BATCHES, Events, Follower, Gap, Wanted
+from raftsim.server.change_events import ANY, AT_ONCE, MAX_BATCHES, Events, Gap, Subscriber, Wanted
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, UNKNOWN, Command
 from raftsim.sim.world import World
@@ -34,11 +34,11 @@ def filled(*indexes: int) -> Events:
     return events
 
 
-def follow(events: Events, index: int = 0, wanted: Wanted = ALL) -> Follower:
+def follow(events: Events, index: int = 0, wanted: Wanted = ALL) -> Subscriber:
     return events.follow(wanted, index, lambda: None)
 
 
-def indexes(follower: Follower) -> list[int]:
+def indexes(follower: Subscriber) -> list[int]:
     return [batch.index for batch in follower.take()]
 
 

@@ -187,12 +187,12 @@ def test_the_last_server_cannot_leave() -> None:
 def test_equal_stamps_have_the_same_winner_on_every_server() -> None:
     one, other = (Roster(PeerInfo(id, id, f"{id}:1", 3), {}) for id in "ab")
     for roster in (one, other):
-        roster.met(PeerInfo("c", "c.global", "c:1", 3))
+        roster.link_opened(PeerInfo("c", "c.global", "c:1", 3))
     one.mark("c", LEAVING)
     other.mark("c", PRUNED)
     one.merge(other.known.values())
     other.merge(one.known.values())
-    assert one.marked("c") == other.marked("c") == PRUNED
+    assert one.get_mark("c") == other.get_mark("c") == PRUNED
 
 
 def test_the_only_other_server_does_not_contradict_before_it_returns() -> None:

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.machine.base import Leasing
 from raftsim.machine.variable_commands import acquire_command, put_locked_command, release_command
-from raftsim.server.lock_expiry import TTLS
+from raftsim.server.lock_expiry import LEASE_TTLS
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import NOT_LEADER, OK, REFUSED, Command, Outcome, Query, RenewLock
 from raftsim.sim.world import World
@@ -42,7 +42,7 @@ def holder(world: World, server: str = "") -> str | None:
 def test_a_lock_that_is_not_renewed_expires_after_the_delay() -> None:
     world = World(3, seed=1)
     assert acquire(world, "one") == "ok"
-    world.run(TTLS * TTL_S - 1)
+    world.run(LEASE_TTLS * TTL_S - 1)
     assert holder(world) == "one"
     world.run(1 + DELETED_WITHIN_S)
     assert renew(world, "one") == "locked"
@@ -79,14 +79,14 @@ def test_a_renewal_without_a_lock_fails() -> None:
 def test_a_new_leader_restarts_the_time_of_locks() -> None:
     world = World(3, seed=1)
     acquire(world, "one")
-    world.run(TTLS * TTL_S - 2)
+    world.run(LEASE_TTLS * TTL_S - 2)
     old = elected(world)
     world.crash(old)
     assert elected(world) != old
-    world.run(TTLS * TTL_S - 3)
+    world.run(LEASE_TTLS * TTL_S - 3)
     assert renew(world, "one") == "ok"
     world.restart(old)
-    world.run(TTLS * TTL_S + DELAY_S + 2 * DELETED_WITHIN_S)
+    world.run(LEASE_TTLS * TTL_S + DELAY_S + 2 * DELETED_WITHIN_S)
     assert holder(world) is None
 
 
@@ -97,7 +97,7 @@ def test_an_old_leader_renews_nothing() -> None:
     world.isolate(old)
     renewed = world.submit(old, RenewLock("default", "job", "one"))
     assert world.run_until(lambda: world.leader() not in (None, old), 30)
-    world.run(TTLS * TTL_S + DELAY_S + 2 * DELETED_WITHIN_S)
+    world.run(LEASE_TTLS * TTL_S + DELAY_S + 2 * DELETED_WITHIN_S)
     assert renewed.outcome is not None
     assert renewed.outcome.kind == REFUSED
     assert acquire(world, "other", next(name for name in world.names if name != old)) == "ok"
@@ -118,7 +118,7 @@ def test_a_server_that_does_not_lead_renews_no_lock() -> None:
 def test_a_lock_that_is_acquired_again_has_a_new_time() -> None:
     world = World(3, seed=1)
     acquire(world, "one")
-    world.run(TTLS * TTL_S + DELETED_WITHIN_S)
+    world.run(LEASE_TTLS * TTL_S + DELETED_WITHIN_S)
     assert renew(world, "one") == "locked"
     assert acquire(world, "one") == "ok"
     for _ in range(5):
@@ -139,7 +139,7 @@ def test_restarts_and_snapshots_keep_the_lock() -> None:
         world.stop(name)
         world.restart(name)
     assert (holder(world, late), acquire(world, "other"), renew(world, "one")) == ("one", "locked", "ok")
-    world.run(TTLS * TTL_S + DELAY_S + 2 * DELETED_WITHIN_S)
+    world.run(LEASE_TTLS * TTL_S + DELAY_S + 2 * DELETED_WITHIN_S)
     assert acquire(world, "other", late) == "ok"
     settle(world)
 
@@ -152,7 +152,7 @@ def test_many_locks_that_were_released_are_forgotten() -> None:
     node = world.hosts["n1"].node
     assert node is not None
     assert len(node.lock_expiry._due) <= 102
-    assert len(node.lock_expiry._terms) <= 102
+    assert len(node.lock_expiry._timers) <= 102
     inside: Any = node.lock_expiry._leasing
     assert isinstance(inside, Leasing)
     assert not inside.leases()

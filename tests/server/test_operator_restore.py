@@ -83,10 +83,10 @@ def test_the_last_step_replaces_the_state_and_none_before_it() -> None:
     for step in before:
         assert servers.apply(step) == ""
         assert servers.machine.commands == [b"old"]
-        assert servers.staging.holds(servers.index)
+        assert servers.staging.in_progress(servers.index)
     assert servers.apply(last) == ""
     assert servers.machine.commands == [b"a", b"bcd", b"e"]
-    assert not servers.staging.holds(servers.index)
+    assert not servers.staging.in_progress(servers.index)
     assert servers.staging.replaced == servers.index
 
 
@@ -154,7 +154,7 @@ def test_its_bytes_are_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     servers = RestoringMachine()
     said = [servers.apply(step) for step in all_steps([b"12345678", b"9"], 11)]
     assert said == ["", "", "", "the state is larger than 8 bytes", SUPERSEDED]
-    assert not servers.staging.holds(servers.index)
+    assert not servers.staging.in_progress(servers.index)
 
 
 def test_so_is_how_long_it_may_take(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -165,7 +165,7 @@ def test_so_is_how_long_it_may_take(monkeypatch: pytest.MonkeyPatch) -> None:
         assert servers.apply(begin) == servers.apply(one) == ""
         servers.index = end - 1
         assert servers.apply(last) == said
-    assert not servers.staging.holds(16)
+    assert not servers.staging.in_progress(16)
 
 
 # making the steps

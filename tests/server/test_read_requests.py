@@ -16,7 +16,7 @@ from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import COMMAND, CONFIG, Entry, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.read_requests import WOKEN_A_TURN
+from raftsim.server.read_requests import MAX_WAKEUPS_PER_TURN
 from raftsim.server.requests import (
     BUSY,
     INVALID,
@@ -212,7 +212,7 @@ def test_a_server_that_lags_waits_for_the_configuration_of_its_state() -> None:
 def test_none_is_forgotten_while_every_turn_applies_an_entry() -> None:
     """The first ones wait for something else, and are looked at again and again."""
     station = leader_of_three()
-    count = 2 * WOKEN_A_TURN + 10
+    count = 2 * MAX_WAKEUPS_PER_TURN + 10
     others = station.ask(*[Query(("acl-tokens",), stale=True, after=1, wait_s=60.0)] * count)
     outcomes = station.ask(*[Query(("acl-policies",), stale=True, after=1, wait_s=60.0)] * count)
     raft = station.node.raft
@@ -224,8 +224,8 @@ def test_none_is_forgotten_while_every_turn_applies_an_entry() -> None:
         station.node.receive(AppendReply(raft.term, "b", "a", ok=True, index=index, round=raft.round))
         station.node.turn()
         answered.append(len(outcomes))
-    assert max(after - before for before, after in pairwise(answered)) <= WOKEN_A_TURN
-    assert answered[-1] > WOKEN_A_TURN
+    assert max(after - before for before, after in pairwise(answered)) <= MAX_WAKEUPS_PER_TURN
+    assert answered[-1] > MAX_WAKEUPS_PER_TURN
     station.turn()
     assert (len(others), len(outcomes)) == (0, count)
 

@@ -9,7 +9,7 @@ from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.acl_records import Token
 from raftsim.machine.standard import standard_machine
 from raftsim.server.requests import Command
-from raftsim.server.token_expiry import LATE_S, LOOK_S, TokenExpiry
+from raftsim.server.token_expiry import GRACE_PERIOD_S, SCAN_INTERVAL_S, TokenExpiry
 
 HOUR_S = 3600
 ACCESSOR = "00000001-2222-3333-4444-555555555555"
@@ -35,12 +35,12 @@ def removals(clocks: Clocks, made_s: float, hours: float) -> list[Any]:
     expiry = TokenExpiry(acl, clocks, lambda request, _: asked.append(request))  # type: ignore[arg-type]
     while clocks.now_s < hours * HOUR_S:
         expiry.tick(clocks.now_s)
-        clocks.now_s += LOOK_S
+        clocks.now_s += SCAN_INTERVAL_S
     return asked
 
 
 def test_an_expired_token_is_removed_late() -> None:
-    late = LATE_S / HOUR_S
+    late = GRACE_PERIOD_S / HOUR_S
     assert removals(Clocks(), 0, 8 + late) == []
     assert removals(Clocks(), 0, 8 + late + 0.1)[0] == Command(delete_command([ACCESSOR]))
 

@@ -32,4 +32,4 @@ def min_quorum_ignored() -> None:
 
     Source: Nomad's MinQuorum; consul#5922
     """
-    edit(autopilot, "_still_needed", ("rest < config.min_quorum", "False"))
+    edit(autopilot, "_removal_blocker", ("remaining < config.min_quorum", "False"))

@@ -38,4 +38,4 @@ def command_too_large() -> None:
 
     Source: etcd --max-request-bytes, Consul kv_max_value_size (both limit requests)
     """
-    edit(RequestRouter, "_refusal", ("if size > most:", "if False:"))
+    edit(RequestRouter, "_refusal", ("if size > limit:", "if False:"))

@@ -67,7 +67,7 @@ def conflict_survives_restart() -> None:
 
     Source: Raft section 7 (Figure 13, steps 6 and 7); openraft#323
     """
-    edit(log_recovery, "_stand_on_snapshot", ("snapshot.index) != snapshot.term", "snapshot.index) is None"))
+    edit(log_recovery, "_reconcile_with_snapshot", ("snapshot.index) != snapshot.term", "snapshot.index) is None"))
 
 
 @mutant("B49", "the log cut beyond the snapshot", needs=("partition", "slow disk"), judge="liveness")

@@ -83,7 +83,7 @@ def refused_transfer_happens() -> None:
 
     Source: Raft dissertation section 3.10 (the leader gives up, but the TimeoutNow may still arrive)
     """
-    edit(MembershipRequests, "settle", ("UNKNOWN if told else REFUSED", "REFUSED"))
+    edit(MembershipRequests, "settle", ("UNKNOWN if sent_timeout_now else REFUSED", "REFUSED"))
 
 
 @with_trap(handed_over_twice)

@@ -34,7 +34,7 @@ def stats(state: Iterable[bytes], size: int) -> list[Stat]:
     An unrecognized state is reported as a single UNKNOWN object.
     """
     try:
-        outer, rest = opened(state)
+        outer, rest = split_state(state)
         count = count_of(rest)
     except ValueError:
         return [Stat(UNKNOWN, 1, size)]
@@ -55,29 +55,29 @@ def document(state: Iterable[bytes], keep: Callable[[Mapping[str, Any]], bool] =
     `keep` filters the objects, and a configuration that it rejects becomes None. Raises ValueError if the state isn't
     in raftsim's format.
     """
-    outer, rest = opened(state)
+    outer, rest = split_state(state)
     _, variables = at_once(unpack_state(rest))
     sections: dict[str, Any] = {
-        "Autopilot": _named(asdict(outer.autopilot)),
-        "Policies": [_named(policy.view(), "hash") for policy in outer.access.policies.values()],
-        "Scheduler": _named(asdict(outer.scheduler)),
+        "Autopilot": _camel_case_keys(asdict(outer.autopilot)),
+        "Policies": [_camel_case_keys(policy.view(), "hash") for policy in outer.access.policies.values()],
+        "Scheduler": _camel_case_keys(asdict(outer.scheduler)),
         "Sessions": [
             {"ID": id, "Opened": session.opened_ns, "Used": session.used, "Last": session.last()}
             for id, session in outer.sessions.items()
         ],
-        "Tokens": [_named(token.view(), "hash", "secret") for token in outer.access.tokens.values()],
+        "Tokens": [_camel_case_keys(token.view(), "hash", "secret") for token in outer.access.tokens.values()],
         "Variables": [variable.full() for variable in variables],
     }
-    return {kind: _kept(objects, keep) for kind, objects in sections.items()}
+    return {kind: _filtered(objects, keep) for kind, objects in sections.items()}
 
 
-def _kept(objects: Any, keep: Callable[[Mapping[str, Any]], bool]) -> Any:
+def _filtered(objects: Any, keep: Callable[[Mapping[str, Any]], bool]) -> Any:
     if isinstance(objects, list):
         return [item for item in objects if keep(item)]
     return objects if keep(objects) else None
 
 
-class Around(NamedTuple):
+class OuterState(NamedTuple):
     """The layers of state that wrap the variables: access control, configurations, and sessions."""
 
     access: Table
@@ -86,7 +86,7 @@ class Around(NamedTuple):
     sessions: dict[int, Session]
 
 
-def opened(state: Iterable[bytes]) -> tuple[Around, Iterable[bytes]]:
+def split_state(state: Iterable[bytes]) -> tuple[OuterState, Iterable[bytes]]:
     """Split a state into its outer layers and the encoded variables.
 
     Raises ValueError if the state isn't in raftsim's format.
@@ -96,17 +96,17 @@ def opened(state: Iterable[bytes]) -> tuple[Around, Iterable[bytes]]:
     scheduler, rest = SCHEDULER.without_head(rest)
     pieces = pieces_of(rest)
     sessions, leftover = at_once(unpack_table(pieces, Limits()))
-    return Around(access, autopilot, scheduler, sessions), chain([leftover], pieces)
+    return OuterState(access, autopilot, scheduler, sessions), chain([leftover], pieces)
 
 
 def _size(pieces: Iterable[bytes]) -> int:
     return sum(map(len, pieces))
 
 
-def _named(plain: Mapping[str, Any], *excluded: str) -> dict[str, Any]:
-    return {_name(key): value for key, value in plain.items() if key not in excluded}
+def _camel_case_keys(plain: Mapping[str, Any], *excluded: str) -> dict[str, Any]:
+    return {_camel_case(key): value for key, value in plain.items() if key not in excluded}
 
 
-def _name(key: str) -> str:
+def _camel_case(key: str) -> str:
     """Convert a key to CamelCase, so that `min_quorum` becomes `MinQuorum`."""
     return "".join(word.capitalize() for word in key.split("_"))

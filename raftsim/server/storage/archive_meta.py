@@ -90,16 +90,16 @@ def parse_meta(text: bytes) -> Meta:
     try:
         document = json.loads(text)
     except (ValueError, RecursionError) as error:
-        raise _undecodable(str(error) if text else "EOF") from None
+        raise _decode_error(str(error) if text else "EOF") from None
     if not isinstance(document, dict):
-        raise _undecodable("not an object")
+        raise _decode_error("not an object")
     numbers = {name: document.get(name, 0) for name in _NUMBERS}
     for name, value in numbers.items():
         if type(value) is not int or not 0 <= value <= MAX_UINT64:
-            raise _undecodable(f"{name} is not an unsigned integer")
+            raise _decode_error(f"{name} is not an unsigned integer")
     id = document.get("ID", "")
     if not isinstance(id, str):
-        raise _undecodable("ID is not a string")
+        raise _decode_error("ID is not a string")
     return Meta(
         document=document,
         version=numbers["Version"],
@@ -110,5 +110,5 @@ def parse_meta(text: bytes) -> Meta:
     )
 
 
-def _undecodable(reason: str) -> ArchiveError:
+def _decode_error(reason: str) -> ArchiveError:
     return ArchiveError(f"failed to read snapshot file: failed to decode snapshot metadata: {reason}")

@@ -13,7 +13,7 @@ from raftsim.machine.base import at_once
 from raftsim.machine.scheduler_config import SCHEDULER
 from raftsim.machine.session_table import pack_table
 from raftsim.machine.variable_records import Variable, pack_state, unpack_state
-from raftsim.server.storage.archive_content import opened
+from raftsim.server.storage.archive_content import split_state
 
 REDACTED: Final = "[REDACTED]"
 
@@ -24,7 +24,7 @@ def redacted(state: Iterable[bytes], new_secret: Callable[[], str]) -> Iterator[
     `new_secret` must return unguessable values, because a cluster that restores the state accepts these tokens.
     Sessions are removed, because they hold client responses. Raises ValueError if the state isn't in raftsim's format.
     """
-    outer, rest = opened(state)
+    outer, rest = split_state(state)
     index, variables = at_once(unpack_state(rest))
     tokens = {accessor: replace(token, secret=new_secret()) for accessor, token in outer.access.tokens.items()}
     return chain(

@@ -17,7 +17,7 @@ class StorageError(Exception):
     """The disk failed, or its contents aren't safe to start from."""
 
     @classmethod
-    def because(cls, path: str, error: OSError) -> StorageError:
+    def from_os_error(cls, path: str, error: OSError) -> StorageError:
         """Wrap an operating system error, including the filename in the message."""
         kind = NoSpace if error.errno in (errno.ENOSPC, errno.EDQUOT) else cls
         return kind(f"{error.filename or path}: {error.strerror or error}")
@@ -47,4 +47,4 @@ def explained(path: str) -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        raise StorageError.because(path, error) from error
+        raise StorageError.from_os_error(path, error) from error

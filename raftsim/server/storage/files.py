@@ -93,14 +93,14 @@ class OsFile:
         self._fd = os.open(path, flags, 0o600)
 
     def size(self) -> int:
-        with _naming(self._path):
+        with _with_filename(self._path):
             return os.fstat(self._fd).st_size
 
     def read(self) -> bytes:
         return self.pread(self.size(), 0)
 
     def pread(self, count: int, offset: int) -> bytes:
-        with _naming(self._path):
+        with _with_filename(self._path):
             data: bytes = system.pread(self._fd, count, offset)
             while len(data) < count:
                 more = system.pread(self._fd, count - len(data), offset + len(data))
@@ -110,7 +110,7 @@ class OsFile:
             return data
 
     def pwrite(self, data: bytes, offset: int) -> None:
-        with _naming(self._path):
+        with _with_filename(self._path):
             written = system.pwrite(self._fd, data, offset)
             # A nearly full disk performs a short write first, and returns ENOSPC only for the rest.
             while written < len(data):
@@ -120,7 +120,7 @@ class OsFile:
         self.pwrite(data, 0)
 
     def sync(self) -> None:
-        with _naming(self._path):
+        with _with_filename(self._path):
             system.sync(self._fd, data_only=True)
 
     def close(self) -> None:
@@ -171,7 +171,7 @@ class OsDirectory:
 
 
 @contextmanager
-def _naming(path: Path) -> Iterator[None]:
+def _with_filename(path: Path) -> Iterator[None]:
     try:
         yield
     except OSError as error:
@@ -182,7 +182,7 @@ def _naming(path: Path) -> Iterator[None]:
 def _sync_names(path: Path) -> None:
     fd = os.open(path, os.O_RDONLY)
     try:
-        with _naming(path):
+        with _with_filename(path):
             system.sync(fd)
     finally:
         os.close(fd)

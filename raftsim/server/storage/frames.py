@@ -50,13 +50,13 @@ def decode_frame(data: bytes, number: int, offset: int, start: int = 0) -> memor
     return payload if len(payload) == length and crc32(payload) == crc else None
 
 
-def announced(head: bytes, number: int, offset: int) -> int | None:
+def declared_length(head: bytes, number: int, offset: int) -> int | None:
     """Return the payload length declared by the header `head` at `offset`, or None if the header is invalid."""
     header = _head(head, number, offset, offset)
     return header[0] if header else None
 
 
-def begun_between(data: bytes, number: int, start: int, end: int) -> bool:
+def has_header_between(data: bytes, number: int, start: int, end: int) -> bool:
     """Return whether a valid frame header starts at any offset in [start, end). `start` must be a multiple of 8."""
     return any(_head(data, number, offset) is not None for offset in range(start, end, ALIGNMENT))
 

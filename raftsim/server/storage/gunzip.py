@@ -14,7 +14,7 @@ _HEADER_BYTES: Final = 10
 UNEXPECTED_EOF: Final = "unexpected EOF"
 
 
-class Damaged(Exception):
+class CorruptData(Exception):
     """The compressed data is corrupt. The message gives the reason."""
 
 
@@ -25,7 +25,7 @@ class Gunzip:
         """Check the header. Raises ArchiveError if the file isn't in gzip format."""
         self._file = file
         self._input = file.read(_READ_BYTES)
-        self._whole = False  # true between gzip members, since a file can have several
+        self._between_members = False  # true between gzip members, since a file can have several
         self._stream = zlib.decompressobj(_GZIP)
         if not self._input:
             raise ArchiveError("failed to decompress snapshot: EOF")
@@ -35,35 +35,35 @@ class Gunzip:
             raise ArchiveError(f"failed to decompress snapshot: {UNEXPECTED_EOF}")
 
     def read(self, size: int) -> bytes:
-        """Return the next `size` bytes, or fewer at the end of the data. Raises Damaged."""
+        """Return the next `size` bytes, or fewer at the end of the data. Raises CorruptData."""
         pieces = []
         remaining = size
-        while remaining and (piece := self._some(remaining)):
+        while remaining and (piece := self._read_some(remaining)):
             pieces.append(piece)
             remaining -= len(piece)
         return b"".join(pieces)
 
-    def _some(self, max_bytes: int) -> bytes:
+    def _read_some(self, max_bytes: int) -> bytes:
         """Return between 1 and `max_bytes` bytes, or b"" at the end of the data."""
         while True:
             if not self._input:
                 self._input = self._file.read(_READ_BYTES)
-            if self._whole:
+            if self._between_members:
                 if not self._input:
                     return b""
                 self._stream = zlib.decompressobj(_GZIP)
-                self._whole = False
+                self._between_members = False
             at_end = not self._input
             try:
                 piece = self._stream.decompress(self._input, max_bytes)
             except zlib.error as error:
-                raise Damaged(_go_text(str(error))) from None
-            self._whole = self._stream.eof
-            self._input = self._stream.unused_data if self._whole else self._stream.unconsumed_tail
+                raise CorruptData(_go_text(str(error))) from None
+            self._between_members = self._stream.eof
+            self._input = self._stream.unused_data if self._between_members else self._stream.unconsumed_tail
             if piece:
                 return piece
-            if at_end and not self._whole:
-                raise Damaged(UNEXPECTED_EOF)
+            if at_end and not self._between_members:
+                raise CorruptData(UNEXPECTED_EOF)
 
 
 def _go_text(error: str) -> str:

@@ -52,7 +52,7 @@ def _inspect(raft: Path) -> Inspection:
         identity = read_identity(OsDirectory(raft, make=False))
         snapshots = Snapshots(OsDirectory(raft / SNAPSHOTS, make=False))
         content = look(directory, snapshots)
-        snapshot_sizes = snapshots.facts()
+        snapshot_sizes = snapshots.list_with_sizes()
     restored = content.restored
     first = restored.base_index + 1 if restored.entries else 0
     last = restored.base_index + len(restored.entries)
@@ -62,7 +62,7 @@ def _inspect(raft: Path) -> Inspection:
         restored=restored,
         first_index=first,
         last_index=last,
-        segments=len(content.begins),
+        segments=len(content.segment_starts),
         snapshots=snapshot_sizes,
         notes=content.notes,
     )

@@ -114,13 +114,13 @@ def replay(payload: memoryview, restored: Restored) -> None:
                 restored.hard = hard_from_plain(hard)
             if entries:
                 if base_term is not None:
-                    begin_anew(restored, first_index - 1, base_term)
+                    restart_log(restored, first_index - 1, base_term)
                 _extend(restored, first_index, entries)
     except (ValueError, TypeError, ProtocolViolation) as error:
         raise BadRecord(str(error)) from None
 
 
-def begin_anew(restored: Restored, index: int, term: int) -> None:
+def restart_log(restored: Restored, index: int, term: int) -> None:
     """Restart the log after `index`. Raises NotCovered unless the snapshot reaches that index."""
     if restored.snapshot is None or restored.snapshot.index < index:
         raise NotCovered(f"no valid snapshot covers the log up to index {index}")
@@ -133,7 +133,7 @@ def _extend(restored: Restored, first_index: int, plain_entries: tuple[object, .
     if not 1 <= first_index <= last + 1:
         raise BadRecord(f"gap in the log: index {first_index} follows {last}")
     if first_index <= restored.base_index:  # the preceding entries were in a segment that has been removed
-        begin_anew(restored, first_index, entry_from_plain(plain_entries[0]).term)
+        restart_log(restored, first_index, entry_from_plain(plain_entries[0]).term)
         first_index, plain_entries = first_index + 1, plain_entries[1:]
     log = restored.entries
     del log[first_index - restored.base_index - 1 :]

@@ -39,7 +39,7 @@ from raftsim.server.storage.durable_end import End
 from raftsim.server.storage.errors import REMEDY, LogRefused, StorageError
 from raftsim.server.storage.files import TEMPORARY, Directory
 from raftsim.server.storage.gc_pause import collector_paused
-from raftsim.server.storage.log_records import BadRecord, NotCovered, Position, begin_anew, replay
+from raftsim.server.storage.log_records import BadRecord, NotCovered, Position, replay, restart_log
 from raftsim.server.storage.segment import SEGMENT_BYTES, Image, Segment, name_of, number_of
 from raftsim.server.storage.snapshot_file import name_of as snapshot_name
 from raftsim.server.storage.snapshots import Snapshots
@@ -51,7 +51,9 @@ class DiskContent:
 
     restored: Restored
     position: Position = field(default_factory=Position)  # the end of the log, ignoring the snapshot
-    begins: list[tuple[int, int]] = field(default_factory=list)  # (number, preceding log index) for each segment
+    segment_starts: list[tuple[int, int]] = field(
+        default_factory=list
+    )  # (number, preceding log index) for each segment
     image: Image | None = None
     notes: list[str] = field(default_factory=list)
     torn: bool = False  # whether the last segment ends with an unfinished write
@@ -80,7 +82,7 @@ def look(directory: Directory, snapshots: Snapshots, segment_bytes: int = SEGMEN
         raise StorageError(f"{'; '.join(reasons)}. {REMEDY}") from None
     for _, corruption in snapshots.damaged:
         content.notes.append(f"{corruption}; recovering from older data and the log instead")
-    _stand_on_snapshot(restored)
+    _reconcile_with_snapshot(restored)
     return content
 
 
@@ -127,9 +129,9 @@ def _read_segments(directory: Directory, content: DiskContent) -> None:
     expected = 1
     for number in numbers:
         image = content.image = Image.read(directory, number)
-        content.begins.append((number, image.position.index))
+        content.segment_starts.append((number, image.position.index))
         if number != expected:
-            _leap(directory, expected, image, content.restored)
+            _skip_missing_segments(directory, expected, image, content.restored)
         expected = number + 1
         _replay(image, content.restored)
         if not image.rest():
@@ -159,10 +161,10 @@ def _check_end(directory: Directory, last: Image | None, end: End, segment_bytes
         raise last.damaged(f"no valid frame here, but the log was durable up to offset {end.offset}")
 
 
-def _leap(directory: Directory, expected: int, image: Image, restored: Restored) -> None:
+def _skip_missing_segments(directory: Directory, expected: int, image: Image, restored: Restored) -> None:
     """Skip over missing segments, which were either removed because a snapshot covers them or lost."""
     try:
-        begin_anew(restored, image.position.index, image.position.term)
+        restart_log(restored, image.position.index, image.position.term)
     except NotCovered as error:
         missing = f"{directory.path}/{name_of(expected)}"
         raise NotCovered(f"{missing}: missing, although {name_of(image.number)} exists, and {error}") from None
@@ -188,7 +190,7 @@ def _term_at(restored: Restored, index: int) -> int | None:
     return restored.entries[offset - 1].term if 0 < offset <= len(restored.entries) else None
 
 
-def _stand_on_snapshot(restored: Restored) -> None:
+def _reconcile_with_snapshot(restored: Restored) -> None:
     snapshot = restored.snapshot
     if snapshot is None:
         return

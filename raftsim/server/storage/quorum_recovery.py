@@ -72,7 +72,7 @@ class Replaced:
 def replace_members(path: Path, members: Config, *, whose: Identity, order: str, aside: str) -> Replaced:
     """Install `members` in the data directory `path`, and move the old state to `<path>/<aside>/raft`.
 
-    `peers_file` is the file in `<path>/raft` that lists the members, and is moved along with the old state.
+    `order` is the file in `<path>/raft` that lists the members, and is moved along with the old state.
 
     Raises StorageError if the data is in use, belongs to another server, is corrupt, or is missing, and on operating
     system errors. In that case, either nothing has changed or `complete_replacement` finishes the job.
@@ -80,8 +80,8 @@ def replace_members(path: Path, members: Config, *, whose: Identity, order: str,
     with _locked(path) as raft:
         _remove_draft(raft)
         content = _read(raft, whose)
-        _make(raft, content.restored, members, aside)
-        _exchange(path, order)
+        _write_new_state(raft, content.restored, members, aside)
+        _swap_state(path, order)
         last = Position.after(content.restored)
         return Replaced(last.index, last.term, path / aside, content.notes)
 
@@ -95,7 +95,7 @@ def complete_replacement(path: Path, peers_file: str) -> Path | None:
         return None
     with _locked(path) as raft:
         _remove_draft(raft)
-        return _exchange(path, peers_file) if (raft / _READY).is_dir() else None
+        return _swap_state(path, peers_file) if (raft / _READY).is_dir() else None
 
 
 @contextmanager
@@ -127,7 +127,7 @@ def _read(raft: Path, identity: Identity) -> DiskContent:
     return content
 
 
-def _make(raft: Path, restored: Restored, members: Config, aside: str) -> None:
+def _write_new_state(raft: Path, restored: Restored, members: Config, aside: str) -> None:
     draft = raft / _DRAFT
     snapshot = restored.snapshot
     base = restored.base_index
@@ -136,7 +136,7 @@ def _make(raft: Path, restored: Restored, members: Config, aside: str) -> None:
         state = Snapshots(OsDirectory(raft / SNAPSHOTS)).load(snapshot)
         Snapshots(snapshots).save(replace(snapshot, config=members), state)
         base = snapshot.index
-    entries = [_with(members, entry) for entry in restored.entries[base - restored.base_index :]]
+    entries = [_with_members(members, entry) for entry in restored.entries[base - restored.base_index :]]
     with closing(Wal.open(OsDirectory(draft / WAL), Snapshots(snapshots))) as wal:
         # The operator has decided that this server is a voter, regardless of its incarnation.
         wal.append([Write(0, replace(restored.hard, founder=True))])
@@ -147,11 +147,11 @@ def _make(raft: Path, restored: Restored, members: Config, aside: str) -> None:
     OsDirectory(raft).sync()
 
 
-def _with(members: Config, entry: Entry) -> Entry:
+def _with_members(members: Config, entry: Entry) -> Entry:
     return Entry(entry.term, CONFIG, members) if entry.kind == CONFIG else entry
 
 
-def _exchange(path: Path, peers_file: str) -> Path:
+def _swap_state(path: Path, peers_file: str) -> Path:
     """Move the old state out and the new state in. It's safe to call this again after a crash at any step."""
     raft = path / "raft"
     ready = raft / _READY

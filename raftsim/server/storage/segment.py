@@ -122,7 +122,7 @@ class Image:
     def frame_begun_later(self) -> bool:
         """Return whether there's a frame header beyond the end of the valid frames."""
         start, end = self.offset + frames.ALIGNMENT, self.offset + self.rest()
-        return frames.begun_between(self.data, self.number, start, end)
+        return frames.has_header_between(self.data, self.number, start, end)
 
     def damaged(self, reason: str, offset: int | None = None) -> StorageError:
         """Return the error for data that was once durable but is now corrupt."""

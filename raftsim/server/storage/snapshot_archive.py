@@ -27,7 +27,7 @@ from typing import BinaryIO, Final
 
 from raftsim.raft.log import SnapshotMeta
 from raftsim.server.storage.archive_meta import ArchiveError, Meta, describe, parse_meta
-from raftsim.server.storage.gunzip import UNEXPECTED_EOF, Damaged, Gunzip
+from raftsim.server.storage.gunzip import UNEXPECTED_EOF, CorruptData, Gunzip
 
 META: Final = "meta.json"
 STATE: Final = "state.bin"
@@ -55,10 +55,10 @@ def check_archive(file: BinaryIO, max_state_bytes: int) -> Generator[None, None,
     checksum_file = b""
     size = 0
     try:
-        stream = _opened(file)
+        stream = _open(file)
         for name, member_size in _members(stream):
-            if member_size > _most(name, max_state_bytes):
-                raise Damaged(f"{name} is larger than {_most(name, max_state_bytes)} bytes")
+            if member_size > _size_limit(name, max_state_bytes):
+                raise CorruptData(f"{name} is larger than {_size_limit(name, max_state_bytes)} bytes")
             for piece in _content(stream, member_size):
                 if name == META:
                     meta += piece
@@ -71,17 +71,17 @@ def check_archive(file: BinaryIO, max_state_bytes: int) -> Generator[None, None,
                 parse_meta(meta)
             elif name == STATE:
                 size += member_size
-        _compare(checksum_file, {name: digest.hexdigest() for name, digest in sums.items()})
+        _verify_checksums(checksum_file, {name: digest.hexdigest() for name, digest in sums.items()})
         parsed_meta = parse_meta(meta)
-        yield from _conclude(stream)
-    except Damaged as error:
+        yield from _check_trailing_data(stream)
+    except CorruptData as error:
         raise ArchiveError(f"{_FAILED}failed reading snapshot: {error}") from None
     return parsed_meta, size
 
 
 def archived_state(file: BinaryIO) -> Iterator[bytes]:
     """Yield the state from a validated archive, in pieces of up to a megabyte."""
-    stream = _opened(file)
+    stream = _open(file)
     for name, size in _members(stream):
         pieces = _content(stream, size)
         first = next(pieces, b"")
@@ -94,30 +94,30 @@ def archived_state(file: BinaryIO) -> Iterator[bytes]:
                 pass
 
 
-def _opened(file: BinaryIO) -> Gunzip:
+def _open(file: BinaryIO) -> Gunzip:
     file.seek(0)
     return Gunzip(file)
 
 
-def _most(name: str, max_state_bytes: int) -> int:
+def _size_limit(name: str, max_state_bytes: int) -> int:
     return {META: MAX_META_BYTES, SUMS: MAX_SUMS_BYTES}.get(name, max_state_bytes)
 
 
 def _members(stream: Gunzip) -> Iterator[tuple[str, int]]:
-    """Yield each file's name and size. The caller must read each file before advancing. Raises Damaged."""
+    """Yield each file's name and size. The caller must read each file before advancing. Raises CorruptData."""
     seen: set[str] = set()
     while block := stream.read(BLOCKSIZE):
         if len(block) < BLOCKSIZE:
-            raise Damaged(UNEXPECTED_EOF)
+            raise CorruptData(UNEXPECTED_EOF)
         if not block.strip(NUL):
             second = stream.read(BLOCKSIZE)
             if second.strip(NUL):
-                raise Damaged("archive/tar: invalid tar header")
+                raise CorruptData("archive/tar: invalid tar header")
             return
         try:
             member = TarInfo.frombuf(block, "utf-8", "surrogateescape")
         except (HeaderError, ValueError):
-            raise Damaged("archive/tar: invalid tar header") from None
+            raise CorruptData("archive/tar: invalid tar header") from None
         name = member.name.encode("utf-8", "replace").decode()
         if name not in (META, STATE, SUMS) or member.type not in _PLAIN_FILES or name in seen or member.size < 0:
             raise ArchiveError(f'{_FAILED}unexpected file "{name}" in snapshot')
@@ -126,38 +126,38 @@ def _members(stream: Gunzip) -> Iterator[tuple[str, int]]:
 
 
 def _content(stream: Gunzip, size: int) -> Iterator[bytes]:
-    """Yield the `size` bytes of a file, then skip the padding in its last block. Raises Damaged."""
+    """Yield the `size` bytes of a file, then skip the padding in its last block. Raises CorruptData."""
     remaining = size
     while remaining:
         piece = stream.read(min(remaining, PIECE_BYTES))
         if not piece:
-            raise Damaged(UNEXPECTED_EOF)
+            raise CorruptData(UNEXPECTED_EOF)
         remaining -= len(piece)
         yield piece
     padding = -size % BLOCKSIZE
     if len(stream.read(padding)) < padding:
-        raise Damaged(UNEXPECTED_EOF)
+        raise CorruptData(UNEXPECTED_EOF)
 
 
-def _compare(checksum_file: bytes, digests: dict[str, str]) -> None:
+def _verify_checksums(checksum_file: bytes, digests: dict[str, str]) -> None:
     missing = dict(digests)
     for line in checksum_file.decode("utf-8", "replace").splitlines():
         expected, _, name = line.partition(" ")
         name = name.strip()
         if name not in digests:
-            raise _unsound(f'list missing hash for "{name}"')
+            raise _integrity_error(f'list missing hash for "{name}"')
         if expected != digests[name]:
-            raise _unsound(f'hash check failed for "{name}"')
+            raise _integrity_error(f'hash check failed for "{name}"')
         missing.pop(name, None)
     for name in missing:
-        raise _unsound(f'file missing for "{name}"')
+        raise _integrity_error(f'file missing for "{name}"')
 
 
-def _unsound(reason: str) -> ArchiveError:
+def _integrity_error(reason: str) -> ArchiveError:
     return ArchiveError(f"{_FAILED}failed checking integrity of snapshot: {reason}")
 
 
-def _conclude(stream: Gunzip) -> Iterator[None]:
+def _check_trailing_data(stream: Gunzip) -> Iterator[None]:
     """Reject trailing data. Reading to the end also verifies gzip's own checksum."""
     count = 0
     while count < MAX_TRAILING_BYTES and (piece := stream.read(PIECE_BYTES)):
@@ -194,7 +194,7 @@ def write_described(
         meta = describe(size)
         state_sum = sha256()
         seconds = wall_ns // 10**9
-        target = _Summing(file)
+        target = _HashingWriter(file)
         with gzip.GzipFile(fileobj=target, mode="wb", filename="", mtime=seconds, compresslevel=_LEVEL) as stream:
             stream.write(_header(META, len(meta), seconds) + meta + _padding(len(meta)))
             stream.write(_header(STATE, size, seconds))
@@ -222,7 +222,7 @@ def _padding(size: int) -> bytes:
     return NUL * (-size % BLOCKSIZE)
 
 
-class _Summing:
+class _HashingWriter:
     """A file wrapper that computes the SHA-256 of everything written to it."""
 
     def __init__(self, file: BinaryIO) -> None:

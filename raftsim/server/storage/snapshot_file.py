@@ -32,8 +32,8 @@ BLOCK_BYTES: Final = 256 << 10
 SYNC_BYTES: Final = 4 << 20
 _MAGIC: Final = b"raftsnp"
 _PREFIX: Final = _MAGIC + bytes([FORMAT])
-_CLOSING: Final = Struct("<QI")
-_CLOSING_SIZE: Final = frames.frame_size(_CLOSING.size)
+_TRAILER: Final = Struct("<QI")
+_TRAILER_SIZE: Final = frames.frame_size(_TRAILER.size)
 _NAME: Final = re.compile(r"(\d{10})-(\d{16})\.snap")
 
 
@@ -55,7 +55,7 @@ class Writer:
         self.meta = meta
         self.length = 0  # size of the state so far
         self._block_bytes = block_bytes
-        self._rest = bytearray()  # buffered state that doesn't fill a block yet
+        self._buffer = bytearray()  # buffered state that doesn't fill a block yet
         self._crc = crc32(_PREFIX)
         self._offset = len(_PREFIX)
         self._unsynced = 0
@@ -70,17 +70,17 @@ class Writer:
     def write(self, data: bytes) -> None:
         """Append `data` to the state. It isn't durable until `finish` is called."""
         self.length += len(data)
-        self._rest += data
-        full_bytes = len(self._rest) - len(self._rest) % self._block_bytes
+        self._buffer += data
+        full_bytes = len(self._buffer) - len(self._buffer) % self._block_bytes
         for start in range(0, full_bytes, self._block_bytes):
-            self._put(bytes(self._rest[start : start + self._block_bytes]))
-        del self._rest[:full_bytes]
+            self._put(bytes(self._buffer[start : start + self._block_bytes]))
+        del self._buffer[:full_bytes]
 
     def finish(self) -> None:
         """Complete the file and make it durable under its current name."""
-        if self._rest:
-            self._put(bytes(self._rest))
-        self._put(_CLOSING.pack(self.length, self._crc))
+        if self._buffer:
+            self._put(bytes(self._buffer))
+        self._put(_TRAILER.pack(self.length, self._crc))
         self._file.sync()
 
     def close(self) -> None:
@@ -111,8 +111,8 @@ class Reader:
         try:
             self._size = self._file.size()
             self._check_prefix()
-            self._blocks_from, self.meta, self._block_bytes = self._header(term, index)
-            self.length, self._crc = self._closing(index)
+            self._blocks_start, self.meta, self._block_bytes = self._header(term, index)
+            self.length, self._crc = self._trailer(index)
         except BaseException:
             self._file.close()
             raise
@@ -128,13 +128,13 @@ class Reader:
 
     def blocks(self) -> Iterator[bytes]:
         """Yield the entire state, then verify the checksum of the whole file."""
-        crc = crc32(self._file.pread(self._blocks_from, 0))
+        crc = crc32(self._file.pread(self._blocks_start, 0))
         for number in range(-(-self.length // self._block_bytes)):
             frame, block = self._block(number)
             crc = crc32(frame, crc)
             yield bytes(block)
         if crc != self._crc:
-            raise DamagedSnapshot(self.path, self._size - _CLOSING_SIZE, "file checksum mismatch")
+            raise DamagedSnapshot(self.path, self._size - _TRAILER_SIZE, "file checksum mismatch")
 
     def close(self) -> None:
         self._file.close()
@@ -159,21 +159,21 @@ class Reader:
             raise DamagedSnapshot(self.path, offset, f"invalid header: {error}") from None
         raise DamagedSnapshot(self.path, offset, "the header doesn't describe the snapshot in the filename")
 
-    def _closing(self, index: int) -> tuple[int, int]:
-        offset = self._size - _CLOSING_SIZE
+    def _trailer(self, index: int) -> tuple[int, int]:
+        offset = self._size - _TRAILER_SIZE
         _, payload = self._frame(offset, index, "invalid trailer")
-        if len(payload) == _CLOSING.size:
-            length, crc = _CLOSING.unpack(payload)
+        if len(payload) == _TRAILER.size:
+            length, crc = _TRAILER.unpack(payload)
             full_blocks, remainder = divmod(length, self._block_bytes)
             blocks_size = full_blocks * frames.frame_size(self._block_bytes) + (
                 frames.frame_size(remainder) if remainder else 0
             )
-            if self._blocks_from + blocks_size == offset:
+            if self._blocks_start + blocks_size == offset:
                 return length, crc
         raise DamagedSnapshot(self.path, offset, "the trailer doesn't match the file size")
 
     def _block(self, number: int) -> tuple[bytes, memoryview]:
-        offset = self._blocks_from + number * frames.frame_size(self._block_bytes)
+        offset = self._blocks_start + number * frames.frame_size(self._block_bytes)
         frame, payload = self._frame(offset, self.meta.index, "invalid data block")
         if len(payload) != min(self._block_bytes, self.length - number * self._block_bytes):
             raise DamagedSnapshot(self.path, offset, "a data block has the wrong length")
@@ -182,7 +182,7 @@ class Reader:
     def _frame(self, offset: int, index: int, error_reason: str) -> tuple[bytes, memoryview]:
         """Return the frame at `offset` and its payload."""
         if offset > 0:
-            length = frames.announced(self._file.pread(frames.HEAD_BYTES, offset), index, offset)
+            length = frames.declared_length(self._file.pread(frames.HEAD_BYTES, offset), index, offset)
             frame = self._file.pread(frames.frame_size(length), offset) if length else b""
             payload = frames.decode_frame(frame, index, offset, offset)
             if payload is not None:

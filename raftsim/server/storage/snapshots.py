@@ -63,7 +63,7 @@ class Snapshots:
         with self._lock:
             return self._kept[0][1] if len(self._kept) == KEPT else 0
 
-    def facts(self) -> list[tuple[SnapshotMeta, int]]:
+    def list_with_sizes(self) -> list[tuple[SnapshotMeta, int]]:
         """Return the retained snapshots, oldest first, each with the size of its state."""
         snapshots = []
         for term, index in self._kept:

@@ -157,8 +157,8 @@ async def test_a_quiet_stream_has_heartbeats(server: HttpServer, monkeypatch: py
 async def test_a_follower_that_left_is_forgotten(server: HttpServer, agent: FakeAgent) -> None:
     async with streamed(server, EVENTS) as (_, client):
         await lines(client)
-        assert len(agent.events._wakes) == 1
-    await eventually(lambda: not agent.events._wakes)
+        assert len(agent.events._wake_callbacks) == 1
+    await eventually(lambda: not agent.events._wake_callbacks)
 
 
 async def test_the_log_comes_in_frames(server: HttpServer, agent: FakeAgent) -> None:

@@ -43,7 +43,7 @@ def check_start(disk: CrashDisk, model: Model, in_flight: list[Op]) -> Model:
 
 
 def check_snapshots(wal: Wal) -> None:
-    kept = [meta for meta, _ in wal.snapshots.facts()]
+    kept = [meta for meta, _ in wal.snapshots.list_with_sizes()]
     assert (kept[-1] if kept else None) == wal.restored.snapshot
     for meta in kept:
         assert b"".join(wal.snapshots.load(meta)) == state_of(meta)

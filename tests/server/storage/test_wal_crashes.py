@@ -197,7 +197,7 @@ def test_a_disk_that_fails(doing: str, operation: str, number: int, *, power_cut
         disk.crash(Random(1))
     wal = open_wal(disk, SMALL)
     after_crash(model, [op], wal.restored)
-    for meta, _ in wal.snapshots.facts():
+    for meta, _ in wal.snapshots.list_with_sizes():
         assert b"".join(wal.snapshots.load(meta)) == state_of(meta)
     wal.append([vote(9, "z")])
 
